@@ -3,6 +3,9 @@ import { clearImmediate, setImmediate } from 'node:timers';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
+/** Other runtimes cannot change the options of V8, or have another engine. */
+export const usesV8 = process.versions.bun === undefined && process.versions.deno === undefined;
+
 type Collect = (options?: { type: 'minor' }) => void;
 
 /** Reading the statistics takes about two microseconds. */

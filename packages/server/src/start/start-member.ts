@@ -24,7 +24,7 @@ import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { withContainerLimit } from './container-limit.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
-import { HeapGuard } from './heap-guard.ts';
+import { HeapGuard, usesV8 } from './heap-guard.ts';
 import { hostResolver } from './host-resolver.ts';
 import { makeHttpServices } from './http-services.ts';
 import { readJoinToken } from './join-token.ts';
@@ -78,7 +78,8 @@ async function openAndServe(
   const memory = memoryBudgetOf(given);
   const isLimited = Number.isFinite(memory.limitBytes);
   if (isLimited) logger.info('keeping to a memory limit', { 'memory-limit-bytes': memory.limitBytes });
-  const heap = isLimited && options.ownsProcess === true ? cleanup.add(new HeapGuard(memory.heapBytes)) : undefined;
+  const heap =
+    isLimited && options.ownsProcess === true && usesV8 ? cleanup.add(new HeapGuard(memory.heapBytes)) : undefined;
   const connectionsMax = Math.min(memory.connections, options.connectionsMax ?? Number.POSITIVE_INFINITY);
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.

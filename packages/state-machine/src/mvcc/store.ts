@@ -344,7 +344,8 @@ export class MvccStore implements History, StoreState {
   deleteKeys(keys: readonly string[]): void {
     this.begin();
     finishSteps(this.deleteLeaseKeys(0n, keys));
-    this.end();
+    const remainingSteps = this.end();
+    if (remainingSteps !== undefined) finishSteps(remainingSteps);
   }
 
   /**

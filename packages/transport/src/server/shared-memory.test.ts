@@ -31,10 +31,12 @@ test('above the first limit, large messages continue one at a time, and small on
   assert.deepEqual([a.mayGrow(true), b.mayGrow(true), c.mayGrow(true)], [true, false, false]);
   assert.deepEqual([small.mayGrow(false), a.mayGrow(false)], [true, false]);
   a.set(5 * large);
+  a.set(0);
   a.set(2 * large);
   clock.settle();
-  assert.equal(events.length, 0, 'the first client has not given back what it took');
-  a.set(large);
+  assert.equal(b.mayGrow(true), false, 'the first client has not given back what it took');
+  events.length = 0;
+  a.set(0.9 * large);
   clock.settle();
   assert.ok(events.includes('resume b'));
   assert.deepEqual([c.mayGrow(true), b.mayGrow(true), a.mayGrow(true)], [false, true, false]);
@@ -60,12 +62,30 @@ test('a client that keeps its turn for too long loses it', () => {
   assert.deepEqual([slow.mayGrow(true), other.mayGrow(true)], [false, true]);
 });
 
+test('a client with the turn waits for slow readers, and they are disconnected only if it gets nothing for long', () => {
+  const { clock, events, open } = start();
+  const [reader, next] = [open('reader', 7 * large), open('next', large)];
+  for (let i = 0; i < 3; i++) {
+    assert.equal(next.mayGrow(true), false);
+    clock.advance(9000);
+    reader.add(-0.6 * large);
+    clock.settle();
+    assert.equal(next.mayGrow(true), true);
+    next.add(0.6 * large);
+  }
+  assert.deepEqual(new Set(events.splice(0)), new Set(['resume next']));
+  assert.equal(next.mayGrow(true), false);
+  clock.advance(10_200);
+  assert.deepEqual(events, ['disconnect reader', 'resume next']);
+});
+
 test('while the memory is full everybody waits, and the largest client is disconnected if that lasts', () => {
   const { clock, events, open } = start();
   const [largest, other, small] = [open('largest', 7 * large), open('other', 4 * large), open('small', 0)];
   clock.advance(150);
   other.set(2 * large);
   other.set(4 * large);
+  clock.settle();
   assert.equal(small.mayGrow(false), false);
   clock.advance(100);
   assert.deepEqual(events, [], 'the memory has not been full all the time');

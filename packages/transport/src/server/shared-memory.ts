@@ -30,6 +30,16 @@ const checkEveryMs = 100;
 const stallMs = 3000;
 /** A client loses its turn after this time. */
 const turnMs = 5000;
+/** If the client with the turn gets no memory for this time, the clients that hold the most are disconnected. */
+const blockedMs = 10_000;
+
+interface Turn {
+  readonly account: MemoryAccount;
+  /** The bytes of the account at the beginning. */
+  readonly bytes: number;
+  readonly sinceMs: number;
+  allowedMs: number;
+}
 
 /** The bytes that one holder has in a {@link SharedMemory}. */
 export class MemoryAccount {
@@ -82,7 +92,7 @@ export class SharedMemory {
   private readonly accounts = new Set<MemoryAccount>();
   /** The value tells whether the account waits with a started message. Only such an account gets a turn. */
   private waiting = new Map<MemoryAccount, boolean>();
-  private turn: { readonly account: MemoryAccount; readonly bytes: number; readonly sinceMs: number } | undefined;
+  private turn: Turn | undefined;
   private wasFull = false;
   private isResumeScheduled = false;
   private timer: Timer | undefined;
@@ -103,17 +113,20 @@ export class SharedMemory {
   remove(account: MemoryAccount): void {
     this.accounts.delete(account);
     this.waiting.delete(account);
-    if (this.turn?.account === account) this.endTurn();
+    if (this.turn?.account === account) this.passTurn();
     if (this.accounts.size > 0) return;
     this.timer?.cancel();
     this.timer = undefined;
   }
 
   allows(account: MemoryAccount, isStarted: boolean): boolean {
-    if (this.bytes <= this.limits.waitBytes) return true;
+    const { waitBytes, fullBytes } = this.limits;
+    if (this.bytes <= waitBytes || (account.bytes <= smallBytes && this.bytes <= fullBytes)) return true;
     if (isStarted) this.turn ??= this.turnFor(account);
-    const isAllowed = account.bytes <= smallBytes || (isStarted && this.turn?.account === account);
-    if (isAllowed && this.bytes <= this.limits.fullBytes) return true;
+    if (isStarted && this.turn?.account === account && this.hasRoomForTurn) {
+      this.turn.allowedMs = this.clock.nowMs();
+      return true;
+    }
     this.waiting.set(account, isStarted || this.waiting.get(account) === true);
     this.scheduleCheck();
     return false;
@@ -124,35 +137,57 @@ export class SharedMemory {
     this.bytes += bytes;
     const { waitBytes, fullBytes } = this.limits;
     if (bytes > 0 && this.bytes > fullBytes) this.scheduleCheck();
-    if (bytes >= 0) return;
+    if (bytes >= 0 || before <= waitBytes) return;
     if (this.bytes <= fullBytes) this.wasFull = false;
-    if (this.turn?.account === account && account.bytes <= this.turn.bytes) this.endTurn();
-    if (this.waiting.size === 0) return;
     const isFullOver = before > fullBytes && this.bytes <= fullBytes;
-    if (this.bytes <= waitBytes || isFullOver || (account.bytes <= smallBytes && this.waiting.has(account)))
+    const isSmallAgain = account.bytes <= smallBytes && this.waiting.has(account);
+    if (
+      this.bytes <= waitBytes ||
+      isFullOver ||
+      isSmallAgain ||
+      this.isTurnOver ||
+      (this.isTurnWaiting && this.hasRoomForTurn)
+    )
       this.scheduleResume();
   }
 
-  private turnFor(account: MemoryAccount) {
-    return { account, bytes: account.bytes, sinceMs: this.clock.nowMs() };
+  /** The client that has the turn leaves some memory for small messages. */
+  private get hasRoomForTurn(): boolean {
+    return this.bytes <= this.limits.fullBytes - this.limits.waitBytes;
+  }
+
+  private get isTurnWaiting(): boolean {
+    return this.turn !== undefined && this.waiting.get(this.turn.account) === true;
+  }
+
+  private get isTurnOver(): boolean {
+    const { turn } = this;
+    return turn !== undefined && (turn.account.bytes < turn.bytes || this.bytes <= this.limits.waitBytes);
+  }
+
+  private turnFor(account: MemoryAccount): Turn {
+    const nowMs = this.clock.nowMs();
+    return { account, bytes: account.bytes, sinceMs: nowMs, allowedMs: nowMs };
+  }
+
+  private passTurn(): void {
+    this.endTurn();
+    this.scheduleResume();
   }
 
   private endTurn(): void {
     const last = this.turn?.account;
-    this.turn = undefined;
-    for (const [account, isStarted] of this.waiting) {
-      if (!isStarted || account === last) continue;
-      this.turn = this.turnFor(account);
-      break;
-    }
-    if (this.waiting.size > 0) this.scheduleResume();
+    const next = [...this.waiting].find(([account, isStarted]) => isStarted && account !== last);
+    this.turn = next && this.turnFor(next[0]);
   }
 
+  /** The decision comes later, because a complete response is released just before it is counted as unsent. */
   private scheduleResume(): void {
     if (this.isResumeScheduled) return;
     this.isResumeScheduled = true;
     this.clock.defer(() => {
       this.isResumeScheduled = false;
+      if (this.isTurnOver) this.endTurn();
       const { waiting } = this;
       this.waiting = new Map();
       for (const { holder } of waiting.keys()) holder.resume();
@@ -171,14 +206,15 @@ export class SharedMemory {
     for (const account of this.waiting.size > 0 ? this.accounts : []) {
       if (account.bytes > smallBytes && nowMs - account.holder.stalledSinceMs() >= stallMs) this.disconnect(account);
     }
-    if (this.wasFull) {
+    const { turn, isTurnWaiting, limits } = this;
+    const isBlocked = isTurnWaiting && nowMs - (turn?.allowedMs ?? nowMs) >= blockedMs;
+    if (this.wasFull || isBlocked) {
       for (const account of [...this.accounts].sort((a, b) => b.bytes - a.bytes)) {
-        if (this.bytes <= this.limits.fullBytes) break;
+        if (isBlocked ? this.hasRoomForTurn : this.bytes <= limits.fullBytes) break;
         this.disconnect(account);
       }
-    }
-    this.wasFull = this.bytes > this.limits.fullBytes;
-    if (this.turn !== undefined && nowMs - this.turn.sinceMs >= turnMs) this.endTurn();
+    } else if (turn !== undefined && !isTurnWaiting && nowMs - turn.sinceMs >= turnMs) this.passTurn();
+    this.wasFull = this.bytes > limits.fullBytes;
     if (this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
   }
 
