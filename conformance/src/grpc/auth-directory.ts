@@ -92,7 +92,8 @@ async function moveBackAndForth(kind: ServerKind, options: Options, check: Check
     await changeUsers(server);
     const changed = await describe(server);
     check('changed', 'carol', changed.includes('"carol"') ? 'carol' : changed);
-    await moveTo(kind);
+    // The cluster version is 3.7 now, so no older etcd starts on the directory.
+    await moveTo('etcd37');
     check('returned', changed, await describe(server));
   } finally {
     await server.stop();
