@@ -1,6 +1,7 @@
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { runExpensiveRequests } from './expensive-requests.ts';
+import { MANY_KEYS, runManyKeys } from './many-keys.ts';
 import { planPasses } from './plan.ts';
 import { runSmallContainer, SMALL_CONTAINER } from './small-container.ts';
 
@@ -12,8 +13,10 @@ export async function runGuardsSuite(options: Options, report: Report): Promise<
   if (process.platform !== 'linux') return report.missing('guards', 'the suite needs Linux');
   const hasRequests = planPasses(options.seed, options.filter).length > 0;
   const hasContainers = SMALL_CONTAINER.includes(options.filter);
-  if (!hasRequests && !hasContainers) throw new Error(`no kind of request matches "${options.filter}"`);
+  const hasManyKeys = !options.quick && MANY_KEYS.includes(options.filter);
+  if (!hasRequests && !hasContainers && !hasManyKeys) throw new Error(`no kind of request matches "${options.filter}"`);
   const quickEndMs = performance.now() + QUICK_MS;
   if (hasContainers) await report.guard(SMALL_CONTAINER, () => runSmallContainer(options, report));
+  if (hasManyKeys) await report.guard(MANY_KEYS, () => runManyKeys(options, report));
   if (hasRequests) await report.guard('guards', () => runExpensiveRequests(options, report, quickEndMs));
 }

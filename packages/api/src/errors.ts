@@ -137,6 +137,10 @@ const otherErrors = {
     'etcdserver: the request was applied, but its response is too large for this member',
   ),
   TxnReadsTooMuch: row(GrpcStatus.ResourceExhausted, 'etcdserver: the transaction reads the same keys too often'),
+  DeleteTooLarge: row(
+    GrpcStatus.ResourceExhausted,
+    'etcdserver: the member has no memory to delete so many keys at once; delete fewer keys',
+  ),
   MemoryFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the member has no memory for more keys or leases'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),

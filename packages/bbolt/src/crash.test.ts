@@ -59,7 +59,10 @@ async function crashRepeatedly(seed: number, options: DatabaseOptions, mode: Cra
       for (let commits = 0; commits < 12; commits++) {
         const transaction = database.beginWrite();
         next = model.clone();
-        for (let i = nextBelow(random, 120); i >= 0; i--) changeBucket(random, transaction, next);
+        for (let i = nextBelow(random, 120); i >= 0; i--) {
+          changeBucket(random, transaction, next);
+          if (nextBelow(random, 60) === 0) await transaction.spill();
+        }
         await transaction.commit();
         model = next;
       }
@@ -133,6 +136,32 @@ for (const mode of modes) {
     assert.ok(stopped >= 4, `only ${stopped} operations`);
   });
 }
+
+test('spilled changes are invisible to readers, and a rollback frees their pages', async () => {
+  const random = new SeededRandom(5);
+  const database = await Database.open({ disk: new MemoryDisk(), clock }, path, { pageSize: 1024 });
+  let model = new ModelBucket();
+  for (let round = 0; round < 30; round++) {
+    const transaction = database.beginWrite();
+    const next = model.clone();
+    for (let part = 0; part < 3; part++) {
+      for (let i = 0; i < 30; i++) changeBucket(random, transaction, next);
+      await transaction.spill();
+      assertSame(transaction.root(), next);
+      assert.ok(hasContentOf(database, model), `round ${round}`);
+    }
+    const open = await database.check();
+    if (round % 3 === 2) transaction.rollback();
+    else {
+      await transaction.commit();
+      model = next;
+    }
+    assert.ok(hasContentOf(database, model), `round ${round}`);
+    const ended = await database.check();
+    assert.deepEqual([...open.errors, ...open.warnings, ...ended.errors, ...ended.warnings], []);
+  }
+  await database.close();
+});
 
 for (const operation of ['write', 'datasync'] as const) {
   test(`after a failed ${operation} the database rejects writes, and still reads the last commit`, async () => {

@@ -142,8 +142,11 @@ export class Database {
       allocate: (count, txid) => free.allocate(count, txid) || undefined,
       noteAllocation: (id, txid) => free.recordAllocation(id, txid),
       commit: (transaction) => this.finishWrite(transaction, () => this.writeCommit(transaction)),
-      rollback: () => {
+      spill: (transaction) => this.runWrite(transaction, () => this.writeSpill(transaction)),
+      rollback: ({ reused }) => {
         this.writer = undefined;
+        for (let i = 0; i < reused.length; i += 2) free.add(reused[i] as number, reused[i + 1] as number);
+        pager.highWaterMark = this.meta.highWaterMark;
         this.leafBuffers.release();
       },
     };
@@ -318,7 +321,7 @@ export class Database {
       const { meta } = transaction;
       const isListed = meta.freelistId !== undefined;
       const freelist = meta.freelistId === undefined ? undefined : { id: meta.freelistId, slots: this.freelistSlots };
-      const freeIds = this.isReadOnly && !isListed ? undefined : this.freePages.ids();
+      const freeIds = this.isReadOnly && !isListed ? undefined : this.freePages.ids(this.writer?.reused);
       return await checkPages(
         { file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark, freeIds, freelist },
         new Slice(this.clock),
@@ -371,8 +374,13 @@ export class Database {
     await this.pager.file.close();
   }
 
-  /** Ends the write transaction with `write`. If that fails, the content of the file is unknown. */
-  private async finishWrite(transaction: WriteTransaction, write: () => Promise<void>): Promise<void> {
+  /** Ends the write transaction with `write`. */
+  private finishWrite(transaction: WriteTransaction, write: () => Promise<void>): Promise<void> {
+    return this.runWrite(transaction, write, true);
+  }
+
+  /** If `write` fails, the transaction ends and the content of the file is unknown. */
+  private async runWrite(transaction: WriteTransaction, write: () => Promise<void>, isLast = false): Promise<void> {
     assert(transaction === this.writer, 'a transaction commits that is not the writer');
     this.committing = write();
     try {
@@ -382,8 +390,15 @@ export class Database {
       throw this.failedError();
     } finally {
       this.committing = undefined;
-      this.writer = undefined;
+      if (isLast || this.failure !== undefined) this.writer = undefined;
     }
+  }
+
+  private async writeSpill(transaction: WriteTransaction): Promise<void> {
+    const spill = new Spill(transaction, new Slice(this.clock), this.pageBuffers);
+    await spill.root(transaction.root());
+    await writePages(this.pager.file, this.pageSize, spill.pages);
+    this.pagesWritten(spill, transaction.highWaterMark);
   }
 
   /** Writes the new pages and syncs them, then writes the meta page that makes them valid and syncs it. */
@@ -422,14 +437,19 @@ export class Database {
   }
 
   private publish(transaction: WriteTransaction, meta: Meta, freelistSlots: number, spill: Spill): void {
-    const { cache } = this.pager;
     if (meta.highWaterMark < transaction.highWaterMark) {
       this.freePages.removeEnd(meta.highWaterMark, transaction.highWaterMark);
       this.shrinkCount += 1;
     }
     this.meta = meta;
     this.freelistSlots = freelistSlots;
-    this.pager.highWaterMark = meta.highWaterMark;
+    this.pagesWritten(spill, meta.highWaterMark);
+    this.freePages.addPending(transaction.txid, transaction.freed);
+  }
+
+  private pagesWritten(spill: Spill, highWaterMark: number): void {
+    const { cache } = this.pager;
+    this.pager.highWaterMark = highWaterMark;
     for (const { id, bytes } of spill.pages) {
       cache.remove(id);
       // Every search reads the branches, so they are cached now. Leaves are cached when they are read: a bulk load
@@ -438,7 +458,6 @@ export class Database {
     }
     this.pageBuffers.release();
     this.leafBuffers.release();
-    this.freePages.addPending(transaction.txid, transaction.freed);
   }
 
   /**
@@ -454,18 +473,9 @@ export class Database {
     const slots = Math.ceil(freelistBytes(countMax) / this.pageSize);
     const id = transaction.allocate(slots);
     const end = this.highWaterMarkAfter(transaction);
-    const ids = this.freePages.ids().filter((free) => free < end);
-    for (let i = 0; i < transaction.freed.length; i += 2) {
-      const [first, count] = [transaction.freed[i] as number, transaction.freed[i + 1] as number];
-      for (let k = 0; k < count; k++) ids.push(first + k);
-    }
+    const ids = this.freePages.ids(transaction.freed).filter((free) => free < end);
     const bytes = allocateUnsafe(slots * this.pageSize);
-    encodeFreelist(
-      ids.sort((a, b) => a - b),
-      id,
-      slots,
-      bytes,
-    );
+    encodeFreelist(ids, id, slots, bytes);
     spill.pages.push({ id, bytes });
     return { id, slots };
   }

@@ -140,14 +140,15 @@ export class FreePages {
   /**
    * Returns the ids of all free and pending pages in ascending order, which are the content of a stored list of free
    * pages.
+   * @param otherRuns further pages, as pairs of id and count
    */
-  ids(): number[] {
+  ids(otherRuns: readonly number[] = []): number[] {
     const ids: number[] = [];
     for (let word = 0; word < this.words.length; word++) {
       if (this.words[word] === 0) continue;
       for (let id = word * 32; id < word * 32 + 32; id++) if (this.has(id)) ids.push(id);
     }
-    for (const { runs } of this.pending) {
+    for (const runs of [...this.pending.map((batch) => batch.runs), otherRuns]) {
       for (let i = 0; i < runs.length; i += 2) {
         for (let k = 0; k < (runs[i + 1] as number); k++) ids.push((runs[i] as number) + k);
       }

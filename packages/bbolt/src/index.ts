@@ -11,4 +11,4 @@ export { isWorthShrinking, type ShrinkSteps } from './shrink.ts';
 export { Slice } from './slice.ts';
 export { freeInSteps } from './truncate-in-steps.ts';
 export { defaultFillPercent, WriteBucket } from './write-bucket.ts';
-export { WriteTransaction } from './write-transaction.ts';
+export { nodeElementBytes, WriteTransaction } from './write-transaction.ts';

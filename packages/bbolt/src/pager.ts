@@ -10,7 +10,7 @@ export class Pager implements Pages {
   readonly file: DiskFile;
   readonly pageSize: number;
   readonly cache: PageCache;
-  /** The high-water mark of the last committed transaction. */
+  /** The high-water mark of the last commit, or of the pages that the write transaction has spilled. */
   highWaterMark: number;
   isClosed = false;
 

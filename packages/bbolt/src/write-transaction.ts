@@ -4,6 +4,9 @@ import type { Page } from './page.ts';
 import type { SpillOwner } from './spill.ts';
 import { WriteBucket } from './write-bucket.ts';
 
+/** An element of a changed page takes this much memory besides its key and its value. */
+export const nodeElementBytes = 80;
+
 /** The part of the database that a write transaction uses. */
 export interface TransactionOwner {
   readonly pageSize: number;
@@ -12,13 +15,14 @@ export interface TransactionOwner {
   pageToChange(id: number): Page;
   allocate(count: number, txid: number): number | undefined;
   noteAllocation(id: number, txid: number): void;
+  spill(transaction: WriteTransaction): Promise<void>;
   commit(transaction: WriteTransaction): Promise<void>;
   rollback(transaction: WriteTransaction): void;
 }
 
 /**
- * The only transaction that changes the database. Nothing is written to the file before {@link commit}. Reads inside
- * the transaction see its changes, and their results are valid until the transaction ends.
+ * The only transaction that changes the database. No reader sees a change before {@link commit}. Reads inside the
+ * transaction see its changes, and their results are valid until the transaction ends or spills.
  */
 export class WriteTransaction implements SpillOwner {
   readonly txid: number;
@@ -27,8 +31,12 @@ export class WriteTransaction implements SpillOwner {
   highWaterMark: number;
   /** The pages that the transaction no longer uses, as pairs of id and count. */
   readonly freed: number[] = [];
+  /** The free pages that the transaction has taken, as pairs of id and count. */
+  readonly reused: number[] = [];
+  /** Estimates the memory of the pages that the transaction has read to change them, since the last spill. */
+  loadedBytes = 0;
   private readonly owner: TransactionOwner;
-  private readonly rootBucket: WriteBucket;
+  private rootBucket: WriteBucket;
   private state: 'open' | 'committing' | 'over' = 'open';
 
   constructor(owner: TransactionOwner, meta: Meta) {
@@ -61,6 +69,25 @@ export class WriteTransaction implements SpillOwner {
   }
 
   /**
+   * Writes the changed pages to free places of the file, so that they take no memory. The transaction stays open and
+   * atomic. The caller must open its buckets again.
+   * @throws CodedError bbolt/failed
+   */
+  async spill(): Promise<void> {
+    this.checkOpen();
+    this.state = 'committing';
+    try {
+      await this.owner.spill(this);
+    } catch (error) {
+      this.state = 'over';
+      throw error;
+    }
+    this.state = 'open';
+    this.rootBucket = WriteBucket.at(this, this.rootBucket.rootId, this.rootBucket.sequence);
+    this.loadedBytes = 0;
+  }
+
+  /**
    * Writes all changes in time slices, so that the event loop is not blocked for long. The changes are durable when
    * this resolves. The transaction must not be used after the call.
    * @throws CodedError bbolt/failed. After this error, it is unknown whether the changes exist after the file is opened
@@ -90,7 +117,9 @@ export class WriteTransaction implements SpillOwner {
   }
 
   pageToChange(id: number): Page {
-    return this.owner.pageToChange(id);
+    const page = this.owner.pageToChange(id);
+    this.loadedBytes += page.bytes.length + page.count * nodeElementBytes;
+    return page;
   }
 
   free(id: number, count: number): void {
@@ -99,7 +128,10 @@ export class WriteTransaction implements SpillOwner {
 
   allocate(count: number): number {
     const free = this.owner.allocate(count, this.txid);
-    if (free !== undefined) return free;
+    if (free !== undefined) {
+      this.reused.push(free, count);
+      return free;
+    }
     const id = this.highWaterMark;
     this.highWaterMark += count;
     this.owner.noteAllocation(id, this.txid);

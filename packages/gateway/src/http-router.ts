@@ -172,7 +172,7 @@ function withHeaders(response: HttpResponse, extraHeaders: HeaderList): HttpResp
     send: (status, headers, body) => response.send(status, [...extraHeaders, ...headers], body),
     sendPieces: (status, headers, pieces) => response.sendPieces(status, [...extraHeaders, ...headers], pieces),
     begin: (status, headers) => response.begin(status, [...extraHeaders, ...headers]),
-    write: (text) => response.write(text),
+    write: (text, endsLine) => response.write(text, endsLine),
     end: () => response.end(),
     onDrain: (callback) => response.onDrain(callback),
     onClose: (callback) => response.onClose(callback),

@@ -47,8 +47,11 @@ export interface HttpResponse {
   sendPieces(status: number, headers: HeaderList, pieces: readonly Uint8Array[]): void;
   /** Sends the status and the headers. `write` and `end` send the rest. */
   begin(status: number, headers: HeaderList): void;
-  /** Sends the text in any case. After `false` the caller should wait for `onDrain` before it writes more. */
-  write(text: string | Uint8Array): boolean;
+  /**
+   * Sends the text in any case. After `false` the caller should wait for `onDrain` before it writes more.
+   * @param endsLine is false if the next text continues the line
+   */
+  write(text: string | Uint8Array, endsLine?: boolean): boolean;
   end(): void;
   onDrain(callback: () => void): void;
   /** Calls `callback` when the client disconnects before the end of the response, or at once if it already has. */

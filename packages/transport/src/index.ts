@@ -32,6 +32,7 @@ export { localPeer } from './local/local-call.ts';
 export type { LocalCallOptions, LocalClient, LocalUnaryOptions } from './local/local-client.ts';
 export { metadataOf } from './local/local-client.ts';
 export type { LocalStream } from './local/local-stream-call.ts';
+export type { SharedMessage } from './local/message-pipe.ts';
 export { type CallBudget, whenAvailable, whenCapacity } from './server/call-budget.ts';
 export type {
   Call,

@@ -5,7 +5,7 @@ import { withCallerStack } from '../caller-stack.ts';
 import type { Closing } from '../closing.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
-import { CompactedError } from '../errors.ts';
+import { CompactedError, EtcdError } from '../errors.ts';
 import { interruptible, untilEnd } from '../interruptible.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { decodeRangeResponse } from './key-value-spans.ts';
@@ -129,7 +129,15 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     for (;;) {
       if (isPaged) request.limit = Math.min(remaining, pageKeys);
       const sent = caller.send(Range.path, encodeRequest(Range, request), policy, options);
-      const bytes = await (ending === undefined ? sent : untilEnd(sent, ending));
+      let bytes: Uint8Array | undefined;
+      try {
+        bytes = await (ending === undefined ? sent : untilEnd(sent, ending));
+      } catch (error) {
+        const isTooLarge = error instanceof EtcdError && error.symbol === 'ResponseTooLarge';
+        if (!isTooLarge || !isPaged || request.limit <= 1) throw error;
+        pageKeys = Math.ceil(request.limit / pageGrowthMax);
+        continue;
+      }
       if (bytes === undefined) return;
       const response = decodeRangeResponse(bytes);
       const { kvs, more } = response;
@@ -141,7 +149,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
       const next: KeyRange = { key: concatBytes([last.key, zeroByte]), rangeEnd: request.rangeEnd };
       Object.assign(request, next);
       request.revision = this.readRevision;
-      if (options.pageSize === undefined) pageKeys = nextPageKeys(kvs.length, bytes.length);
+      pageKeys = options.pageSize ?? nextPageKeys(kvs.length, bytes.length);
     }
   }
 }

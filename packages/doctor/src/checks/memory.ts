@@ -29,9 +29,10 @@ export function checkMemory({ view, command }: Context): Finding[] {
           step(
             'Restart the members one at a time with a higher memory limit, for their containers or in --memory-limit.',
           ),
+          step('Or delete keys that you do not need:', command(endpoints, 'del --prefix <prefix>')),
           step(
-            'Or delete keys that you do not need. Their memory is free after the next compaction:',
-            command(endpoints, 'del --prefix <prefix>'),
+            'A compaction after the revision of the delete frees their memory. Change any existing key, and compact at the revision of that change:',
+            command(endpoints, 'compaction <revision>'),
           ),
         ],
       },

@@ -13,6 +13,8 @@ export interface GatewayCall {
   /** The JSON text of one request message may have this size. */
   readonly jsonBytesMax: number;
   readonly jsonValuesMax: number;
+  /** The bodies of shared messages that a stream has counted in its budget. */
+  readonly countedBodies: WeakSet<Uint8Array>;
   /** Resolves with an error unless the caller may send long requests. */
   checkCaller(): Promise<GrpcStatusError | undefined>;
 }

@@ -38,6 +38,7 @@ export class JsonGateway {
   private readonly jsonBytesMax: number;
   private readonly options: JsonGatewayOptions;
   private readonly methods = new Map<string, AnyMethod>();
+  private readonly countedBodies = new WeakSet<Uint8Array>();
 
   constructor(client: LocalClient, slices: SliceScheduler, options: JsonGatewayOptions) {
     this.client = client;
@@ -62,11 +63,21 @@ export class JsonGateway {
         sendStatus(response, GrpcStatus.invalidArgument, `invalid grpc-timeout: ${text}`);
         return;
       }
-      const { client, slices, jsonBytesMax } = this;
+      const { client, slices, jsonBytesMax, countedBodies } = this;
       const metadata = metadataOf(request);
       const jsonValuesMax = (this.options.fieldsMax ?? Number.POSITIVE_INFINITY) * valuesPerField;
       const checkCaller = async () => this.options.checkCaller?.(metadata);
-      const call = { method, client, slices, metadata, timeoutMs, jsonBytesMax, jsonValuesMax, checkCaller };
+      const call = {
+        method,
+        client,
+        slices,
+        metadata,
+        timeoutMs,
+        jsonBytesMax,
+        jsonValuesMax,
+        countedBodies,
+        checkCaller,
+      };
       if (method.serverStreaming) serveStream(call, request, response);
       else serveUnary(call, request, response);
     }

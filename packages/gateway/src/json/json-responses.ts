@@ -1,8 +1,8 @@
 import { httpStatusOf, type MessageCodec, toJson } from '@quorate/api';
-import { concatBytes, type SliceScheduler, utf8ToBytes } from '@quorate/base';
+import type { SliceScheduler } from '@quorate/base';
 import { GrpcStatus } from '@quorate/transport';
 import type { HeaderList, HttpResponse } from '../http-types.ts';
-import { jsonPieces } from './sliced-json.ts';
+import { type PieceSink, writeJson } from './sliced-json.ts';
 
 const jsonType = ['Content-Type', 'application/json'] as const;
 
@@ -41,13 +41,13 @@ export function resultLine(type: MessageCodec<object>, bytes: Uint8Array): strin
 }
 
 /** Converts a large message in slices, so that it does not block the event loop. */
-export async function largeResultLine(
+export function writeResultLine(
   type: MessageCodec<object>,
   bytes: Uint8Array,
   slices: SliceScheduler,
-): Promise<Uint8Array> {
-  const pieces = await jsonPieces(type, bytes, slices, escapeLine);
-  return concatBytes([utf8ToBytes('{"result":'), ...pieces, utf8ToBytes('}\n')]);
+  write: PieceSink,
+): Promise<void> {
+  return writeJson(type, bytes, slices, { write, around: ['{"result":', '}\n'], escapeText: escapeLine });
 }
 
 export function errorLine(code: number, message: string): string {

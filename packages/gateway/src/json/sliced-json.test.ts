@@ -11,7 +11,13 @@ import {
   utf8ToBytes,
 } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { jsonPieces, unslicedBytesMax } from './sliced-json.ts';
+import { unslicedBytesMax, writeJson } from './sliced-json.ts';
+
+async function jsonPieces(type: AnyMessageCodec, bytes: Uint8Array, slices: SliceScheduler): Promise<Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  await writeJson(type, bytes, slices, { write: (piece) => void pieces.push(piece) });
+  return pieces;
+}
 
 const { RangeResponse, ResponseHeader, AlarmResponse, WatchResponse, ResponseOp, TxnResponse } = etcdserverpb;
 const { KeyValue, Event } = mvccpb;

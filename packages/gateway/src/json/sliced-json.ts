@@ -28,42 +28,53 @@ interface SplitMessage {
   readonly rest: object;
 }
 
+/** Receives a piece of some ten KiB. The conversion waits for the promise that it returns. */
+export type PieceSink = (piece: Uint8Array, isLast: boolean) => Promise<void> | undefined;
+
+export interface JsonOutput {
+  readonly write: PieceSink;
+  /** The texts before and after the message. */
+  readonly around?: readonly [before: string, after: string];
+  /** Escapes characters of the text. */
+  readonly escapeText?: (text: string) => string;
+}
+
 /**
- * Returns the JSON text of an encoded message in pieces of some ten KiB. The message may be large or have very many
- * messages in it, for example keys. It is converted in slices, so that it does not block the event loop.
- * @param escapeText escapes characters of the text
+ * Writes the JSON text of an encoded message in pieces. The message may be large or have very many messages in it, for
+ * example keys. It is converted in slices, so that it does not block the event loop.
  * @throws DecodeError (as a rejection)
  */
-export async function jsonPieces(
+export async function writeJson(
   type: AnyMessageCodec,
   bytes: Uint8Array,
   slices: SliceScheduler,
-  escapeText: (text: string) => string = (text) => text,
-): Promise<Uint8Array[]> {
-  const writer = new JsonWriter(bytes, slices, await slices.next(), escapeText);
+  output: JsonOutput,
+): Promise<void> {
+  const writer = new JsonWriter(bytes, slices, await slices.next(), output);
   await writer.message(type, 0, bytes.length);
-  return writer.finish();
+  await writer.finish();
 }
 
 class JsonWriter {
   private readonly bytes: Uint8Array;
   private readonly slices: SliceScheduler;
   private slice: Slice;
-  private readonly escapeText: (text: string) => string;
-  private readonly pieces: Uint8Array[] = [];
-  private text = '';
+  private readonly output: JsonOutput;
+  private text: string;
   private workLeft = bytesPerClockCheck;
+  /** It resolves when the output takes further pieces. */
+  private drained: Promise<void> | undefined;
 
-  constructor(bytes: Uint8Array, slices: SliceScheduler, slice: Slice, escapeText: (text: string) => string) {
+  constructor(bytes: Uint8Array, slices: SliceScheduler, slice: Slice, output: JsonOutput) {
     this.bytes = bytes;
     this.slices = slices;
     this.slice = slice;
-    this.escapeText = escapeText;
+    this.output = output;
+    this.text = output.around?.[0] ?? '';
   }
 
-  finish(): Uint8Array[] {
-    this.pieces.push(utf8ToBytes(this.text));
-    return this.pieces;
+  finish(): Promise<void> | undefined {
+    return this.output.write(utf8ToBytes(this.text + (this.output.around?.[1] ?? '')), true) ?? this.drained;
   }
 
   /** Writes the message in `[start, end)`. */
@@ -125,14 +136,15 @@ class JsonWriter {
   }
 
   private append(text: string): void {
-    this.text += this.escapeText(text);
+    this.text += this.output.escapeText?.(text) ?? text;
     if (this.text.length < pieceCharacters) return;
-    this.pieces.push(utf8ToBytes(this.text));
+    this.drained = this.output.write(utf8ToBytes(this.text), false) ?? this.drained;
     this.text = '';
   }
 
   /** Counts the work that was done. Returns true when other work should run first. */
   private countWork(bytes: number): boolean {
+    if (this.drained !== undefined) return true;
     this.workLeft -= bytes;
     if (this.workLeft > 0) return false;
     this.workLeft = bytesPerClockCheck;
@@ -140,6 +152,8 @@ class JsonWriter {
   }
 
   private async nextTurn(): Promise<void> {
+    await this.drained;
+    this.drained = undefined;
     this.slice = await this.slices.next();
   }
 }

@@ -1,18 +1,9 @@
-import { httpStatusOf } from '@quorate/api';
-import {
-  type CallBudget,
-  GrpcStatus,
-  GrpcStatusError,
-  type LocalStream,
-  whenAvailable,
-  whenCapacity,
-} from '@quorate/transport';
+import { type CallBudget, GrpcStatusError, type LocalStream, whenAvailable, whenCapacity } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { parseRequest } from './json-requests.ts';
-import { errorHeaders, errorLine, largeResultLine, messageHeaders, resultLine } from './json-responses.ts';
-import { unslicedBytesMax } from './sliced-json.ts';
-import { readRequest, sizeFactor } from './unary-exchange.ts';
+import { ResponseLines } from './response-lines.ts';
+import { readRequest } from './unary-exchange.ts';
 import { ValueSplitter } from './value-splitter.ts';
 
 /** A frame of a WebSocket can have a hundred thousand requests. */
@@ -52,67 +43,16 @@ function splitBudget(budget: CallBudget | undefined): [CallBudget, CallBudget] {
 
 /** Opens the call and sends its messages or its error as the response. Returns undefined if it fails at once. */
 function openStream(call: GatewayCall, response: HttpResponse, budget: CallBudget): LocalStream | undefined {
-  const { method, client, slices, metadata, timeoutMs } = call;
-  const lines = new ResponseLines(response);
-  let stream: LocalStream;
+  const { method, client, metadata, timeoutMs } = call;
+  const lines = new ResponseLines(call, response, budget);
   try {
-    stream = client.stream(method.path, { metadata, timeoutMs });
+    const stream = client.stream(method.path, { metadata, timeoutMs });
+    lines.follow(stream);
+    return stream;
   } catch (error) {
     if (!(error instanceof GrpcStatusError)) throw error;
     lines.end(error.code, error.details);
     return undefined;
-  }
-  const resume = () => {
-    budget.reserve(0);
-    stream.resume();
-  };
-  stream.onMessage((message) => {
-    if (message.length <= unslicedBytesMax) {
-      if (!lines.write(resultLine(method.response, message))) stream.pause();
-      return;
-    }
-    stream.pause();
-    budget.reserve(message.length);
-    budget.whenAvailable(() => {
-      budget.reserve(message.length * sizeFactor);
-      largeResultLine(method.response, message, slices).then(
-        (line) => {
-          budget.reserve(line.length);
-          if (lines.write(line)) resume();
-        },
-        () => stream.cancel(),
-      );
-    });
-  });
-  stream.onEnd(({ code, message }) => lines.end(code, message));
-  response.onDrain(resume);
-  response.onClose(() => stream.cancel());
-  return stream;
-}
-
-/** Sends the lines of a response. The first line also sends the headers. */
-class ResponseLines {
-  private readonly response: HttpResponse;
-  private headersSent = false;
-
-  constructor(response: HttpResponse) {
-    this.response = response;
-  }
-
-  write(line: string | Uint8Array): boolean {
-    if (!this.headersSent) this.response.begin(200, messageHeaders);
-    this.headersSent = true;
-    return this.response.write(line);
-  }
-
-  end(code: number, message: string): void {
-    if (code !== GrpcStatus.ok) {
-      if (!this.headersSent) this.response.begin(httpStatusOf(code), errorHeaders(code, message));
-      this.response.write(errorLine(code, message));
-    } else if (!this.headersSent) {
-      this.response.begin(200, []);
-    }
-    this.response.end();
   }
 }
 

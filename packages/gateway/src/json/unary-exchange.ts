@@ -12,10 +12,10 @@ import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { type ParsedRequest, parseRequest } from './json-requests.ts';
 import { messageHeaders, sendStatus } from './json-responses.ts';
-import { jsonPieces, unslicedBytesMax } from './sliced-json.ts';
+import { unslicedBytesMax, writeJson } from './sliced-json.ts';
 
 /** A response is in memory as the chunks of its handler, as one message, and as JSON. */
-export const sizeFactor = 3;
+const sizeFactor = 3;
 
 /** Reads the request message in a body. If the body is invalid, it sends an error instead. */
 export function readRequest(
@@ -94,8 +94,17 @@ async function callMethod(
     if (method.isJson) response.send(200, messageHeaders, reply);
     else if (reply.length > unslicedBytesMax) {
       response.budget?.reserve(reply.length * sizeFactor);
-      const pieces = await jsonPieces(responseType, reply, call.slices);
-      response.budget?.reserve(pieces.reduce((sum, piece) => sum + piece.length, 0));
+      const pieces: Uint8Array[] = [];
+      let bytes = 0;
+      const write = (piece: Uint8Array) => {
+        pieces.push(piece);
+        bytes += piece.length;
+        // The JSON of short keys is several times as long as their message.
+        response.budget?.reserve(Math.max(reply.length * sizeFactor, reply.length + bytes));
+        return undefined;
+      };
+      await writeJson(responseType, reply, call.slices, { write });
+      response.budget?.reserve(bytes);
       response.sendPieces(200, messageHeaders, pieces);
     } else {
       response.send(200, messageHeaders, JSON.stringify(toJson(responseType, responseType.decode(reply))));

@@ -24,8 +24,10 @@ export interface MemoryBudget {
   readonly pendingBytes: number;
   /** The applied entries that stay in memory for slow followers. */
   readonly logBytes: number;
-  /** The entries since the last snapshot, which a start reads into memory. */
+  /** The entries between two snapshots. */
   readonly snapshotEveryBytes: number;
+  /** The entries that a start keeps in memory. */
+  readonly startLogBytes: number;
   /** The entries that are not synced, or wait for a snapshot to be installed, or for an acknowledgement. */
   readonly entriesInFlightBytes: number;
   /** The writes that wait for their turn, or for Raft. */
@@ -79,6 +81,7 @@ export function memoryBudgetOf(config: {
     pendingBytes,
     logBytes,
     snapshotEveryBytes: share(5, 256 * mebibyte),
+    startLogBytes: share(5),
     entriesInFlightBytes: Math.max(share(24), 2 * messageBytes),
     waitingWritesBytes: Math.max(share(8), 4 * messageBytes),
     waitingCalls: share(4 * kibibyte, 100_000),
@@ -97,6 +100,11 @@ export function memoryBudgetOf(config: {
     semiSpaceBytes: powerOfTwoBelow(share(40, 32 * mebibyte)),
     heapBytes: Math.floor(usable * 0.8),
   };
+}
+
+/** Returns the memory that one delete may take: what the index leaves, but always enough to make the index smaller. */
+export function deleteBytesMax(budget: MemoryBudget, usedIndexBytes: number): number {
+  return Math.max(budget.indexBytes - usedIndexBytes, 0) + budget.indexBytes / 6;
 }
 
 const powerOfTwoBelow = (value: number): number => 2 ** Math.floor(Math.log2(value));

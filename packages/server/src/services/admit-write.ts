@@ -1,7 +1,8 @@
-import { etcdserverpb } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import { estimateWrite, type MvccStore } from '@quorate/state-machine';
 import type { UnaryCall } from '@quorate/transport';
+import { deleteBytesMax } from '../config/memory-budget.ts';
 import { responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
@@ -55,9 +56,13 @@ export function admitWrite(
     failCall(call, denial);
     return false;
   }
-  const { keys, scans, readBytes, responseBytes, isExcessive } = estimateWrite(store, request);
-  if (isExcessive || responseBytes > responseBytesMax(call, member)) {
-    failCall(call, isExcessive ? 'TxnReadsTooMuch' : 'ResponseTooLarge');
+  const { keys, scans, readBytes, responseBytes, deleteBytes, isExcessive } = estimateWrite(store, request);
+  let refusal: ErrorSymbol | undefined;
+  if (isExcessive) refusal = 'TxnReadsTooMuch';
+  else if (responseBytes > responseBytesMax(call, member)) refusal = 'ResponseTooLarge';
+  else if (deleteBytes > 0 && deleteBytes > deleteBytesMax(member.memory, store.indexBytes)) refusal = 'DeleteTooLarge';
+  if (refusal !== undefined) {
+    failCall(call, refusal);
     return false;
   }
   // The writes that are applied before this one may add keys to its ranges, as the waiters for a lock do.

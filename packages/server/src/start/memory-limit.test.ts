@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { on } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
+import { bytes, connect } from '@quorate/client';
+import { WebSocket } from 'ws';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -112,4 +115,54 @@ test('a member warns of a large key index, refuses new keys at its limit, and ac
     'the key index has used up its memory; refusing new keys',
     'the key index has enough memory again',
   ]);
+});
+
+test('the client reads smaller pages when large values follow small ones', async (t) => {
+  const { member } = await startWithValues(t, 12);
+  const client = connect(member.clientUrls[0] as string);
+  t.after(() => client.close());
+  for (let i = 0; i < 10; i++) await client.put(`a${i}`, '');
+  for (const pageSize of [undefined, 100])
+    assert.equal((await client.withValues(bytes).range({ prefix: '' }, { pageSize }).toArray()).length, 22);
+});
+
+test('a delete for whose keys there is no memory is refused, and its halves are applied', async (t) => {
+  const { client } = await startWithClient(t, { memoryLimit: '128MiB' });
+  const keyAt = (i: number) => utf8ToBytes(`k${String(i).padStart(4, '0')}`.padEnd(4000, '.'));
+  for (let first = 0; first < 3600; first += 100) {
+    const puts = Array.from({ length: 100 }, (_, i) => PutRequest.create({ key: keyAt(first + i) }));
+    await call(client, Txn, { success: puts.map((requestPut) => RequestOp.create({ requestPut })) });
+  }
+  await assert.rejects(call(client, DeleteRange, all), { details: errors.DeleteTooLarge.message });
+  assert.equal((await call(client, DeleteRange, { ...all, key: keyAt(1800) })).deleted, 1800);
+  assert.equal((await call(client, DeleteRange, all)).deleted, 1800);
+});
+
+test('JSON watchers that share a long response take turns, and each gets it as one line', async (t) => {
+  const { member, client, post } = await startWithValues(t, 4);
+  const request = JSON.stringify({ create_request: { key: btoa('k'), range_end: btoa('l'), prev_kv: true } });
+  const overHttp = async function* () {
+    let text = '';
+    for await (const chunk of (await post('/v3/watch', request)).body ?? []) {
+      text += Buffer.from(chunk).toString();
+      if (!text.endsWith('\n')) continue;
+      yield text;
+      text = '';
+    }
+  };
+  const overWebSocket = async function* () {
+    const socket = new WebSocket(`${member.clientUrls[0]}/v3/watch`).on('open', () => socket.send(request));
+    t.after(() => socket.terminate());
+    for await (const [message] of on(socket, 'message')) yield String(message);
+  };
+  const watchers = Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? overHttp() : overWebSocket()));
+  const nextResults = () =>
+    Promise.all(watchers.map(async (lines) => JSON.parse((await lines.next()).value ?? '').result));
+  await nextResults();
+  await call(client, DeleteRange, all);
+  for (const { events } of await nextResults()) {
+    const lengths = events.map((event: { prev_kv: { value: string } }) => atob(event.prev_kv.value).length);
+    assert.deepEqual(lengths, new Array(4).fill(mebibyte));
+  }
+  for (const lines of watchers) await lines.return();
 });

@@ -58,8 +58,8 @@ export const durability = [
     edits: [
       edit(
         'apply/applier.js',
-        'const result = this.put(putEntry.call);\n            this.advance(entry.index, entry.term);',
-        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call);',
+        'const result = this.put(putEntry.call);\n            this.hadValidText = true;\n            this.advance(entry.index, entry.term);',
+        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call);\n            this.hadValidText = true;',
       ),
       edit(
         'apply/applier.js',

@@ -4,7 +4,7 @@ export { autopilotIdentity } from './autopilot-identity.ts';
 export { type Divergence, divergenceBy } from './divergence.ts';
 export { EntryChecks } from './entry-checks.ts';
 export { invalidTextsIn } from './invalid-texts.ts';
-export { applyMembershipEntry } from './membership-entry.ts';
+export { applyMembershipEntry, mayChangeMembership } from './membership-entry.ts';
 export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
 export { entriesAfter, entriesInDoubt, rewindToIndex } from './rewind.ts';
 export { readShortLength } from './short-length.ts';

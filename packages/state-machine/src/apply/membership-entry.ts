@@ -21,6 +21,11 @@ export function applyMembershipEntry(data: Uint8Array, membership: MembershipSta
   }
 }
 
+/** Returns false if {@link applyMembershipEntry} ignores the entry. */
+export function mayChangeMembership(data: Uint8Array): boolean {
+  return readV2Request(data) !== undefined || isAboutMembership(data);
+}
+
 /**
  * Applies a request to the membership.
  * @returns false when the request does not concern the membership

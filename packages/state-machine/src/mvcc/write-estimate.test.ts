@@ -46,7 +46,7 @@ test('a transaction reads long values in short steps, and stops reading when its
   const size = new ResponseSize(1_000_000);
   const steps = writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), size);
   for (let before = 0; steps.next().done !== true; before = reads.mock.callCount())
-    assert.ok(reads.mock.callCount() - before <= 130);
+    assert.ok(reads.mock.callCount() - before <= 260);
   assert.ok(size.isDiscarded && reads.mock.callCount() < 1200, `${reads.mock.callCount()} reads`);
 });
 

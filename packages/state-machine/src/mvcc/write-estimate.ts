@@ -16,6 +16,8 @@ export interface WriteEstimate {
   readonly readBytes: number;
   /** The size of the larger response. */
   readonly responseBytes: number;
+  /** The memory that its deletes need until they are in the database file. */
+  readonly deleteBytes: number;
   /** It reads the store several times over, which no client needs. */
   readonly isExcessive: boolean;
 }
@@ -31,6 +33,8 @@ const spareKeys = 200_000;
 const spareBytes = 200_000_000;
 /** The size of a key-value without its key and its value. */
 const metadataBytes = 32;
+/** A deleted key needs this much besides its bytes: for its tombstone, and for its last revision in the index. */
+const deletedKeyBytes = 100;
 
 interface Keys {
   readonly key: Uint8Array;
@@ -42,6 +46,7 @@ interface Use {
   /** It reads all values, to compare or sort them. */
   readonly readsValues?: boolean;
   readonly returns?: 'keys' | 'values' | undefined;
+  readonly deletes?: boolean;
   /** It returns at most this many keys. */
   readonly limit?: number;
   /** It visits no keys after the limit. */
@@ -60,13 +65,19 @@ export function estimateWrite(store: MvccStore, request: etcdserverpb.TxnRequest
   const readBytes = estimator.readBytes + overlapOf(longValueRanges) * storeBytes;
   const isExcessive =
     keys > passesMax.keys * keyCount + spareKeys || readBytes > passesMax.bytes * storeBytes + spareBytes;
-  return { keys, scans: estimator.scans, readBytes: readBytes + responseBytes, responseBytes, isExcessive };
+  // No key is deleted twice.
+  const deleteBytes = estimator.deleteBytes * Math.min(1, liveCount / Math.max(estimator.deletedKeys, 1));
+  const { scans } = estimator;
+  return { keys, scans, readBytes: readBytes + responseBytes, responseBytes, deleteBytes, isExcessive };
 }
 
 class Estimator {
   keys = 0;
   scans = 0;
   readBytes = 0;
+  /** These fields count only the deletes of long ranges. */
+  deletedKeys = 0;
+  deleteBytes = 0;
   /** The ranges that are not counted exactly, and those of them whose values are all read. */
   readonly longRanges: Keys[] = [];
   readonly longValueRanges: Keys[] = [];
@@ -91,7 +102,10 @@ class Estimator {
       if (requestRange !== undefined) bytes += this.range(requestRange);
       else if (requestTxn !== undefined) bytes += this.txn(requestTxn);
       else if (requestDeleteRange !== undefined)
-        bytes += this.visit(requestDeleteRange, { returns: requestDeleteRange.prevKv ? 'values' : undefined });
+        bytes += this.visit(requestDeleteRange, {
+          deletes: true,
+          returns: requestDeleteRange.prevKv ? 'values' : undefined,
+        });
       else if (requestPut !== undefined && (requestPut.prevKv || requestPut.ignoreValue))
         bytes += this.single(requestPut.key, { readsValues: true, returns: requestPut.prevKv ? 'values' : undefined });
     }
@@ -127,9 +141,11 @@ class Estimator {
     let visited = 0;
     let live = 0;
     let valueBytes = 0;
+    let keyBytes = 0;
     let returnedBytes = 0;
     index.scan(keys.key, end, (id) => {
       if (++visited > visitedMax) return false;
+      if (use.deletes === true) keyBytes += index.keyLength(id);
       if (!index.isLive(id)) return true;
       const bytes = superseded.liveBytes(id);
       valueBytes += bytes;
@@ -144,6 +160,10 @@ class Estimator {
     const count = index.countLive(keys.key, end);
     this.keys += Math.max(visited, endsAtLimit ? Math.min(count, limit) : count);
     this.longRanges.push(keys);
+    if (use.deletes === true) {
+      this.deletedKeys += count;
+      this.deleteBytes += count * (keyBytes / visitedMax + deletedKeyBytes);
+    }
     if (readsValues) this.longValueRanges.push(keys);
     if (returns === undefined || live === 0) return 0;
     const bytes = (returnedBytes / Math.min(live, limit)) * Math.min(count, limit);

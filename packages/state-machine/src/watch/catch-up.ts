@@ -17,8 +17,8 @@ export interface CatchUpHost {
   becomeBlocked(watcher: Watcher, nextRevision: number): void;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
-  /** The events of the next revision are too large. The host cancels the watcher, and so removes it from catch-up. */
-  becomeTooLarge(watcher: Watcher): void;
+  /** The events of the revision are too large. The host cancels the watcher, and so removes it from catch-up. */
+  becomeTooLarge(watcher: Watcher, revision: number): void;
 }
 
 export interface CatchUpOptions {
@@ -295,7 +295,7 @@ export class CatchUp {
       // Each group has a copy of its own, so the limit is for all groups together.
       if (scanBytes + group.longBytes <= this.options.revisionBytesMax) scanBytes += group.longBytes;
       else if (group.longBytes > this.options.revisionBytesMax) {
-        for (const watcher of [...group.watchers]) this.host.becomeTooLarge(watcher);
+        for (const watcher of [...group.watchers]) this.host.becomeTooLarge(watcher, scan.cursor);
       } else this.postpone(scan, group);
     }
     this.checkClock();

@@ -257,8 +257,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     watcher.stream.sendCompacted(watcher, this.currentHistory.compactRevision);
   }
 
-  becomeTooLarge(watcher: Watcher): void {
-    watcher.stream.cancel(watcher.id, watchCancelReason.tooLarge);
+  becomeTooLarge(watcher: Watcher, revision: number): void {
+    // Go clients ignore the reason. After a compaction all clients read the keys again and watch a later revision.
+    watcher.stream.cancel(watcher.id, watchCancelReason.tooLarge, revision + 1);
   }
 
   private startCatchUp(watcher: Watcher): void {

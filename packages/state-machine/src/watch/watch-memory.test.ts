@@ -50,4 +50,5 @@ test('watchers of a large revision take turns, and one whose events alone exceed
     watches.map(({ responses }) => responses.slice(1).map(({ events, cancelReason }) => cancelReason || events.length)),
     [[8, 1], [7, 1], [6, 1], [watchCancelReason.tooLarge]],
   );
+  assert.equal(watches[3]?.responses.at(-1)?.compactRevision, startRevision + 1);
 });

@@ -181,12 +181,12 @@ export class WatchStream {
   }
 
   /** @param cancelReason is empty if the client has asked for the cancellation */
-  cancel(watchId: WatchId, cancelReason = ''): boolean {
+  cancel(watchId: WatchId, cancelReason = '', compactRevision = 0): boolean {
     const watcher = this.watchers.get(watchId);
     if (watcher === undefined) return !this.isBacklogged;
     this.watchers.delete(watchId);
     this.hub.unregister(watcher);
-    this.control(this.hub.history.currentRevision, watchId, { canceled: true, cancelReason });
+    this.control(this.hub.history.currentRevision, watchId, { canceled: true, cancelReason, compactRevision });
     return !this.isBacklogged;
   }
 

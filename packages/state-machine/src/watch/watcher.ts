@@ -9,7 +9,7 @@ export interface WatcherStream {
   syncedCount: number;
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
-  cancel(watchId: WatchId, cancelReason: string): boolean;
+  cancel(watchId: WatchId, cancelReason: string, compactRevision: number): boolean;
   sendCompacted(watcher: Watcher, compactRevision: number): void;
 }
 

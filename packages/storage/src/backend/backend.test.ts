@@ -86,7 +86,9 @@ class BackendAndModel {
   private transaction(): void {
     this.main += 1;
     const changes = 1 + nextBelow(this.random, 3);
-    for (let sub = 0; sub < changes; sub++) {
+    // The last changes of a long transaction are packed.
+    const first = nextBelow(this.random, 4) === 0 ? 1023 : 0;
+    for (let sub = first; sub < first + changes; sub++) {
       const revision = { main: this.main, sub, tombstone: nextBelow(this.random, 5) === 0 };
       const value = bytes(`${revision.main}-${sub}`.padEnd(nextBelow(this.random, 300), '.'));
       this.live.push(revision);

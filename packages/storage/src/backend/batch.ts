@@ -1,4 +1,5 @@
 import { bucketNames, type PlainBucketId } from './bucket-id.ts';
+import { PackedValues } from './packed-values.ts';
 import { RevisionRun, revisionCode } from './revision-run.ts';
 import { RevisionSet } from './revision-set.ts';
 
@@ -7,7 +8,7 @@ const operationBytes = 64;
 
 /** Writes that are not yet committed. The value null marks a deleted key. */
 export class Batch {
-  readonly revisions = new RevisionRun();
+  readonly revisions = new RevisionRun(new PackedValues());
   readonly deletedRevisions = new RevisionSet();
   readonly plain: readonly Map<string, Uint8Array | null>[] = bucketNames.map(() => new Map());
   operations = 0;

@@ -332,7 +332,7 @@ class BboltBackend implements Backend {
       const startMs = this.clock.nowMs();
       const transaction = this.database.beginWrite();
       try {
-        await writeBatch(transaction, batch, new Slice(this.clock));
+        await writeBatch(transaction, batch, new Slice(this.clock), this.pendingBytesMax);
         await this.whenLogDurable?.();
         await transaction.commit();
       } finally {

@@ -53,11 +53,11 @@ export class MemoryContent implements BackendReader {
   }
 
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {
-    const { mains, codes, values } = this.revisions;
-    for (let i = this.revisions.lowerBound(fromMain, revisionCode(fromSub, false)); i < values.length; i++) {
+    const { mains, codes, length } = this.revisions;
+    for (let i = this.revisions.lowerBound(fromMain, revisionCode(fromSub, false)); i < length; i++) {
       const main = mains[i] as number;
       if (main >= toMain) return;
-      const value = values[i];
+      const value = this.revisions.valueAt(i);
       const code = codes[i] as number;
       if (value !== undefined && visit(main, code >>> 1, (code & 1) === 1, value) === false) return;
     }

@@ -42,7 +42,7 @@ export function rangeMergedRevisions(
       ? undefined
       : layer === 0
         ? walk.value
-        : batches[layer - 1]?.revisions.values[positions[layer - 1] as number];
+        : batches[layer - 1]?.revisions.valueAt(positions[layer - 1] as number);
     if (value !== undefined && visit(main, code >>> 1, (code & 1) === 1, value) === false) return;
     if (walk.isValid && walk.main === main && walk.code === code) walk.next();
     for (let i = 0; i < batches.length; i++) {

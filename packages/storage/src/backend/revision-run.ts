@@ -1,6 +1,9 @@
 import { assert } from '@quorate/base';
+import { type PackedValues, packedBytesMax } from './packed-values.ts';
 
 const initialCapacity = 64;
+/** Records from this sub-revision on are packed: only a delete of very many keys has them. */
+const packedSubMin = 1024;
 
 /**
  * Combines kind and sub-revision into a number with the order of the keys: a tombstone's key is the same key with a 't'
@@ -18,10 +21,17 @@ export class RevisionRun {
   mains = new Float64Array(initialCapacity);
   /** See {@link revisionCode}. */
   codes = new Int32Array(initialCapacity);
-  values: (Uint8Array | undefined)[] = [];
+  /** A number is a place in {@link packed}. */
+  private values: (Uint8Array | number | undefined)[] = [];
+  private readonly packed: PackedValues | undefined;
   /** Counts the bytes of all values. */
   valueBytes = 0;
   holes = 0;
+
+  /** @param packed saves memory in a run that does not live long. It never frees the memory of a removed record. */
+  constructor(packed?: PackedValues) {
+    this.packed = packed;
+  }
 
   /** Counts all positions, including the holes. */
   get length(): number {
@@ -34,7 +44,12 @@ export class RevisionRun {
 
   get(main: number, code: number): Uint8Array | undefined {
     const at = this.indexOf(main, code);
-    return at < 0 ? undefined : this.values[at];
+    return at < 0 ? undefined : this.valueAt(at);
+  }
+
+  valueAt(position: number): Uint8Array | undefined {
+    const value = this.values[position];
+    return typeof value === 'number' ? this.packed?.get(value) : value;
   }
 
   put(main: number, code: number, value: Uint8Array): void {
@@ -50,7 +65,8 @@ export class RevisionRun {
       this.reserve(length + 1);
       this.mains[length] = main;
       this.codes[length] = code;
-      this.values.push(value);
+      const isPacked = code >= packedSubMin * 2 && value.length <= packedBytesMax && this.packed !== undefined;
+      this.values.push(isPacked ? this.packed.add(value) : value);
       return;
     }
     this.insert(main, code, value);
@@ -59,7 +75,7 @@ export class RevisionRun {
   /** @returns whether the record existed. */
   remove(main: number, code: number): boolean {
     const at = this.indexOf(main, code);
-    const value = at < 0 ? undefined : this.values[at];
+    const value = at < 0 ? undefined : this.valueAt(at);
     if (value === undefined) return false;
     this.values[at] = undefined;
     this.holes += 1;
@@ -99,7 +115,7 @@ export class RevisionRun {
 
   /** Returns a copy that shares the values. */
   clone(): RevisionRun {
-    const copy = new RevisionRun();
+    const copy = new RevisionRun(this.packed);
     copy.mains = this.mains.slice();
     copy.codes = this.codes.slice();
     copy.values = this.values.slice();
@@ -123,7 +139,7 @@ export class RevisionRun {
     const at = this.lowerBound(main, code);
     const length = this.values.length;
     if (at < length && this.mains[at] === main && this.codes[at] === code) {
-      const previous = this.values[at];
+      const previous = this.valueAt(at);
       if (previous === undefined) this.holes -= 1;
       else this.valueBytes -= previous.length;
       this.values[at] = value;

@@ -1,5 +1,5 @@
 import { allocateUnsafe, latin1ToBytes, writeUint64BE } from '@quorate/base';
-import type { Slice, WriteBucket, WriteTransaction } from '@quorate/bbolt';
+import { nodeElementBytes, type Slice, type WriteBucket, type WriteTransaction } from '@quorate/bbolt';
 import type { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import { compareLatin1 } from './plain-bucket.ts';
@@ -8,37 +8,72 @@ import { tombstoneKeyBytes, writeRevisionKey } from './revision-key.ts';
 /** The keys of bucket `key` only grow, so that full pages waste nothing. */
 const keyFillPercent = 0.9;
 
-/** Writes all changes of a closed batch into the transaction, in slices, and creates missing buckets. */
-export async function writeBatch(transaction: WriteTransaction, batch: Batch, slice: Slice): Promise<void> {
+/** A put needs an element, a view of its value, and its place in the new page. */
+const putExtraBytes = nodeElementBytes + 160;
+/** The keys of this many records share one buffer: an object for each key would cost more than its bytes. */
+const keysPerBuffer = 4096;
+
+/**
+ * Writes all changes of a closed batch into the transaction, in slices, and creates missing buckets.
+ * @param bytesMax the transaction spills when its changed pages take more memory
+ */
+export async function writeBatch(
+  transaction: WriteTransaction,
+  batch: Batch,
+  slice: Slice,
+  bytesMax = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  await writeRevisions(transaction, batch, slice, bytesMax);
   const buckets = bucketNameBytes.map((name) => transaction.createBucketIfMissing(name));
-  const keyBucket = buckets[BucketId.key] as WriteBucket;
-  keyBucket.fillPercent = keyFillPercent;
-  await writeRevisions(keyBucket, batch, slice);
   for (let id = 0; id < buckets.length; id++) {
     if (id !== BucketId.key) await writePlain(buckets[id] as WriteBucket, batch.of(id as PlainBucketId), slice);
   }
   writeConsistentIndex(buckets[BucketId.meta] as WriteBucket, batch);
 }
 
-async function writeRevisions(bucket: WriteBucket, batch: Batch, slice: Slice): Promise<void> {
-  const scratch = new Uint8Array(tombstoneKeyBytes);
+function openKeyBucket(transaction: WriteTransaction): WriteBucket {
+  const bucket = transaction.createBucketIfMissing(bucketNameBytes[BucketId.key] as Uint8Array);
+  bucket.fillPercent = keyFillPercent;
+  return bucket;
+}
+
+async function writeRevisions(
+  transaction: WriteTransaction,
+  batch: Batch,
+  slice: Slice,
+  bytesMax: number,
+): Promise<void> {
+  let bucket = openKeyBucket(transaction);
+  let putBytes = 0;
+  const isFull = () => transaction.loadedBytes + putBytes > bytesMax;
+  const spill = async () => {
+    await transaction.spill();
+    bucket = openKeyBucket(transaction);
+    putBytes = 0;
+  };
+  let keys: Uint8Array = new Uint8Array(tombstoneKeyBytes);
   const deleted = batch.deletedRevisions.sorted();
   for (let i = 0; i < deleted.length; i += 2) {
+    if (isFull()) await spill();
     const code = deleted[i + 1] as number;
-    bucket.deleteSpan(scratch, 0, writeRevisionKey(scratch, 0, deleted[i] as number, code >>> 1, (code & 1) === 1));
+    bucket.deleteSpan(keys, 0, writeRevisionKey(keys, 0, deleted[i] as number, code >>> 1, (code & 1) === 1));
     if (slice.spent()) await slice.rest();
   }
-  const { mains, codes, values, live } = batch.revisions;
-  // All keys share one buffer: an object for each key would cost more than its bytes.
-  const keys = allocateUnsafe(live * tombstoneKeyBytes);
-  let position = 0;
-  for (let i = 0; i < values.length; i++) {
-    const value = values[i];
+  const { revisions } = batch;
+  let position = keys.length;
+  for (let i = 0; i < revisions.length; i++) {
+    const value = revisions.valueAt(i);
     if (value === undefined) continue;
-    const code = codes[i] as number;
-    const length = writeRevisionKey(keys, position, mains[i] as number, code >>> 1, (code & 1) === 1);
+    if (isFull()) await spill();
+    if (position + tombstoneKeyBytes > keys.length) {
+      keys = allocateUnsafe(Math.min(revisions.length - i, keysPerBuffer) * tombstoneKeyBytes);
+      position = 0;
+    }
+    const code = revisions.codes[i] as number;
+    const length = writeRevisionKey(keys, position, revisions.mains[i] as number, code >>> 1, (code & 1) === 1);
     bucket.putSpan(keys, position, length, value);
     position += length;
+    putBytes += value.length + putExtraBytes;
     if (slice.spent()) await slice.rest();
   }
 }

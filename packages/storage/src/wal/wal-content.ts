@@ -19,7 +19,26 @@ export interface WalContent {
   readonly entries: Entry[];
   /** Tells whether the log has a record of the requested snapshot. */
   readonly snapshotFound: boolean;
+  /** Describes the entries between the snapshot and {@link entries}, if a {@link ReadWindow} has skipped any. */
+  readonly skipped?: SkippedEntries | undefined;
 }
+
+/** Limits the memory for a long log. The reader skips its oldest entries, as far as they are committed and applied. */
+export interface ReadWindow {
+  readonly bytesMax: number;
+  readonly appliedIndex: number;
+  /** Tells whether the caller needs a copy of a skipped entry. */
+  readonly keeps: (entry: Entry) => boolean;
+}
+
+export interface SkippedEntries {
+  readonly last: { readonly index: number; readonly term: number };
+  readonly kept: readonly Entry[];
+}
+
+/** An entry takes this much memory besides its data. */
+const entryExtraBytes = 160;
+const memoryOf = (entry: Entry): number => entry.data.length + entryExtraBytes;
 
 /** Collects the records after one snapshot. An entry replaces all earlier entries with the same or a higher index. */
 export class ContentCollector implements WalContent {
@@ -29,10 +48,20 @@ export class ContentCollector implements WalContent {
   snapshotFound = false;
   /** The index of the last entry or snapshot record. */
   lastIndex = 0;
+  skipped: { last: SkippedEntries['last']; readonly kept: Entry[] } | undefined;
   private readonly snapshot: WalSnapshot;
+  private readonly window: ReadWindow | undefined;
+  /** The memory of the entries that were added since the last skip. */
+  private addedBytes = 0;
 
-  constructor(snapshot: WalSnapshot) {
+  constructor(snapshot: WalSnapshot, window?: ReadWindow) {
     this.snapshot = snapshot;
+    this.window = window;
+  }
+
+  /** The index before the first of the entries. */
+  get baseIndex(): number {
+    return (this.skipped?.last ?? this.snapshot).index;
   }
 
   /** @throws WalError when the record contradicts others. */
@@ -43,6 +72,7 @@ export class ContentCollector implements WalContent {
         break;
       case RecordType.state:
         this.hardState = decodeHardState(dataOf(view));
+        if (this.window !== undefined && this.addedBytes > this.window.bytesMax / 4) this.skip(this.window);
         break;
       case RecordType.metadata:
         this.addMetadata(dataOf(view));
@@ -59,16 +89,37 @@ export class ContentCollector implements WalContent {
 
   private addEntry(entry: Entry): void {
     const { entries } = this;
-    const offset = entry.index - this.snapshot.index - 1;
+    const offset = entry.index - this.baseIndex - 1;
     if (offset >= 0) {
       if (offset > entries.length) {
-        const at = `snapshot index ${this.snapshot.index}, entry index ${entry.index} behind ${entries.length} entries`;
+        const at = `snapshot index ${this.baseIndex}, entry index ${entry.index} behind ${entries.length} entries`;
         throw walError('wal/slice-out-of-range', `wal: slice bounds out of range: ${at}`);
       }
       if (offset < entries.length) entries.length = offset;
       entries.push(entry);
+      this.addedBytes += memoryOf(entry);
     } else entries.length = 0;
     this.lastIndex = entry.index;
+  }
+
+  /** No later record replaces a committed entry. */
+  private skip({ bytesMax, appliedIndex, keeps }: ReadWindow): void {
+    const { entries } = this;
+    const indexMax = Math.min(appliedIndex, this.hardState.commit);
+    if (indexMax <= this.baseIndex) return;
+    this.addedBytes = 0;
+    let bytes = entries.reduce((sum, entry) => sum + memoryOf(entry), 0);
+    let count = 0;
+    for (const entry of entries) {
+      const { index, term } = entry;
+      if (bytes <= bytesMax || index > indexMax) break;
+      this.skipped ??= { last: { index, term }, kept: [] };
+      this.skipped.last = { index, term };
+      if (keeps(entry)) this.skipped.kept.push({ ...entry, data: copyBytes(entry.data) });
+      bytes -= memoryOf(entry);
+      count++;
+    }
+    entries.splice(0, count);
   }
 
   /**

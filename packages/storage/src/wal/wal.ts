@@ -17,7 +17,15 @@ import type { ReadEnd } from './record-reader.ts';
 import { type SegmentName, segmentName } from './segment-name.ts';
 import { type OpenSegment, SegmentWriter, type SegmentWriterOptions } from './segment-writer.ts';
 import { type Entry, type HardState, isEmptyHardState, type WalDeps, type WalSnapshot, zeroSnapshot } from './types.ts';
-import { ContentCollector, closeAll, collect, openSegments, selectSegments, type WalContent } from './wal-content.ts';
+import {
+  ContentCollector,
+  closeAll,
+  collect,
+  openSegments,
+  type ReadWindow,
+  selectSegments,
+  type WalContent,
+} from './wal-content.ts';
 import { type WalError, walError } from './wal-error.ts';
 import { fsyncBuckets } from './wal-metrics.ts';
 
@@ -43,6 +51,8 @@ export interface WalOptions {
    * entry throws here, and the files stay as they are.
    */
   readonly checkEnd?: (lastIndex: number, entries: readonly Entry[]) => void;
+  /** Without it, {@link Wal.open} returns all entries after the snapshot. */
+  readonly readWindow?: ReadWindow;
 }
 
 export interface OpenedWal {
@@ -190,10 +200,10 @@ export class Wal {
       syncsWrites: !options.unsafeNoSync,
     });
     try {
-      const content = new ContentCollector(snapshot);
+      const content = new ContentCollector(snapshot, options.readWindow);
       const end = await collect(files, deps.clock, content);
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof')
-        options.checkEnd?.(snapshot.index + content.entries.length, content.entries);
+        options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
       if (end.error !== undefined) throw end.error;
       if (!content.snapshotFound) deps.logger.warn('WAL has no record of the snapshot', { index: snapshot.index });
       const tail = files.at(-1) as DiskFile;

@@ -5,10 +5,16 @@ import { GrpcStatus } from '../grpc/status.ts';
 import type { StreamCall, StreamHandler } from '../server/calls.ts';
 import type { Route } from '../server/route.ts';
 import { LocalCall, type LocalCallContext } from './local-call.ts';
-import { MessagePipe } from './message-pipe.ts';
+import { MessagePipe, SharedMessage } from './message-pipe.ts';
 
 /** The caller's end of a stream within the process. */
-export type LocalStream = Omit<ClientStream, 'onHeaders'>;
+export interface LocalStream extends Omit<ClientStream, 'onHeaders'> {
+  /** Makes `callback` receive the messages that have a long shared body, instead of the callback of `onMessage`. */
+  onShared?(callback: (message: SharedMessage) => void): void;
+}
+
+/** A shorter shared body is copied at once. */
+const sharedBytesMin = 16 * 1024;
 
 /** A stream call from within the process, as its handler gets it. */
 export class LocalStreamCall extends LocalCall implements StreamCall {
@@ -67,14 +73,16 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
   }
 
   writeShared(head: Uint8Array, body: Uint8Array): boolean {
-    return this.send(concatBytes([head, body]));
+    return this.send(
+      body.length < sharedBytesMin ? concatBytes([head, body]) : new SharedMessage(copyBytes(head), body),
+    );
   }
 
   writeChunks(chunks: readonly Uint8Array[]): boolean {
     return this.send(concatBytes(chunks));
   }
 
-  private send(message: Uint8Array): boolean {
+  private send(message: Uint8Array | SharedMessage): boolean {
     if (this.finished) return true;
     this.route.sent.add(1);
     this.context.counters.sent.add(message.length);
@@ -141,6 +149,9 @@ function callerOf(
   return {
     onMessage: (callback) => {
       responses.onMessage = callback;
+    },
+    onShared: (callback) => {
+      responses.onShared = callback;
     },
     onEnd: (callback) => {
       responses.onEnd = () => callback(status());

@@ -1,4 +1,23 @@
-import { type Clock, Fifo } from '@quorate/base';
+import { type Clock, concatBytes, Fifo } from '@quorate/base';
+
+/** A message whose body is also a part of the messages to other streams. It is copied as late as possible. */
+export class SharedMessage {
+  readonly head: Uint8Array;
+  readonly body: Uint8Array;
+
+  constructor(head: Uint8Array, body: Uint8Array) {
+    this.head = head;
+    this.body = body;
+  }
+
+  get length(): number {
+    return this.head.length + this.body.length;
+  }
+
+  join(): Uint8Array {
+    return concatBytes([this.head, this.body]);
+  }
+}
 
 /**
  * One direction of a local stream. Messages wait for a later turn, as they would in a socket, so a writer never runs
@@ -6,11 +25,13 @@ import { type Clock, Fifo } from '@quorate/base';
  */
 export class MessagePipe {
   onMessage: ((message: Uint8Array) => void) | null = null;
+  /** Without it, `onMessage` gets a copy of a shared message. */
+  onShared: ((message: SharedMessage) => void) | null = null;
   onEnd: (() => void) | null = null;
   onDrain: (() => void) | null = null;
   private readonly clock: Clock;
   private readonly highWaterBytes: number;
-  private readonly messages = new Fifo<Uint8Array>();
+  private readonly messages = new Fifo<Uint8Array | SharedMessage>();
   private bytes = 0;
   private paused = false;
   private scheduled = false;
@@ -31,7 +52,7 @@ export class MessagePipe {
    * @param message the pipe owns it from then on
    * @returns false if more bytes than the high-water mark are queued
    */
-  write(message: Uint8Array): boolean {
+  write(message: Uint8Array | SharedMessage): boolean {
     if (this.state !== 'open') return true;
     this.messages.push(message);
     this.bytes += message.length;
@@ -93,7 +114,9 @@ export class MessagePipe {
       // The reader has discarded the rest.
       if (message === undefined) break;
       this.bytes -= message.length;
-      this.onMessage?.(message);
+      if (!(message instanceof SharedMessage)) this.onMessage?.(message);
+      else if (this.onShared === null) this.onMessage?.(message.join());
+      else this.onShared(message);
     }
     if (this.state === 'closed') return;
     if (this.needsDrain && this.bytes * 2 <= this.highWaterBytes) {

@@ -9,6 +9,9 @@ import { decompressMessage, prefixProblem } from './message-problems.ts';
 import type { Route } from './route.ts';
 import { ServerCall } from './server-call.ts';
 
+/** A decompressed request up to this size does not count in the budget. */
+const uncountedBytesMax = 16 * 1024;
+
 /**
  * A unary call. The handler gets the request when the client has half-closed. Nearly always the whole request arrives
  * in one chunk, and nothing is copied.
@@ -74,10 +77,23 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
       return;
     }
     const message = this.queuedRequest;
-    const { decompressTurns } = this.connection;
-    if (!this.isRequestCompressed) this.serve(message, true);
-    else if (decompressTurns.hasTime) this.decompress(message);
-    else decompressTurns.wait(this.connection, () => this.decompress(message));
+    if (this.isRequestCompressed) this.decompressInTurn(message);
+    else this.serve(message, true);
+  }
+
+  /** Flow control has counted only the compressed bytes. So the result counts in the budget until the call ends. */
+  private decompressInTurn(message: Uint8Array): void {
+    const { connection } = this;
+    if (this.finished) return;
+    if (!connection.decompressTurns.hasTime)
+      connection.decompressTurns.wait(connection, () => this.decompressOrWait(message));
+    else this.decompressOrWait(message);
+  }
+
+  private decompressOrWait(message: Uint8Array): void {
+    if (this.finished || this.connection.budget.isAvailableFor(this)) this.decompress(message);
+    else if (this.connection.canQueueRequest(0)) this.whenAvailable(() => this.decompressInTurn(message));
+    else this.refuse();
   }
 
   /** Passes the request to the handler, or queues it while the connection buffers too many responses. */
@@ -90,10 +106,12 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
       this.queuedRequest = owned ? message : copyBytes(message);
       connection.receiver.accountUnfinished(this, this.queuedRequest.length, 0);
       this.whenAvailable(() => this.serveQueuedRequest());
-    } else {
-      connection.resetStream(this, Http2Code.refusedStream);
-      this.onAborted(Http2Code.refusedStream);
-    }
+    } else this.refuse();
+  }
+
+  private refuse(): void {
+    this.connection.resetStream(this, Http2Code.refusedStream);
+    this.onAborted(Http2Code.refusedStream);
   }
 
   private serveQueuedRequest(): void {
@@ -108,7 +126,9 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     const result = this.finished ? undefined : decompressMessage(connection, this.head.gzip, message);
     if (result instanceof Uint8Array) {
       connection.receiver.accountUnfinished(this, result.length, 0);
-      this.serve(result, true);
+      this.queuedRequest = null;
+      if (result.length > uncountedBytesMax) this.budget.reserve(result.length);
+      this.deliver(result);
     } else if (result !== undefined) this.failWith(result);
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
-import { etcdserverpb, GrpcStatus, prefixRangeEnd, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
-import { type Client, callPolicies, EtcdError } from '@quorate/client';
+import { type Client, EtcdError } from '@quorate/client';
 import { type Destination, LeaseTtls, type StoredKey } from '@quorate/transfer';
 import type { Session } from '../session.ts';
 
@@ -16,29 +16,12 @@ export interface KeySource {
   readonly revision: number | undefined;
 }
 
-const firstPageKeys = 16;
-const pageKeysMax = 5_000;
-const pageBytes = 1024 * 1024;
 const firstPauseMs = 10;
 const pauseMsMax = 500;
 
-/**
- * Reads the keys at one revision. The client's `range` needs more memory: it begins with 500 values of any size, and
- * converts each key.
- */
-export async function* pagesOf({ client, prefix, revision = 0 }: KeySource): AsyncGenerator<readonly StoredKey[]> {
-  const key = prefix.length === 0 ? Buffer.of(0) : prefix;
-  const request = RangeRequest.create({ key, rangeEnd: prefixRangeEnd(prefix), revision, limit: firstPageKeys });
-  for (;;) {
-    const response = await client.call(Range, request, { policy: callPolicies.read });
-    yield response.kvs;
-    const last = response.kvs.at(-1);
-    if (!response.more || last === undefined) return;
-    const growth = Math.min(4, pageBytes / Range.response.byteLength(response));
-    request.limit = Math.min(pageKeysMax, Math.ceil(request.limit * growth));
-    request.key = Buffer.concat([last.key, Buffer.of(0)]);
-    request.revision ||= response.header?.revision ?? 0;
-  }
+/** Reads the keys at one revision, without converting them. */
+export async function* pagesOf({ client, prefix, revision }: KeySource): AsyncGenerator<readonly StoredKey[]> {
+  for await (const { kvs } of client.range({ prefix }, { revision }).responses()) yield kvs;
 }
 
 export function leaseTtlsOf(session: Session, client: Client): LeaseTtls {

@@ -17,7 +17,7 @@ export interface MemberStorage {
   readonly logStatus: LogStatus;
   /** The membership at the database's index. */
   readonly cluster: Cluster;
-  /** The snapshot at the start of the log. */
+  /** The position after which raft's storage has the entries. */
   readonly snapshot: { readonly index: number; readonly term: number };
   /** Raft's configuration at the database's index. */
   readonly confState: ConfState;

@@ -220,3 +220,21 @@ test('a member changes no file of the directory that has replaced its own, and i
     await startOnce(disk);
   }
 });
+
+test('a member with little memory starts from the end of a long log, with its keys and its members', async () => {
+  const disk = new MemoryDisk();
+  const first = await Member.open(memberDeps(disk), configOf());
+  await first.start();
+  for (let i = 0; i < 20; i++) await put(first, `k${i}`, 'v'.repeat(1_000_000));
+  await first.stop();
+  const small = configOf('--memory-limit=128MiB');
+  const second = await Member.open(memberDeps(disk), small);
+  await second.start();
+  await put(second, 'last', 'v');
+  assert.equal(second.store.keyCount, 21);
+  assert.deepEqual(second.cluster.members, first.cluster.members);
+  await second.stop();
+  const { raftStorage, wal, backend, directory } = await openMemberStorage(memberDeps(disk), small);
+  assert.ok(raftStorage.lastIndex() - raftStorage.firstIndex() < 16, `the log begins at ${raftStorage.firstIndex()}`);
+  for (const file of [wal, backend, directory]) await file.close();
+});

@@ -31,6 +31,7 @@ import {
   zeroSnapshot,
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
+import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
@@ -44,7 +45,7 @@ import { openDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
 import { staleLogError, withAdvice } from './recovery-advice.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
-import { chooseStart, restoreMembership } from './start-point.ts';
+import { chooseStart, isNeededForMembership, restoreMembership } from './start-point.ts';
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
@@ -160,14 +161,22 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     }
     checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
   };
-  const { wal, content } = await Wal.open(deps, { ...walOptionsOf(deps, config, layout), checkEnd }, start);
+  // The member that wrote the log may have had more memory.
+  const readWindow = {
+    bytesMax: memoryBudgetOf(config).startLogBytes,
+    appliedIndex: backend.consistentIndex,
+    keeps: (entry: Entry) => isNeededForMembership(start, entry),
+  };
+  const { wal, content } = await Wal.open(deps, { ...walOptionsOf(deps, config, layout), checkEnd, readWindow }, start);
   opened.add(wal);
+  const base = content.skipped?.last ?? start;
   const { nodeId: memberId, clusterId } = decodeWalMetadata(wal.metadata);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const isOfEtcd34 = cluster.version?.startsWith('3.4.') === true;
-  const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
+  const replayed = [...(content.skipped?.kept ?? []), ...content.entries];
+  const confState = restoreMembership(start, replayed, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
-  const doubtfulEntries = isOfEtcd34 ? rewind(backend, content.entries, start.index === 0) : undefined;
+  const doubtfulEntries = isOfEtcd34 ? rewind(backend, content.entries, base.index === 0) : undefined;
   const logStatus = await files.logStatusFile.load();
   if (logStatus.kind === 'stale' && !config.forceNewCluster) {
     throw staleLogError(
@@ -184,7 +193,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     backend,
     cluster,
     wal,
-    snapshot: start,
+    snapshot: base,
     confState,
     logStatus,
     isFirstStart: false,
@@ -195,7 +204,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     return { ...common, raftStorage: new PackedStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
   }
   // The configuration is that of the database's index, not that of the start of the log.
-  const metadata = { ...start, confState };
+  const metadata = { ...base, confState };
   const restarted = { ...common, bootstrap: undefined, firstPeers: [] };
   if (!config.forceNewCluster) return { ...restarted, raftStorage: raftStorageOf(metadata, content) };
   if (logStatus.kind !== 'complete')

@@ -8,6 +8,7 @@ import {
   decodeV2Store,
   encodeV2Store,
   type MembershipState,
+  mayChangeMembership,
 } from '@quorate/state-machine';
 import { type Backend, BucketId, MetaKey, type WalSnapshot, zeroSnapshot } from '@quorate/storage';
 import { replayMembership } from './replay-membership.ts';
@@ -62,6 +63,11 @@ export function chooseStart({ record, file }: Snapshots, backend: Backend, logge
   return file === undefined
     ? { ...zeroSnapshot, confState: emptyConfState, membership: undefined }
     : { ...file.metadata, membership: undefined };
+}
+
+/** Tells whether {@link restoreMembership} needs an applied entry. */
+export function isNeededForMembership(start: StartPoint, { type, data }: Entry): boolean {
+  return type !== EntryType.Normal || (start.membership !== undefined && data.length > 0 && mayChangeMembership(data));
 }
 
 /**

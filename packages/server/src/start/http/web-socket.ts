@@ -15,7 +15,7 @@ const lineEnd = 0x0a;
 
 /**
  * Accepts WebSockets on all paths of the gateway, always as POST requests. Each frame of the client is a line of the
- * request, and each line of the response is a frame.
+ * request, and each line of the response is a message.
  */
 export function webSocketUpgrade(
   server: Server,
@@ -154,13 +154,13 @@ class WebSocketResponse implements HttpResponse {
   /** A WebSocket has no status and no headers. */
   begin(): void {}
 
-  write(text: string | Uint8Array): boolean {
+  write(text: string | Uint8Array, endsLine = true): boolean {
     const { webSocket } = this;
     if (this.ended || webSocket.readyState !== webSocket.OPEN) return true;
     this.unsentFrames++;
     const line = typeof text === 'string' ? Buffer.from(text) : text;
     const frame = line.at(-1) === lineEnd ? line.subarray(0, -1) : line;
-    webSocket.send(frame, { binary: false }, () => this.onFrameSent());
+    webSocket.send(frame, { binary: false, fin: endsLine }, () => this.onFrameSent());
     this.needsDrain ||= webSocket.bufferedAmount > highWaterBytes;
     return !this.needsDrain;
   }
