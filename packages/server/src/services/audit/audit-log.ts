@@ -56,7 +56,8 @@ export class AuditLog implements HandlerWrapper {
       }
       const entry = this.begin(call);
       this.received(entry, message);
-      if (call.path === authenticatePath) entry.user = shown(tryDecode(etcdserverpb.AuthenticateRequest, message)?.name ?? '');
+      if (call.path === authenticatePath)
+        entry.user = shown(tryDecode(etcdserverpb.AuthenticateRequest, message)?.name ?? '');
       handler(new ObservedUnaryCall(call, (end) => this.write(entry, end)), message);
     };
   }
@@ -106,4 +107,3 @@ export class AuditLog implements HandlerWrapper {
 function shown(text: string): string {
   return text === '' ? text : boundedText(text, shownLengthMax);
 }
-

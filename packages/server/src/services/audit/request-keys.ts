@@ -32,16 +32,26 @@ export function keysOf(path: string, message: Uint8Array, txnOpsMax?: number): S
     return ranges.slice(0, shownRangesMax).map(shown);
   }
   const codec = keyedRequests.get(path);
-  const range = path === Watch.methods.Watch.path ? tryDecode(AnyIdWatchRequest, message)?.createRequest : codec && tryDecode(codec, message);
+  const range =
+    path === Watch.methods.Watch.path
+      ? tryDecode(AnyIdWatchRequest, message)?.createRequest
+      : codec && tryDecode(codec, message);
   return range === undefined ? [] : [shown(range)];
 }
 
 const keyedRequests = new Map<string, Pick<MessageCodec<Range>, 'decode' | 'fields' | 'name'>>(
-  [KV.methods.Put, KV.methods.Range, KV.methods.RangeStream, KV.methods.DeleteRange].map(({ path, request }) => [path, request]),
+  [KV.methods.Put, KV.methods.Range, KV.methods.RangeStream, KV.methods.DeleteRange].map(({ path, request }) => [
+    path,
+    request,
+  ]),
 );
 
 /** The handler rejects a malformed request with its own error. */
-export function tryDecode<M>(codec: Pick<MessageCodec<M>, 'decode' | 'fields' | 'name'>, message: Uint8Array, txnOpsMax?: number): M | undefined {
+export function tryDecode<M>(
+  codec: Pick<MessageCodec<M>, 'decode' | 'fields' | 'name'>,
+  message: Uint8Array,
+  txnOpsMax?: number,
+): M | undefined {
   return decodeRequest({ fail() {} }, codec, message, txnOpsMax);
 }
 
