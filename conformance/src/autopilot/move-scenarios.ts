@@ -85,6 +85,7 @@ const storedData: Scenario = {
       'empty-password',
       'invalid-grant',
       'name-not-utf8',
+      'stricter-permissions',
     ]);
     assert.deepEqual(
       skipped.map(({ check }) => check),
@@ -98,7 +99,11 @@ const storedData: Scenario = {
       `echo new | ${withPassword(commandFor('empty-password')).replace('passwd', 'passwd --interactive=false')}`,
     );
     await shell(site, commandFor('name-not-utf8').replace(/<.*>/, root));
-    assert.deepEqual(codesOf((await examine(etcd, root, '--move')).findings), ['patch-outdated', 'invalid-grant']);
+    assert.deepEqual(codesOf((await examine(etcd, root, '--move')).findings), [
+      'patch-outdated',
+      'invalid-grant',
+      'stricter-permissions',
+    ]);
   },
 };
 
