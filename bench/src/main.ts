@@ -10,6 +10,7 @@ import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
 import { greedyCases } from './greedy-cases.ts';
+import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { manyKeysCases } from './many-keys.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
@@ -28,6 +29,8 @@ const { values: options } = parseArgs({
     keys: { type: 'string' },
     defragment: { type: 'string' },
     'slow-member': { type: 'boolean', default: false },
+    'leader-faults': { type: 'boolean', default: false },
+    'mix-with': { type: 'string' },
     transfer: { type: 'boolean', default: false },
     counting: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
@@ -93,6 +96,11 @@ async function main(): Promise<void> {
   if (options['slow-member']) {
     console.log(`${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`);
     await compareSlowMembers(kinds, choose(troubles));
+    return;
+  }
+  if (options['leader-faults']) {
+    console.log(`${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`);
+    await compareLeaderFaults(kinds, choose(leaderFaults), Number(options.rounds), options['mix-with']);
     return;
   }
   if (options.transfer) {

@@ -93,6 +93,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: ETCD_DATA_DIR, value: /var/lib/quorate/data }
             - { name: ETCD_AUTOPILOT, value: "true" }
+            # A pod that stops still serves until the nodes have removed it from the service.
+            - { name: ETCD_SHUTDOWN_DELAY, value: 5s }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "https://0.0.0.0:2380" }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }

@@ -141,6 +141,8 @@ const otherErrors = {
     GrpcStatus.ResourceExhausted,
     'etcdserver: the member has no memory to delete so many keys at once; delete fewer keys',
   ),
+  /** The Go client of etcd sends a write again, to its next endpoint, only after this text. */
+  MemberStalled: row(GrpcStatus.Unavailable, 'there is no connection available'),
   MemoryFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the member has no memory for more keys or leases'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),

@@ -14,6 +14,7 @@ import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
 import { checkSpace } from './checks/space.ts';
 import { checkSpeed } from './checks/speed.ts';
+import { checkStalls } from './checks/stalls.ts';
 import { checkVersions } from './checks/versions.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { CommandWriter } from './command-writer.ts';
@@ -49,6 +50,7 @@ const memberChecks: readonly Check[] = [
   checkDivergentEntries,
   checkSpace,
   checkMemory,
+  checkStalls,
   checkSpeed,
   checkDisks,
   checkVersions,

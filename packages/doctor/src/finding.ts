@@ -20,6 +20,7 @@ export const findingCodes = [
   'certificate-invalid',
   'member-down',
   'member-hangs',
+  'disk-hangs',
   'member-not-started',
   'peers-not-connected',
   'member-without-leader',

@@ -68,6 +68,8 @@ export interface MetricsDetails {
   /** The memory of the key index and the leases. The limits are 0 or undefined if there is none. */
   readonly indexBytes?: number | undefined;
   readonly indexLimitBytes?: number | undefined;
+  /** A disk of the member hangs, or a write would fail there. */
+  readonly isUnhealthy?: boolean;
   readonly memoryLimitBytes?: number | undefined;
   /** The number of entries that another member may have applied differently, by the id of the difference. */
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;

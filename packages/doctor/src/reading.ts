@@ -17,6 +17,7 @@ const names = {
   authRevision: 'etcd_debugging_auth_revision',
   divergentEntries: divergentEntriesMetric,
   indexBytes: 'quorate_memory_index_bytes',
+  unhealthy: 'quorate_server_unhealthy',
   indexLimitBytes: 'quorate_memory_index_limit_bytes',
   memoryLimitBytes: 'quorate_memory_limit_bytes',
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
@@ -110,6 +111,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       isRaftLearner: value('isLearner') === 1,
       authRevision: first('authRevision')?.value,
       indexBytes: first('indexBytes')?.value,
+      ...(first('unhealthy')?.value === 1 && { isUnhealthy: true }),
       indexLimitBytes: first('indexLimitBytes')?.value,
       memoryLimitBytes: first('memoryLimitBytes')?.value,
       divergentEntries: new Map(

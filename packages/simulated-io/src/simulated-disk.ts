@@ -46,6 +46,8 @@ export class SimulatedDisk {
   readonly plannedFaults: PlannedDiskFault[] = [];
   /** No operation completes before this time. */
   stalledUntilMs = 0;
+  /** The stall applies only to files whose path ends with this text. */
+  stalledPathSuffix = '';
   /** The factor by which operations are slower. */
   slowdown = 1;
   /** The slowdown applies only to files whose path ends with this text. */
@@ -55,7 +57,7 @@ export class SimulatedDisk {
   /** The number of operations while the node was running. */
   operations = 0;
   private readonly deps: SimulatedDiskDeps;
-  private readonly speed: DiskSpeed;
+  readonly speed: DiskSpeed;
 
   constructor(deps: SimulatedDiskDeps, speed: DiskSpeed) {
     this.deps = deps;
@@ -95,7 +97,8 @@ export class SimulatedDisk {
     const mean = isSync[operation] === true ? this.speed.syncMs : this.speed.otherMs;
     const slowdown = path.endsWith(this.slowPathSuffix) ? this.slowdown : 1;
     const usualMs = this.speed.isSteady === true ? mean : exponential(random, mean);
-    const tookMs = usualMs * slowdown + Math.max(0, this.stalledUntilMs - nowMs());
+    const stalledMs = path.endsWith(this.stalledPathSuffix) ? Math.max(0, this.stalledUntilMs - nowMs()) : 0;
+    const tookMs = usualMs * slowdown + stalledMs;
     return new Promise((resolve) => after(tookMs, resolve));
   }
 }

@@ -324,7 +324,7 @@ class Run {
       .then(() => {
         isOver = true;
       });
-    await this.until(() => isOver, healLimitMs, 'the trial did not finish');
+    await this.until(() => isOver, workLimitMs, 'the trial did not finish');
     this.leases.push(...trial.client.leases);
   }
 

@@ -190,6 +190,10 @@ export const trialNames = [
   'refusing-proxy',
   'unrenewed-lease',
   'renewed-leases',
+  'lost-requests',
+  'covered-writes',
+  'hanging-disks',
+  'slow-election',
 ] as const;
 export type TrialName = (typeof trialNames)[number];
 

@@ -17,6 +17,7 @@ const notProcessed: ReadonlySet<ErrorSymbol | undefined> = new Set<ErrorSymbol>(
   'ErrGRPCNotSupportedForLearner',
   'ErrGRPCRequestTooManyRequests',
   'ErrGRPCUnhealthy',
+  'MemberStalled',
   'ProposalDropped',
 ]);
 

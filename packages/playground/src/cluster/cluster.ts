@@ -110,7 +110,7 @@ export class Cluster {
 
   private start(node: SimulatedNode): void {
     node.start({ ...this.settings, ...this.options }).catch((error: unknown) => {
-      this.stop(node, { by: 'Replica.fail', text: `${nameOf(node.id)} cannot start: ${String(error)}.` });
+      this.stop(node, { by: 'ReplicaLoop.fail', text: `${nameOf(node.id)} cannot start: ${String(error)}.` });
     });
   }
 
@@ -136,7 +136,7 @@ export class Cluster {
     const ready = receiver.raft.readies.view;
     if (ready?.content.snapshot !== undefined && ready.waiting.includes('deliver')) {
       const text = `${nameOf(message.to)} is storing a snapshot, and queues ${messageOf(message)}.`;
-      this.record(Number(message.to), { by: 'Replica.receive', text, isRoutine: isPlainHeartbeat(message) });
+      this.record(Number(message.to), { by: 'ReplicaLoop.receive', text, isRoutine: isPlainHeartbeat(message) });
     }
     this.reportSnapshot(message, 'finished');
   }

@@ -216,11 +216,11 @@ export class NodeProcess {
     const start = `${nameOf(id)} sends ${messagesOf(messages)}`;
     if (readies.sent()) {
       const text = `${start}${readies.waitsForSync ? ' without waiting for its disk' : ''}.`;
-      onStep({ by: 'Replica.processReady', text, isRoutine: messages.every(isPlainHeartbeat) });
-    } else onStep({ by: 'Replica.deliver', text: `${start}, now that the necessary records are synced.` });
+      onStep({ by: 'ReplicaLoop.processReady', text, isRoutine: messages.every(isPlainHeartbeat) });
+    } else onStep({ by: 'ReplicaLoop.deliver', text: `${start}, now that the necessary records are synced.` });
   }
 
   private fail(error: unknown): void {
-    this.deps.onFatal({ by: 'Replica.fail', text: `${nameOf(this.deps.id)} fails: ${messageOf(error)}.` });
+    this.deps.onFatal({ by: 'ReplicaLoop.fail', text: `${nameOf(this.deps.id)} fails: ${messageOf(error)}.` });
   }
 }

@@ -15,7 +15,6 @@ const failures: Readonly<Record<FailureName, string>> = {
   tooLarge: 'it is too large',
   dropped: 'raft has dropped it',
   notProposed: 'there was no leader',
-  leaderChanged: 'the leader has changed',
   timeout: `it has timed out; ${unknown}`,
   timeoutAfterLeaderLoss: `the leader was lost; ${unknown}`,
   timeoutWhileDisconnected: `the node has no connection; ${unknown}`,

@@ -35,7 +35,7 @@ function checkFrames(frames: readonly Frame[]): void {
   const committed = new Map<number, string>();
   for (const frame of frames) {
     const { by, text } = frame.step;
-    assert.notEqual(by, 'Replica.fail', text);
+    assert.notEqual(by, 'ReplicaLoop.fail', text);
     assert.match(text, /^[nA-Z][^.]*\.$/);
     assert.doesNotMatch(text, /undefined|NaN|\bn0\b| {2}|entr(y|ies) 0 to| [,.]/);
     const node = nodeOf(frame, frame.node);

@@ -18,7 +18,7 @@ export const firstStart: Lesson = {
       about: { step: 'applyConfChange', on: 1 },
       until: bootstrapped.until,
       claims: [{ node: 'all', terms: '1 1 1', synced: 3, leader: 0, members: 'voters n1 n2 n3' }],
-      never: [{ step: 'Replica.processReady' }],
+      never: [{ step: 'ReplicaLoop.processReady' }],
     },
     {
       text: '[n1 wins the first election](n1), which raises the term from 1 to 2. Every leader begins its term with an empty entry. Here that is [entry 4](entry:4).',
@@ -62,7 +62,7 @@ export const election: Lesson = {
     },
     {
       text: 'n1 [asks for votes](MsgVote) only after it has synced [its term and its vote](wal:state). Otherwise n1 could win, crash, and forget that it has led in this term.',
-      about: { step: 'Replica.deliver', on: 1 },
+      about: { step: 'ReplicaLoop.deliver', on: 1 },
       until: [{ inFlight: 'MsgVote' }],
       claims: [{ node: 1, syncedVote: 1 }],
     },

@@ -66,16 +66,22 @@ export const conflict: Lesson = {
       claims: [{ node: 1, terms: '1 1 1 2 3 3 4', stable: 4, synced: 4 }],
     },
     {
-      text: 'n1 appends [the new entries](wal:5-7) to its WAL. [The old records](wal:replaced) stay in the file, but a restart skips them. The writes x=1 and x=2 are gone, and no client was told that they had succeeded.',
+      text: 'n1 appends [the new entries](wal:5-7) to its WAL. [The old records](wal:replaced) stay in the file, but a restart skips them. The entries with x=1 and x=2 are gone, and no client was told that they had succeeded.',
       about: { step: 'Wal.append', on: 1, says: 'entries 5 to 7' },
-      until: [{ follower: 1, match: 7 }],
-      claims: [
-        { node: 'all', terms: '1 1 1 2 3 3 4', value: 3 },
-        { follower: 1, flow: 'replicate' },
-      ],
+      until: [{ step: 'Unstable.stableTo', on: 1 }],
+      claims: [{ node: 'all', terms: '1 1 1 2 3 3 4' }],
       never: [
         { request: 1, state: 'done' },
         { request: 2, state: 'done' },
+      ],
+    },
+    {
+      text: 'No entry of term 2 can follow an entry of a later term, so n1 knows that both writes are lost. It proposes them again. They become [entries 8 and 9](n1:8-9), and [both clients get their responses](request:1-2).',
+      about: { step: 'Proposer.complete', on: 1 },
+      until: [{ request: 2, state: 'done' }],
+      claims: [
+        { node: 1, terms: '1 1 1 2 3 3 4 4 4', value: 2 },
+        { follower: 1, flow: 'replicate' },
       ],
     },
   ],
@@ -196,7 +202,7 @@ export const snapshot: Lesson = {
     {
       text: 'n3 syncs the snapshot file, then [a record of it in the WAL](wal:snapshot), then [its hard state](wal:state). Only then does n3 replace [its `MemoryStorage`](storage:snapshot) and [its state machine](n3:state), and [respond](MsgAppResp).',
       about: { step: 'Wal.saveSnapshot', on: 3 },
-      until: [{ step: 'Replica.deliver', on: 3 }],
+      until: [{ step: 'ReplicaLoop.deliver', on: 3 }],
       claims: [
         { node: 3, syncedSnapshot: 7, applied: 7, value: 3 },
         { inFlight: 'MsgAppResp', from: 3 },

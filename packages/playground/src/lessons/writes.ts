@@ -25,7 +25,7 @@ export const put: Lesson = {
     },
     {
       text: 'n1 [sends the entry](MsgApp ready) before it writes to its own disk, so all disks can work at the same time. For each follower, `next` is the index of the next entry to send. n1 does not wait for responses, so [`next` is already 6](progress:2-3).',
-      about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
+      about: { step: 'ReplicaLoop.processReady', on: 1, says: 'MsgApp' },
       until: [{ inFlight: 'MsgApp', from: 1 }],
       claims: [
         { node: 1, synced: 4 },
@@ -34,7 +34,7 @@ export const put: Lesson = {
     },
     {
       text: 'A follower works in the other order. [The response of n2](MsgAppResp) promises that the entry survives a crash, so n2 first [syncs the entry to its WAL](wal:5).',
-      about: { step: 'Replica.deliver', on: 2 },
+      about: { step: 'ReplicaLoop.deliver', on: 2 },
       until: [{ inFlight: 'MsgAppResp', from: 2 }],
       claims: [{ node: 2, synced: 5, committed: 4, value: 0 }],
     },
@@ -169,7 +169,7 @@ export const slowDisk: Lesson = {
   scenes: [
     {
       text: 'The disk of n1 stalls, and a client writes x=1. n1 [sends entry 5](MsgApp) at once. Its own sync does not end, so [the entry stays in the buffer of the WAL](wal:5) and [in `unstable`](unstable:5).',
-      about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
+      about: { step: 'ReplicaLoop.processReady', on: 1, says: 'MsgApp' },
       actions: [at(1, 'stall'), at(1, 'write')],
       until: [{ step: 'Wal.append', on: 1 }],
       claims: [

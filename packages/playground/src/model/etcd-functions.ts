@@ -59,13 +59,13 @@ const counterparts: Readonly<Record<string, Readonly<Record<string, readonly Fun
     'Read.LinearizableReadLoop': ['PendingReads.applied', 'PendingReads.fail'],
   },
   'etcdserver/server.go': {
-    'EtcdServer.Process': ['Replica.receive'],
+    'EtcdServer.Process': ['ReplicaLoop.receive'],
     'EtcdServer.apply': ['ApplyQueue.apply'],
     'EtcdServer.applySnapshot': ['ApplyQueue.install'],
     'EtcdServer.compactRaftLog': ['Snapshotter.compactMemory'],
   },
   'etcdserver/raft.go': {
-    'raftNode.start': ['Replica.processReady', 'Replica.deliver', 'Replica.fail'],
+    'raftNode.start': ['ReplicaLoop.processReady', 'ReplicaLoop.deliver', 'ReplicaLoop.fail'],
   },
   'storage/wal/wal.go': {
     Create: ['Wal.create'],

@@ -33,7 +33,7 @@ const asynchronous = new Set(['Wal.flush']);
 const stemOf = (path: string) => path.replace(/^.*packages\/|\/(?:src|dist)(?=\/)|\.[jt]s\b/g, '');
 
 test('each step names a function that has run in it, in the file that the page shows', async () => {
-  const unseen = new Set(Object.keys(functionFiles).filter((name) => name !== 'Replica.fail'));
+  const unseen = new Set(Object.keys(functionFiles).filter((name) => name !== 'ReplicaLoop.fail'));
   const seenKinds = new Set<string>();
   const wrong: string[] = [];
   for (let seed = 1; seed <= rounds && unseen.size > 0; seed++) {

@@ -117,6 +117,11 @@ export interface RaftConfig {
    * of etcd's raft ignore the term. Default false.
    */
   readonly confirmOwnReads?: boolean;
+  /**
+   * A follower adds its term to the normal entries that it proposes, so they are appended in that term or never. Nodes
+   * of etcd's raft follow the same rule. Default false.
+   */
+  readonly bindProposalsToTerm?: boolean;
   /** Receives internal events, which can be checked against a model; see {@link traceEventToJson}. */
   readonly tracer?: RaftTracer;
 }
@@ -157,6 +162,7 @@ export function resolveConfig(config: RaftConfig): Settings {
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
     skipCommitAcks: config.skipCommitAcks ?? false,
     confirmOwnReads: config.confirmOwnReads ?? false,
+    bindProposalsToTerm: config.bindProposalsToTerm ?? false,
     tracer: config.tracer,
   };
   if (settings.id === NONE) refuse('cannot use none as id');

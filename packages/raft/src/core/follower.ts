@@ -1,5 +1,5 @@
 import type { Entry } from '../entry.ts';
-import type { RaftError } from '../errors.ts';
+import { proposalDropped, type RaftError } from '../errors.ts';
 import { hex } from '../hex.ts';
 import { draftMessage, type Message, MessageType } from '../message.ts';
 import { NONE } from '../state.ts';
@@ -13,7 +13,8 @@ import { handleSnapshot } from './snapshot.ts';
 export function stepFollower(raft: RaftState, message: Message): RaftError | undefined {
   switch (message.type) {
     case MessageType.MsgProp:
-      return propose(raft, message.entries, message.from);
+      // Forwarding would remove the term to which the proposal is bound.
+      return message.term === 0 || raft.lead === NONE ? propose(raft, message.entries, message.from) : proposalDropped;
     case MessageType.MsgApp:
       recordLeader(raft, message.from);
       handleAppend(raft, message);

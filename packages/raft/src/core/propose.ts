@@ -51,6 +51,8 @@ function forwardProposal(raft: RaftState, entries: readonly EntryInit[], from: b
   const forwarded = draftMessage(MessageType.MsgProp, raft.lead);
   forwarded.from = from;
   forwarded.entries = completeEntries(entries);
+  const isBound = raft.settings.bindProposalsToTerm && from === raft.id;
+  if (isBound && forwarded.entries.every(({ type }) => type === EntryType.Normal)) forwarded.term = raft.term;
   raft.send(forwarded);
   return undefined;
 }

@@ -158,8 +158,10 @@ export class Raft implements RaftState {
         if (message.term === 0) fatal(this.logger, `term should be set when sending ${messageTypeName(type)}`);
         break;
       case MessageType.MsgProp:
+        // A leader accepts a proposal without a term in every term.
+        break;
       case MessageType.MsgReadIndex:
-        // These messages are forwarded without a term, so that the leader accepts them in every term.
+        // The request is forwarded without a term, so that the leader accepts it in every term.
         this.checkWithoutTerm(message);
         break;
       default:

@@ -39,7 +39,10 @@ function startSnapshot() {
     0,
   );
   const configuration = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-  snapshotter.entriesApplied({ appliedIndex: 3, appliedTerm: 1, appliedBytes: 0 }, { configuration });
+  snapshotter.entriesApplied(
+    { appliedIndex: 3, appliedTerm: 1, appliedBytes: 0 },
+    { configuration, isRestoring: false },
+  );
   return { clock, finishSync, savedIndexes, raftStorage };
 }
 

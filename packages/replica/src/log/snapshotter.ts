@@ -55,7 +55,6 @@ export class Snapshotter {
   private compactedBytes = 0;
   private running: Promise<void> | undefined;
   private stopped = false;
-  private isReceiving = false;
   private isForced = false;
   private purgeTimer: Timer | undefined;
 
@@ -68,10 +67,13 @@ export class Snapshotter {
     this.schedulePurge();
   }
 
-  entriesApplied(entries: AppliedEntries, { configuration }: Pick<RaftStatus, 'configuration'>): void {
+  entriesApplied(
+    entries: AppliedEntries,
+    { configuration, isRestoring }: Pick<RaftStatus, 'configuration' | 'isRestoring'>,
+  ): void {
     const { appliedIndex: index, appliedTerm: term, appliedBytes: bytes } = entries;
     if (!this.deps.policy.canSave(index)) return;
-    const canStart = this.running === undefined && !this.stopped && !this.isReceiving;
+    const canStart = this.running === undefined && !this.stopped && !isRestoring;
     const isSnapshotDue = canStart && this.isDue(index, bytes);
     const { compactEveryEntries = compactEveryEntriesDefault, compactEveryBytes = compactEveryBytesDefault } =
       this.options;
@@ -136,13 +138,11 @@ export class Snapshotter {
 
   /**
    * Makes a snapshot from the leader durable, with the hard state and the entries of the same `Ready`, in etcd's order.
-   * The member makes no snapshot of its own until {@link snapshotInstalled}.
    */
   async saveReceived({ metadata, data }: Snapshot, ready: Ready): Promise<void> {
     const { wal, snapshots } = this.deps;
     // A snapshot of an older index that is in progress would release files that are needed, and refer to a state that
     // is about to be replaced.
-    this.isReceiving = true;
     await this.running;
     await snapshots.save({ data, metadata });
     await wal.saveSnapshot({ index: metadata.index, term: metadata.term, confState: metadata.confState });
@@ -152,7 +152,6 @@ export class Snapshotter {
   }
 
   snapshotInstalled({ appliedIndex, appliedBytes }: AppliedEntries): void {
-    this.isReceiving = false;
     this.lastIndex = appliedIndex;
     this.lastBytes = appliedBytes;
     this.compactedIndex = appliedIndex;

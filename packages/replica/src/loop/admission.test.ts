@@ -4,8 +4,9 @@ import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { RawNode } from '@quorate/raft';
 import { Admission, type AdmissionOptions } from './admission.ts';
-import { defaultLimits } from './contract.ts';
+import { defaultLimits, type ReplicaLimits } from './contract.ts';
 import type { FailureName } from './outcomes.ts';
+import { Overload } from './overload.ts';
 import { Proposer } from './proposer.ts';
 import { noReplicaMetrics } from './replica-metrics.ts';
 import { proposerDeps } from './testing/proposer-deps.ts';
@@ -16,9 +17,9 @@ const large = 100_000;
 const zeros = new Uint8Array(1_500_000);
 
 /** An admission before a log that applies `bytesPerMs`, and then needs `latencyMs` for each result. */
-function makeAdmission(options: Partial<AdmissionOptions> = {}) {
+function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) {
   const clock = new ManualClock();
-  const log = { bytesPerMs: 50_000, latencyMs: 2, isLosing: false, busyUntilMs: 0 };
+  const log = { bytesPerMs: 50_000, latencyMs: 2, isLosing: false, hasLeader: true, busyUntilMs: 0 };
   const encode = (_kind: number, request: Uint8Array, idHigh: number, idLow: number) => {
     const nowMs = clock.nowMs();
     const label = request[0] ?? 0;
@@ -34,7 +35,7 @@ function makeAdmission(options: Partial<AdmissionOptions> = {}) {
     { ...proposerDeps(), encoder: { encode } },
     { requestTimeoutMs, requestBytesMax: zeros.length },
   );
-  const node = { proposeBatch: () => undefined } as unknown as RawNode;
+  const node = { proposeBatch: () => undefined, basicStatus: () => ({ hardState: { term: 1 } }) } as unknown as RawNode;
   const admission: Admission<number, FailureName, never> = new Admission(
     {
       clock,
@@ -42,9 +43,12 @@ function makeAdmission(options: Partial<AdmissionOptions> = {}) {
       machine: {},
       metrics: noReplicaMetrics,
       proposer,
-      applyGap: () => 0,
-      isBehind: () => false,
-      onWork: () => void proposer.proposeAll(node),
+      overload: new Overload(
+        { machine: {}, proposer, applyGap: () => 0, unsyncedBytes: () => 0 },
+        { ...defaultLimits, ...options },
+      ),
+      isApplying: () => false,
+      onWork: () => void (log.hasLeader && proposer.proposeAll(node)),
     },
     { ...defaultLimits, electionMs, ...options },
   );
@@ -219,4 +223,31 @@ test('a request that takes long to apply fills the window, and a full queue stil
   for (let i = 0; i < 4; i++) send('greedy', 500, 10_000_000);
   send('other', 500, 100_000);
   assert.deepEqual([admission.status.delayedRequests, admission.status.delayedBytes, failures], [3, 1500, ['greedy']]);
+});
+
+test('the waiting calls and the queued bytes are limited, but one request may exceed the bytes', () => {
+  for (const [limit, expected] of [
+    [{ waitingCallsMax: 2 }, ['overloaded', 1, 2]],
+    [{ queuedBytesMax: 500 }, ['overloaded', 'overloaded', 1]],
+  ] as const) {
+    const { clock, log, results, send } = makeAdmission(limit);
+    log.hasLeader = false;
+    for (const label of [1, 2, 3]) send(undefined, 900, label);
+    clock.advance(100);
+    assert.deepEqual(results, expected);
+  }
+});
+
+test('a request that is cancelled while it waits for its turn is never proposed', () => {
+  const { clock, admission, results, send } = makeAdmission({ windowBytesMin: 1 });
+  send({}, large, 1);
+  const call = {
+    isCancelled: false,
+    applied: assert.fail as () => void,
+    failed: (failure: FailureName) => results.push(failure),
+  };
+  admission.addFairly({}, 4, zeros.subarray(0, large), call);
+  call.isCancelled = true;
+  clock.advance(100);
+  assert.deepEqual(results, [1, 'notProposed']);
 });

@@ -3,6 +3,7 @@ import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
 import type { ProposalOutcome } from './outcomes.ts';
+import type { Overload } from './overload.ts';
 import { ProposalWindow } from './proposal-window.ts';
 import type { Proposer } from './proposer.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
@@ -14,17 +15,14 @@ export interface AdmissionDeps<Result, Failure, Author> {
   readonly machine: Pick<StateMachine<Result>, 'whenDiskCaughtUp'>;
   readonly metrics: Pick<ReplicaMetrics, 'requestEnded' | 'requestDelayed'>;
   readonly proposer: Proposer<Result, Failure, Author>;
-  /** Returns the number of entries that are committed and not applied. */
-  readonly applyGap: () => number;
-  /** Tells whether long entries are being applied, or too many entries are not durable yet. */
-  readonly isBehind: () => boolean;
+  readonly overload: Overload;
+  /** Tells whether long entries are being applied. */
+  readonly isApplying: () => boolean;
   /** The proposer has a new proposal for raft, or raft may receive proposals again. */
   readonly onWork: () => void;
 }
 
-export interface AdmissionOptions
-  extends Pick<ReplicaOptions, 'electionMs' | 'priorityKinds'>,
-    Pick<ReplicaLimits, 'applyGapMax' | 'windowBytesMin' | 'delayedRequestsMax' | 'delayedBytesMax'> {}
+export type AdmissionOptions = Pick<ReplicaOptions, 'electionMs'> & Pick<ReplicaLimits, 'windowBytesMin'>;
 
 /** The state of the admission, for metrics. */
 export interface AdmissionStatus {
@@ -85,7 +83,11 @@ export class Admission<Result, Failure, Author> {
 
   /** Proposes a request at once. With `term`, raft receives it only while this member is the leader in that term. */
   add(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author, term?: number): void {
-    if (this.accepts(call, kind) && this.proposer.add(kind, request, call, this.turnTime.nowMs(), author, term))
+    if (
+      this.accepts(call, kind) &&
+      this.hasRoom(call, request.length) &&
+      this.proposer.add(kind, request, call, this.turnTime.nowMs(), author, term)
+    )
       this.deps.onWork();
   }
 
@@ -106,8 +108,7 @@ export class Admission<Result, Failure, Author> {
       this.admit(kind, request, bytes, call, author, nowMs, nowMs);
       return;
     }
-    const isFull =
-      delayed.length >= options.delayedRequestsMax || this.delayedBytes + request.length > options.delayedBytesMax;
+    const isFull = this.deps.overload.refusesDelay(delayed.length, this.delayedBytes + request.length);
     // The connections that have filled the queue must not shut out the others.
     if (isFull && (delayed.has(connection) || request.length > options.windowBytesMin * smallShare)) {
       call.failed(this.proposer.failures.overloaded);
@@ -118,18 +119,20 @@ export class Admission<Result, Failure, Author> {
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
-    if (this.accepts(call) && this.proposer.addEntry(encode, call, this.turnTime.nowMs())) this.deps.onWork();
+    if (!this.accepts(call) || !this.hasRoom(call, 0)) return;
+    this.proposer.addEntry(encode, call, this.turnTime.nowMs());
+    this.deps.onWork();
   }
 
   /** @returns a function that stops waiting for the result. */
   addConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
-    if (this.isStopped) {
-      call.failed(this.proposer.failures.stopped);
+    if (this.isStopped || this.deps.overload.refusesChange()) {
+      call.failed(this.proposer.failures[this.isStopped ? 'stopped' : 'overloaded']);
       return () => {};
     }
     const cancel = this.proposer.addConfChange(change, call, term);
     this.deps.onWork();
-    return cancel ?? (() => {});
+    return cancel;
   }
 
   /**
@@ -138,8 +141,8 @@ export class Admission<Result, Failure, Author> {
    * higher latency, and at the limits of the queues an error.
    */
   isThrottled(): boolean {
-    const { machine, logger, isBehind, onWork } = this.deps;
-    if (this.isWaitingForDisk || isBehind()) return true;
+    const { machine, logger, overload, isApplying, onWork } = this.deps;
+    if (this.isWaitingForDisk || isApplying() || overload.refusesEntries()) return true;
     const caughtUp = machine.whenDiskCaughtUp?.();
     if (caughtUp === undefined) return false;
     this.isWaitingForDisk = true;
@@ -172,6 +175,12 @@ export class Admission<Result, Failure, Author> {
     this.window.forgetUntil(this.deps.clock.nowMs());
   }
 
+  /** Fails the requests that raft has not received. */
+  failUnproposed(failure: Failure): void {
+    this.proposer.failQueued(failure);
+    this.failDelayed(Number.POSITIVE_INFINITY, failure);
+  }
+
   /** Fails all calls without a result, and all later calls. */
   stop(): void {
     const { stopped } = this.proposer.failures;
@@ -182,11 +191,16 @@ export class Admission<Result, Failure, Author> {
 
   /** Returns whether the replica accepts proposals now; otherwise fails the call. */
   private accepts(call: ProposalOutcome<Result, Failure>, kind?: number): boolean {
-    const { applyGapMax, priorityKinds } = this.options;
-    const gaps = kind !== undefined && priorityKinds?.has(kind) === true ? 2 : 1;
     if (this.isStopped) call.failed(this.proposer.failures.stopped);
-    else if (this.deps.applyGap() > gaps * applyGapMax) call.failed(this.proposer.failures.overloaded);
+    else if (this.deps.overload.refusesRequest(kind)) call.failed(this.proposer.failures.overloaded);
     else return true;
+    return false;
+  }
+
+  /** Returns whether the proposer may queue a request of this size; otherwise fails the call. */
+  private hasRoom(call: ProposalOutcome<Result, Failure>, bytes: number): boolean {
+    if (!this.deps.overload.refusesProposal(bytes)) return true;
+    call.failed(this.proposer.failures.overloaded);
     return false;
   }
 
@@ -209,7 +223,7 @@ export class Admission<Result, Failure, Author> {
     sinceMs: number,
     nowMs: number,
   ): void {
-    if (!this.proposer.add(kind, request, call, sinceMs, author)) return;
+    if (!this.hasRoom(call, request.length) || !this.proposer.add(kind, request, call, sinceMs, author)) return;
     this.window.add(this.proposer.endSequence, request.length, nowMs, bytes - request.length);
     this.deps.onWork();
   }
@@ -221,7 +235,8 @@ export class Admission<Result, Failure, Author> {
       this.delayedBytes -= request.length;
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
-      this.admit(kind, request, bytes, call, author, sinceMs, nowMs);
+      if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
+      else this.admit(kind, request, bytes, call, author, sinceMs, nowMs);
     }
     if (!window.isFull) this.passedBytes = 0;
   }

@@ -11,6 +11,8 @@ export interface ApplyQueueDeps<Result> {
   readonly metrics: Pick<ReplicaMetrics, 'installingSnapshot'>;
   /** Completes the proposals of this member. */
   readonly proposer: Pick<Proposer<Result, unknown, never>, 'complete' | 'completeConfChange'>;
+  /** A snapshot has replaced the state. */
+  readonly onInstalled: () => void;
   /** Raft has a new configuration. */
   readonly onConfState: (confState: ConfState) => void;
   /**
@@ -29,8 +31,6 @@ export interface ApplyQueueDeps<Result> {
  * processed in between.
  */
 export class ApplyQueue<Result> {
-  /** Tells whether a snapshot is replacing the state. */
-  isInstalling = false;
   private readonly deps: ApplyQueueDeps<Result>;
   private readonly sliceMs: number;
   /** Entries to apply, and callbacks to run after all entries before them. */
@@ -74,12 +74,11 @@ export class ApplyQueue<Result> {
   }
 
   private async install(snapshot: Snapshot): Promise<void> {
-    const { machine, metrics, onConfState, onApplied } = this.deps;
-    this.isInstalling = true;
+    const { machine, metrics, onConfState, onInstalled, onApplied } = this.deps;
     metrics.installingSnapshot(true);
     onConfState(snapshot.metadata.confState);
     await machine.restore(snapshot);
-    this.isInstalling = false;
+    onInstalled();
     metrics.installingSnapshot(false);
     if (!this.isStopped) onApplied(snapshot.metadata.term);
   }

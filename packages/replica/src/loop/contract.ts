@@ -53,6 +53,8 @@ export interface StateMachine<Result> {
    * failure itself.
    */
   whenDiskCaughtUp?(): Promise<void> | undefined;
+  /** Tells whether those changes wait for a disk that hangs. The member then takes no further entries. */
+  isDiskStalled?(): boolean;
 }
 
 export interface ReplicaDeps<Result, Failure, Author> {
@@ -95,6 +97,12 @@ export interface ReplicaOptions {
 
 /** Limits of the replica's queues. */
 export interface ReplicaLimits {
+  /** Proposals without a result. */
+  readonly waitingCallsMax: number;
+  /** Bytes of the entries that are queued for the next batch. */
+  readonly queuedBytesMax: number;
+  /** Membership changes without a result. Such a call has no timeout of its own, only that of its client. */
+  readonly waitingChangesMax: number;
   /** Linearizable reads that wait for their read index, or until it is applied. */
   readonly waitingReadsMax: number;
   /**
@@ -127,6 +135,9 @@ export interface ReplicaLimits {
 }
 
 export const defaultLimits: ReplicaLimits = {
+  waitingCallsMax: 100_000,
+  queuedBytesMax: 256 * 1024 * 1024,
+  waitingChangesMax: 1000,
   waitingReadsMax: 100_000,
   receivedMessagesMax: 4096,
   applyGapMax: 5_000,
@@ -157,4 +168,6 @@ export interface AppliedEntries {
 /** Raft's current state. */
 export interface RaftStatus extends RoleStatus {
   readonly configuration: ConfState;
+  /** Tells whether a snapshot of the leader is replacing the state of this member, or is queued for that. */
+  readonly isRestoring: boolean;
 }

@@ -71,7 +71,7 @@ test('a message from the leader ends the suspicion of a follower', async () => {
 test('a follower that must not campaign only votes for the successor of a dead leader', async () => {
   const { clock, members, leaders } = await startThree();
   members[0].replica.stop();
-  members[1].replica.mayCampaign = false;
+  members[1].replica.candidacy.setObstacle('incomplete-log', true);
   for (const { replica } of members) replica.peerRefused(1n);
   await clock.advanceAsync(electionMs / 2);
   assert.deepEqual(leaders().slice(1), [3n, 3n]);

@@ -1,5 +1,6 @@
 import type { Clock, Logger, Timer } from '@quorate/base';
 import { type Message, MessageType, type RawNode, StateType } from '@quorate/raft';
+import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
 import type { ReplicaRole } from './replica-role.ts';
 
@@ -17,7 +18,7 @@ export interface FailoverDeps {
   readonly logger: Logger;
   readonly node: RawNode;
   readonly role: ReplicaRole;
-  readonly mayCampaign: () => boolean;
+  readonly candidacy: Pick<Candidacy, 'mayCampaign'>;
   /** Runs the action, and then processes its effects on raft. */
   readonly run: (action: () => void) => void;
 }
@@ -54,9 +55,9 @@ export class Failover {
 
   /** The campaign is repeated, because the other followers may notice the failure later. */
   private campaignAfter(staggers: number, followers: number, leader: bigint, campaigns: number): void {
-    const { node, mayCampaign } = this.deps;
+    const { node, candidacy } = this.deps;
     this.after(staggers * staggerShare, leader, () => {
-      if (campaigns === campaignsMax || !mayCampaign()) return;
+      if (campaigns === campaignsMax || !candidacy.mayCampaign()) return;
       node.campaign();
       this.campaignAfter(followers * 2 ** campaigns, followers, leader, campaigns + 1);
     });

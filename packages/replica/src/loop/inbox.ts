@@ -1,6 +1,8 @@
 import type { Logger } from '@quorate/base';
 import { type Message, MessageType, type RawNode } from '@quorate/raft';
+import { type Candidacy, Fitness } from './candidacy.ts';
 import type { Failover } from './failover.ts';
+import type { Overload } from './overload.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
 import type { Successors } from './successors.ts';
@@ -12,8 +14,8 @@ export interface InboxDeps {
   readonly restore: SnapshotRestore;
   readonly successors: Successors;
   readonly failover: Failover;
-  /** Tells whether the entries that are not durable yet have reached their limit. */
-  readonly isLogBehind: () => boolean;
+  readonly candidacy: Candidacy;
+  readonly overload: Overload;
 }
 
 /** The messages of other members that raft has not seen, in the order of their arrival. */
@@ -58,23 +60,26 @@ export class Inbox {
   }
 
   private stepProposals(): void {
-    const { role, isLogBehind } = this.deps;
-    if (role.isTransferring() || (role.isLeader && isLogBehind())) return;
+    const { role, overload } = this.deps;
+    if (role.isTransferring() || (role.isLeader && overload.refusesEntries())) return;
     const proposals = this.heldProposals;
     this.heldProposals = [];
     for (const proposal of proposals) this.step(proposal);
   }
 
   private step(received: Message): void {
-    const { logger, node, role, restore, successors, failover, isLogBehind } = this.deps;
+    const { logger, node, restore, successors, failover, candidacy, overload } = this.deps;
     const message = restore.filter(received);
     if (message === undefined || !failover.admits(message)) return;
-    if (message.type === MessageType.MsgApp && isLogBehind()) return;
+    if (message.type === MessageType.MsgApp && overload.refusesEntries()) return;
     // A leader accepts no proposals during a transfer, so a hopeless one must not begin.
-    if (message.type === MessageType.MsgTransferLeader && successors.among([message.from]).length === 0) return;
-    if (message.type === MessageType.MsgTimeoutNow) this.offer = message;
+    if (message.type === MessageType.MsgTransferLeader && !successors.canTakeOver(message.from)) return;
+    if (message.type === MessageType.MsgTimeoutNow) {
+      if (candidacy.fitness === Fitness.unfit) return;
+      this.offer = message;
+    }
     const refused = node.step(message);
     if (refused !== undefined) logger.debug('raft message refused', { reason: refused.message });
-    else if (role.isLeader) successors.record(message);
+    else successors.record(message);
   }
 }

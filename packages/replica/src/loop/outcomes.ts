@@ -6,10 +6,8 @@ export interface Failures<Failure> {
   readonly tooLarge: Failure;
   /** Raft has rejected the proposal. */
   readonly dropped: Failure;
-  /** The proposal has timed out before raft received it, for example without a leader. */
+  /** The proposal has timed out or was cancelled before raft received it, for example without a leader. */
   readonly notProposed: Failure;
-  /** The leader has changed during a read. */
-  readonly leaderChanged: Failure;
   /** After this and the next two errors a proposal may still be applied. */
   readonly timeout: Failure;
   readonly timeoutAfterLeaderLoss: Failure;
@@ -25,7 +23,6 @@ export const failureNames: Failures<FailureName> = {
   tooLarge: 'tooLarge',
   dropped: 'dropped',
   notProposed: 'notProposed',
-  leaderChanged: 'leaderChanged',
   timeout: 'timeout',
   timeoutAfterLeaderLoss: 'timeoutAfterLeaderLoss',
   timeoutWhileDisconnected: 'timeoutWhileDisconnected',
@@ -33,6 +30,8 @@ export const failureNames: Failures<FailureName> = {
 
 /** Receives the outcome of a proposal. The replica calls exactly one of the two methods, once. */
 export interface ProposalOutcome<Result, Failure> {
+  /** The caller no longer waits. If raft does not have the proposal yet, it never gets it. */
+  readonly isCancelled?: boolean | undefined;
   applied(result: Result): void;
   failed(failure: Failure): void;
 }

@@ -61,6 +61,11 @@ export class PendingReads<Failure> {
     return context;
   }
 
+  /** Tells whether reads wait for the response to a ReadIndex request. */
+  get hasRequests(): boolean {
+    return this.requested.size > 0;
+  }
+
   /**
    * Sets the read index of all requests up to `context`. Earlier requests may use the later index, because it is never
    * lower than theirs.

@@ -50,6 +50,13 @@ export class ProposalQueue {
     this.confChanges.push({ sequence, change, term });
   }
 
+  /** Puts entries before all others. */
+  addFirst({ entries, sequences }: Batch): void {
+    this.entries = entries.concat(this.entries);
+    this.sequences = sequences.concat(this.sequences);
+    for (const entry of entries) this.bytes += entry.length;
+  }
+
   /** Returns whether the queue still holds this proposal. */
   has(sequence: number): boolean {
     const first = this.sequences[0];
@@ -57,23 +64,22 @@ export class ProposalQueue {
   }
 
   /**
-   * Removes all entries and returns those whose callers still wait. A call that was reported as failed must have no
+   * Removes all entries and returns those that are still wanted. A call that was reported as failed must have no
    * effect.
    */
-  drainEntries(isAwaited: (sequence: number) => boolean): Batch {
-    let batch: Batch = { entries: this.entries, sequences: this.sequences };
-    // Calls expire in the order they came, so it is usually enough to check the first one.
-    if (batch.sequences.length > 0 && !isAwaited(batch.sequences[0] as number)) {
-      const kept = batch.sequences.map((_, i) => i).filter((i) => isAwaited(batch.sequences[i] as number));
-      batch = {
-        entries: kept.map((i) => batch.entries[i] as Uint8Array),
-        sequences: kept.map((i) => batch.sequences[i] as number),
-      };
-    }
+  drainEntries(isWanted: (sequence: number) => boolean): Batch {
+    const { entries, sequences } = this;
+    let kept = 0;
     this.entries = [];
     this.sequences = [];
     this.bytes = 0;
-    return batch;
+    for (let i = 0; i < sequences.length; i++) {
+      if (!isWanted(sequences[i] as number)) continue;
+      entries[kept] = entries[i] as Uint8Array;
+      sequences[kept++] = sequences[i] as number;
+    }
+    if (kept < sequences.length) entries.length = sequences.length = kept;
+    return { entries, sequences };
   }
 
   drainLeaderProposals(): readonly LeaderProposal[] {

@@ -30,7 +30,7 @@ class FakeNode {
 
 function make() {
   const ids = new RequestIds(1n, 0);
-  const limits = { requestTimeoutMs: 100, requestBytesMax: 1000, waitingCallsMax: 3, queuedBytesMax: 1500 };
+  const limits = { requestTimeoutMs: 100, requestBytesMax: 1000 };
   const proposer = new Proposer<string, string, never>({ ...proposerDeps(), ids }, limits);
   const log: string[] = [];
   const call = (name: string) => ({
@@ -96,7 +96,7 @@ test('a membership change has no timeout and gets its result by its id; a cancel
   const { ids, proposer, log, call, node } = make();
   proposer.addConfChange({ type: 1, nodeId: 2n, context: new Uint8Array(0) }, call('kept'));
   const cancel = proposer.addConfChange({ type: 1, nodeId: 3n, context: new Uint8Array(0) }, call('cancelled'));
-  cancel?.();
+  cancel();
   proposer.expire(1_000_000, timeout);
   proposer.proposeAll(node.asNode);
   assert.deepEqual(
@@ -122,9 +122,6 @@ test('an entry that the caller encodes contains its request id and gets its resu
   const [id = 0n] = ids;
   proposer.complete(Number(id >> 32n), Number(id & 0xffff_ffffn), 'done');
   assert.deepEqual(log, ['entry: done']);
-  for (let i = 0; i < 3; i++) proposer.addEntry(encode, call('waits'), 0);
-  assert.equal(proposer.addEntry(encode, call('one too many'), 0), false);
-  assert.deepEqual(log.slice(1), ['one too many: overloaded']);
 });
 
 test('the requests of a batch are reported once, with their durations up to the same time', () => {
@@ -135,7 +132,7 @@ test('the requests of a batch are reported once, with their durations up to the 
       ...proposerDeps(),
       metrics: { requestEnded: (kind, tookMs) => reported.push([kind, tookMs]) },
     },
-    { requestTimeoutMs: 100, requestBytesMax: 1000, waitingCallsMax: 3, queuedBytesMax: 1500 },
+    { requestTimeoutMs: 100, requestBytesMax: 1000 },
   );
   proposer.add(4, new Uint8Array(3), call('first'), 10);
   proposer.add(5, new Uint8Array(3), call('second'), 30);
@@ -152,32 +149,80 @@ test('the requests of a batch are reported once, with their durations up to the 
   ]);
 });
 
-test('calls, queued bytes and the size of a request are limited', () => {
+test('the size of a request is limited', () => {
   const { proposer, log, call } = make();
   assert.equal(proposer.add(4, new Uint8Array(1001), call('big'), 0), false);
   assert.equal(proposer.add(4, new Uint8Array(1000), call('big with its header'), 0), false);
   assert.equal(proposer.add(4, new Uint8Array(900), call('a'), 0), true);
-  assert.equal(proposer.add(4, new Uint8Array(900), call('too many bytes'), 0), false);
-  assert.equal(proposer.add(4, new Uint8Array(9), call('b'), 0), true);
-  assert.equal(proposer.add(4, new Uint8Array(9), call('c'), 0), true);
-  assert.equal(proposer.add(4, new Uint8Array(9), call('too many calls'), 0), false);
-  assert.deepEqual(log, [
-    'big: tooLarge',
-    'big with its header: tooLarge',
-    'too many bytes: overloaded',
-    'too many calls: overloaded',
-  ]);
+  assert.deepEqual(log, ['big: tooLarge', 'big with its header: tooLarge']);
   proposer.failAll('stopped');
   assert.equal(proposer.pending, 0);
 });
 
-test("a request larger than the queue's limit is accepted when the queue is empty", () => {
-  const limits = { requestTimeoutMs: 100, requestBytesMax: 1000, waitingCallsMax: 3, queuedBytesMax: 500 };
-  const proposer = new Proposer<string, string, never>(proposerDeps(), limits);
-  const { log, call, node } = make();
-  assert.equal(proposer.add(4, new Uint8Array(900), call('large'), 0), true);
-  assert.equal(proposer.add(4, new Uint8Array(1), call('small'), 0), false);
-  proposer.proposeAll(node.asNode);
-  assert.equal(proposer.add(4, new Uint8Array(1), call('next'), 0), true);
-  assert.deepEqual(log, ['small: overloaded']);
+/** Proposes requests in term 2. A request is one byte, its sequence. */
+function makeWithSent(count: number) {
+  const made = make();
+  const { proposer, call, node, ids } = made;
+  let next = 0;
+  const add = (term?: number) => {
+    const outcome = { ...call(String(next)), isCancelled: false };
+    proposer.add(4, Uint8Array.of(next++), outcome, 0, undefined, term);
+    return outcome;
+  };
+  /** Returns the requests that raft receives. */
+  const proposeIn = (term: number) => {
+    node.term = term;
+    proposer.proposeAll(node.asNode);
+    return node.entries.splice(0).map((entry) => entry.at(-1));
+  };
+  const complete = (sequence: number) => proposer.complete(ids.high(sequence), ids.low(sequence), 'applied');
+  const calls = Array.from({ length: count }, () => add());
+  proposeIn(2);
+  return { ...made, calls, add, proposeIn, complete };
+}
+
+test('lost proposals are proposed again after an entry of a later term is applied, before the later ones', () => {
+  const { proposer, log, add, proposeIn, complete } = makeWithSent(4);
+  complete(0);
+  add();
+  assert.deepEqual([proposer.appliedThrough(2), proposeIn(3)], [0, []]);
+  complete(1);
+  assert.deepEqual([proposer.appliedThrough(3), proposeIn(3)], [2, [2, 3, 4]]);
+  assert.deepEqual([proposer.appliedThrough(3), proposeIn(3)], [0, []]);
+  complete(2);
+  assert.deepEqual([proposer.appliedThrough(5), proposeIn(5)], [2, [3, 4]]);
+  assert.deepEqual(log, ['0: applied', '1: applied', '2: applied']);
+});
+
+test('a lost proposal fails if a later one was applied, or if it was only for this leader', () => {
+  const { proposer, log, add, proposeIn, complete } = makeWithSent(3);
+  add(2);
+  proposeIn(2);
+  complete(1);
+  proposer.appliedThrough(3);
+  assert.deepEqual(proposeIn(3), [2]);
+  assert.deepEqual(log, ['1: applied', '0: timeoutAfterLeaderLoss', '3: timeoutAfterLeaderLoss']);
+});
+
+test('proposals that a snapshot may contain are not proposed again, and fail when the member has caught up', () => {
+  for (const hasNewLeader of [false, true]) {
+    const { proposer, log, add, proposeIn, complete } = makeWithSent(2);
+    const failCovered = proposer.snapshotReceived();
+    add();
+    assert.deepEqual(proposeIn(2), [2]);
+    complete(0);
+    if (hasNewLeader) proposer.appliedThrough(3);
+    failCovered?.();
+    assert.deepEqual(proposeIn(3), hasNewLeader ? [2] : []);
+    assert.deepEqual(log, ['0: applied', hasNewLeader ? '1: timeoutAfterLeaderLoss' : '1: timeout']);
+  }
+});
+
+test('a cancelled call is neither proposed nor proposed again', () => {
+  const { proposer, log, calls, add, proposeIn } = makeWithSent(2);
+  for (const call of [calls[1], add()]) Object.assign(call ?? {}, { isCancelled: true });
+  add();
+  proposer.appliedThrough(3);
+  assert.deepEqual(proposeIn(3), [0, 3]);
+  assert.deepEqual(log, ['1: notProposed', '2: notProposed']);
 });

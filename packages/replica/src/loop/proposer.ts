@@ -4,6 +4,7 @@ import type { Failures, ProposalOutcome } from './outcomes.ts';
 import { type Batch, ProposalQueue } from './proposal-queue.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { RequestIds } from './request-ids.ts';
+import { SentProposals } from './sent-proposals.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
 /**
@@ -28,18 +29,7 @@ export interface ProposerOptions {
   readonly requestTimeoutMs: number;
   /** The size limit of an entry in bytes. */
   readonly requestBytesMax: number;
-  /** The limit of proposals without a result. */
-  readonly waitingCallsMax?: number;
-  /** The size limit of the entries that are queued for the next batch. */
-  readonly queuedBytesMax?: number;
 }
-
-const defaultLimits = { waitingCallsMax: 100_000, queuedBytesMax: 256 * 1024 * 1024 };
-
-/**
- * The limit of waiting calls for membership changes. Such a call has no timeout of its own, only that of its client.
- */
-const waitingChangesMax = 1000;
 
 /** The proposals of this member, from the call that makes one until its entry is applied. */
 export class Proposer<Result, Failure, Author> {
@@ -48,9 +38,10 @@ export class Proposer<Result, Failure, Author> {
   /** The sequence after that of the newest applied proposal. */
   appliedEndSequence = 0;
   private readonly deps: ProposerDeps<Failure, Author>;
-  private readonly options: Required<ProposerOptions>;
+  private readonly options: ProposerOptions;
   private readonly pendingCalls: WaitingCalls<Result, Failure>;
   private readonly queue = new ProposalQueue();
+  private readonly sent = new SentProposals();
   /** Calls for membership changes, by the sequence of their proposal. */
   private readonly confChanges = new Map<number, ProposalOutcome<Result, Failure>>();
   /** The requests completed since the last {@link reportCompleted}: their kinds and when they were added. */
@@ -61,7 +52,7 @@ export class Proposer<Result, Failure, Author> {
     this.deps = deps;
     this.ids = deps.ids;
     this.failures = deps.failures;
-    this.options = { ...defaultLimits, ...options };
+    this.options = options;
     this.pendingCalls = new WaitingCalls(options.requestTimeoutMs, (kind, sinceMs) =>
       deps.metrics.requestEnded(kind, deps.clock.nowMs() - sinceMs, false),
     );
@@ -70,6 +61,16 @@ export class Proposer<Result, Failure, Author> {
   /** The number of calls without a result. */
   get pending(): number {
     return this.pendingCalls.size;
+  }
+
+  /** The number of membership changes without a result. */
+  get pendingChanges(): number {
+    return this.confChanges.size;
+  }
+
+  /** The size of the entries that are queued for the next batch. */
+  get queuedBytes(): number {
+    return this.queue.bytes;
   }
 
   /** All calls so far have lower sequences. */
@@ -105,10 +106,7 @@ export class Proposer<Result, Failure, Author> {
   ): boolean {
     const { ids } = this;
     const { requestBytesMax } = this.options;
-    let rejection: Failure;
-    if (request.length > requestBytesMax) rejection = this.failures.tooLarge;
-    else if (this.isFull(request.length)) rejection = this.failures.overloaded;
-    else {
+    if (request.length <= requestBytesMax) {
       const sequence = ids.nextSequence();
       const entry = this.deps.encoder.encode(kind, request, ids.high(sequence), ids.low(sequence), author);
       if (entry.length <= requestBytesMax) {
@@ -117,25 +115,16 @@ export class Proposer<Result, Failure, Author> {
         else this.queue.addLeaderProposal({ sequence, entry, term });
         return true;
       }
-      rejection = this.failures.tooLarge;
     }
-    call.failed(rejection);
+    call.failed(this.failures.tooLarge);
     return false;
   }
 
-  /**
-   * Queues an entry that `encode` builds around the request id, or fails the call. Returns false when the call has
-   * failed. Such entries are few and small, so their size has no limit.
-   */
-  addEntry(encode: (id: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>, nowMs: number): boolean {
-    if (this.isFull(0)) {
-      call.failed(this.failures.overloaded);
-      return false;
-    }
+  /** Queues an entry that `encode` builds around the request id. Such entries are small, so their size has no limit. */
+  addEntry(encode: (id: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>, nowMs: number): void {
     const sequence = this.ids.nextSequence();
     this.pendingCalls.add(sequence, call, nowMs);
     this.queue.add(sequence, encode(this.idOf(sequence)));
-    return true;
   }
 
   private idOf(sequence: number): bigint {
@@ -143,26 +132,11 @@ export class Proposer<Result, Failure, Author> {
     return (BigInt(ids.high(sequence)) << 32n) | BigInt(ids.low(sequence));
   }
 
-  /** A request that alone exceeds the limit is accepted when the queue is empty. */
-  private isFull(requestBytes: number): boolean {
-    const { waitingCallsMax, queuedBytesMax } = this.options;
-    const { bytes } = this.queue;
-    return this.pendingCalls.size >= waitingCallsMax || (bytes > 0 && bytes + requestBytes > queuedBytesMax);
-  }
-
   /**
-   * Queues a membership change, or fails the call.
-   * @returns a function that stops waiting for the result; undefined when the call has failed.
+   * Queues a membership change.
+   * @returns a function that stops waiting for the result
    */
-  addConfChange(
-    change: Omit<ConfChange, 'id'>,
-    call: ProposalOutcome<Result, Failure>,
-    term?: number,
-  ): (() => void) | undefined {
-    if (this.confChanges.size >= waitingChangesMax) {
-      call.failed(this.failures.overloaded);
-      return undefined;
-    }
+  addConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
     const sequence = this.ids.nextSequence();
     this.confChanges.set(sequence, call);
     this.queue.addConfChange(sequence, { ...change, id: this.idOf(sequence) }, term);
@@ -170,19 +144,18 @@ export class Proposer<Result, Failure, Author> {
   }
 
   /**
-   * Proposes all queued entries whose callers still wait. The calls fail when raft rejects them.
-   * @returns the sequence after those of all entries that raft has received
+   * Proposes all queued entries whose callers still wait. The calls fail when raft rejects them. The entries stay
+   * queued while those of an earlier term may have to be proposed again, because the writes of a connection keep their
+   * order.
    */
-  proposeAll(node: RawNode): number {
+  proposeAll(node: RawNode): void {
+    const { term } = node.basicStatus().hardState;
+    if (term !== this.sent.term && this.hasSent) return;
     const { endSequence } = this.pendingCalls;
-    const batch = this.queue.drainEntries((sequence) => this.pendingCalls.has(sequence));
-    this.addLeaderProposals(node, batch);
-    const { entries, sequences } = batch;
-    const refused = node.proposeBatch(entries);
-    if (refused !== undefined) {
-      this.deps.logger.debug('proposals dropped', { reason: refused.message });
-      for (const sequence of sequences) this.pendingCalls.fail(sequence, this.failures.dropped);
-    }
+    const batch = this.queue.drainEntries(this.isWanted);
+    this.sent.add(term, batch, endSequence);
+    this.proposeBatch(node, batch);
+    this.proposeAsLeader(node);
     for (const { sequence, change, term } of this.queue.drainConfChanges()) {
       const call = this.confChanges.get(sequence);
       if (call === undefined) continue;
@@ -190,18 +163,76 @@ export class Proposer<Result, Failure, Author> {
       this.confChanges.delete(sequence);
       call.failed(this.failures.dropped);
     }
-    return endSequence;
   }
 
-  /** Adds the leader's own proposals to the batch. Those of an earlier term fail: no other leader may receive them. */
-  private addLeaderProposals(node: RawNode, { entries, sequences }: Batch): void {
-    for (const { sequence, entry, term } of this.queue.drainLeaderProposals()) {
+  private readonly isWanted = (sequence: number): boolean => {
+    const call = this.pendingCalls.get(sequence);
+    if (call?.isCancelled !== true) return call !== undefined;
+    this.pendingCalls.fail(sequence, this.failures.notProposed);
+    return false;
+  };
+
+  /** Tells whether a call waits for a proposal that raft has received. */
+  private get hasSent(): boolean {
+    return this.pendingCalls.oldestSequence < this.sent.endSequence;
+  }
+
+  private proposeBatch(node: RawNode, { entries, sequences }: Batch): void {
+    const refused = node.proposeBatch(entries);
+    if (refused === undefined) return;
+    this.deps.logger.debug('proposals dropped', { reason: refused.message });
+    for (const sequence of sequences) this.pendingCalls.fail(sequence, this.failures.dropped);
+  }
+
+  /** Proposes the leader's own proposals. Those of an earlier term fail: no other leader may receive them. */
+  private proposeAsLeader(node: RawNode): void {
+    const proposals = this.queue.drainLeaderProposals();
+    if (proposals.length === 0) return;
+    const batch: Batch = { entries: [], sequences: [] };
+    for (const { sequence, entry, term } of proposals) {
       if (!this.pendingCalls.has(sequence)) continue;
       if (leadsIn(node, term)) {
-        entries.push(entry);
-        sequences.push(sequence);
+        batch.entries.push(entry);
+        batch.sequences.push(sequence);
       } else this.pendingCalls.fail(sequence, this.failures.dropped);
     }
+    this.proposeBatch(node, batch);
+  }
+
+  /**
+   * Notes that the entries up to one of this term are applied. No entry of an earlier term follows it, so the proposals
+   * of an earlier term without a result are lost. They are queued again, unless a later one has been applied.
+   * @returns the number of the proposals that are queued again
+   */
+  appliedThrough(term: number): number {
+    const { sent, pendingCalls } = this;
+    const fromSequence = Math.max(this.appliedEndSequence, pendingCalls.oldestSequence);
+    sent.dropBefore(fromSequence);
+    if (term <= sent.term || !this.hasSent) return 0;
+    const { endSequence } = sent;
+    const lost = sent.drain(fromSequence);
+    const repeated = new Set(lost.sequences);
+    this.queue.addFirst(lost);
+    for (let sequence = pendingCalls.oldestSequence; sequence < endSequence; sequence++) {
+      if (!repeated.has(sequence)) pendingCalls.fail(sequence, this.failures.timeoutAfterLeaderLoss);
+    }
+    return repeated.size;
+  }
+
+  /**
+   * Notes that a snapshot replaces entries that this member has not applied. The proposals so far may be among them, so
+   * none is proposed again.
+   * @returns a function that fails those that still have no result; undefined if none waits
+   */
+  snapshotReceived(): (() => void) | undefined {
+    const { endSequence } = this.sent;
+    this.sent.dropBefore(endSequence);
+    return this.hasSent ? () => this.pendingCalls.failAll(this.failures.timeout, endSequence) : undefined;
+  }
+
+  /** Fails the calls whose entries raft does not have. */
+  failQueued(failure: Failure): void {
+    for (const sequence of this.queue.drainEntries(this.isWanted).sequences) this.pendingCalls.fail(sequence, failure);
   }
 
   /** Passes the result to the call that waits for the request with this id. */
@@ -241,11 +272,7 @@ export class Proposer<Result, Failure, Author> {
     this.pendingCalls.expire(nowMs, (sequence, sinceMs) =>
       this.queue.has(sequence) ? this.failures.notProposed : failureOf(sinceMs),
     );
-  }
-
-  /** Fails the calls before this sequence, whose entries a former leader has received. */
-  failLost(endSequence: number): void {
-    this.pendingCalls.failAll(this.failures.timeoutAfterLeaderLoss, endSequence);
+    this.sent.dropBefore(this.pendingCalls.oldestSequence);
   }
 
   failAll(failure: Failure): void {

@@ -60,6 +60,7 @@ export function raftConfigOf(deps: RaftNodeDeps, options: RaftNodeOptions): Raft
     checkQuorum: true,
     skipCommitAcks: true,
     confirmOwnReads: true,
+    bindProposalsToTerm: true,
     preVote: options.preVote,
     stepDownOnRemoval: options.stepDownOnRemoval === true,
     logger: raftLogger(deps.logger, options.logsDebug === true),

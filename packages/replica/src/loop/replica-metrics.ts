@@ -5,6 +5,8 @@ export interface ReplicaMetrics {
   /** A request is proposed after it has waited this time for its turn. */
   requestDelayed?(waitedMs: number): void;
   /** The member knows a new leader. */
+  /** Counts proposals that a former leader has lost, and that are proposed again. */
+  proposalsRepeated?(count: number): void;
   leaderChanged(): void;
   /** ReadIndex requests that timed out. */
   readIndexesSlow(count: number): void;

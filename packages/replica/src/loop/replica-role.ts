@@ -9,8 +9,8 @@ const disconnectedElections = 3;
 export interface ReplicaRoleDeps {
   readonly clock: Clock;
   readonly node: RawNode;
-  /** The member knows a new leader. `isFirst` is true when it knew none before. */
-  readonly onNewLeader: (isFirst: boolean) => void;
+  /** The member knows another leader than before. */
+  readonly onNewLeader: () => void;
   /** The raft role, the leader or the term has changed. */
   readonly onChange: (status: RoleStatus) => void;
   /** Returns the time since which a member is connected; undefined while it is not. */
@@ -23,6 +23,8 @@ export class ReplicaRole implements RoleStatus {
   confState: ConfState;
   /** Tells whether this member is the leader and the only voter. */
   isSoleVotingLeader = false;
+  /** The time since which this member knows no leader; undefined while it knows one. */
+  leaderlessSinceMs: number | undefined;
   private readonly deps: ReplicaRoleDeps;
   private readonly electionMs: number;
   private current: RoleStatus = { leader: 0n, isLeader: false, term: 0 };
@@ -39,6 +41,7 @@ export class ReplicaRole implements RoleStatus {
     this.deps = deps;
     this.confState = confState;
     this.electionMs = electionMs;
+    this.leaderlessSinceMs = deps.clock.nowMs();
   }
 
   get leader(): bigint {
@@ -62,9 +65,12 @@ export class ReplicaRole implements RoleStatus {
     const term = status.hardState.term;
     this.isSoleVotingLeader = isLeader && this.isSoleVoter();
     if (leader === this.leader && isLeader === this.isLeader && term === this.term) return;
-    if (leader !== this.leader) this.disconnectedMs = undefined;
+    if (leader !== this.leader) {
+      this.disconnectedMs = undefined;
+      this.leaderlessSinceMs = leader === 0n ? clock.nowMs() : undefined;
+    }
     if (leader !== 0n && leader !== this.lastLeader) {
-      onNewLeader(this.lastLeader === 0n);
+      onNewLeader();
       this.lastLeader = leader;
     }
     if (isLeader && !this.isLeader) this.leaderSinceMs = clock.nowMs();
@@ -85,8 +91,7 @@ export class ReplicaRole implements RoleStatus {
 
   /**
    * Returns whether this follower has lost the connection to the leader a short time ago. A proposal would then be
-   * lost, and its client would wait for the timeout. Most likely the leader has stopped, and the proposal can wait for
-   * the next one.
+   * lost, and its client would wait for the timeout if the leader stays.
    */
   isLeaderDisconnected(): boolean {
     const nowMs = this.deps.clock.nowMs();
@@ -119,10 +124,18 @@ export class ReplicaRole implements RoleStatus {
    * its leader.
    */
   private isConnectedSince(sinceMs: number): boolean {
-    const isActive = (id: bigint) => (this.deps.activeSince(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
-    if (!this.isLeader) return isActive(this.leader);
+    return this.isLeader ? this.reachesQuorum(sinceMs) : this.isActiveSince(this.leader, sinceMs);
+  }
+
+  /** Returns whether this member has been connected to a quorum since `sinceMs`, or is now. */
+  reachesQuorum(sinceMs = this.deps.clock.nowMs()): boolean {
+    const ownId = this.deps.node.basicStatus().id;
     const { voters } = this.confState;
-    return voters.filter((id) => id === this.leader || isActive(id)).length > voters.length / 2;
+    return voters.filter((id) => id === ownId || this.isActiveSince(id, sinceMs)).length > voters.length / 2;
+  }
+
+  private isActiveSince(id: bigint, sinceMs: number): boolean {
+    return (this.deps.activeSince(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
   }
 
   /** Returns the likely cause of the timeout of a call that has waited since `sinceMs`. */

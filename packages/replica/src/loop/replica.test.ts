@@ -58,44 +58,33 @@ test('a proposal waits while a follower has lost its leader, for three election 
   }
 });
 
-test('a proposal that a former leader has lost fails soon after an entry of the new one, and is not sent again', async () => {
+test('proposals and reads that wait for a former leader go to the new one, and each proposal is bound to its term', async () => {
   const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
-  const failures: string[] = [];
-  const propose = (name: string) =>
-    replica.propose(4, new Uint8Array(3), { applied() {}, failed: (failure) => failures.push(`${name}: ${failure}`) });
-  const receive = async (message: Partial<Message>, heartbeats: number) => {
+  const log: string[] = [];
+  const failed = (failure: string) => void log.push(failure);
+  const receive = async (message: Partial<Message>) => {
     replica.receive(createMessage({ type: MessageType.MsgHeartbeat, to: 1n, from: 3n, term: 6, ...message }));
-    await setup.clock.advanceAsync(heartbeats * heartbeatMs);
+    await setup.clock.advanceAsync(heartbeatMs);
   };
-  const append = (index: number, logTerm: number) => {
-    const entries = [{ type: EntryType.Normal, term: 6, index: index + 1, data: new Uint8Array(0) }];
-    return { type: MessageType.MsgApp, index, logTerm, entries, commit: 4 };
-  };
+  const sent = (type: number) => setup.sent.filter((message) => message.type === type);
+  const proposals = () => sent(MessageType.MsgProp).map(({ to, term, entries }) => [to, term, entries.length]);
   replica.start();
   await setup.clock.settleAsync();
-  propose('old');
-  await receive({ from: 2n, term: 5 }, 1);
-  await receive({}, 5);
-  assert.deepEqual(failures, [], 'the new leader may still commit the entry');
-  propose('new');
-  await receive({}, 1);
-  setup.isConnected = false;
-  await receive(append(3, 1), 2);
-  assert.deepEqual(failures, [], 'the former leader may still forward the proposal');
-  await receive(append(4, 6), 5);
-  assert.deepEqual(failures, [], 'the entry that has arrived meanwhile may be the proposal');
-  await receive({ commit: 5 }, 2);
-  assert.deepEqual(failures, ['old: timeoutAfterLeaderLoss']);
-  await receive({ commit: 5 }, 5);
-  assert.equal(replica.pendingProposals, 1);
-  const proposals = setup.sent.filter(({ type }) => type === MessageType.MsgProp);
-  assert.deepEqual(
-    proposals.map(({ to, entries }) => [to, entries.length]),
-    [
-      [2n, 1],
-      [3n, 1],
-    ],
-  );
+  replica.propose(4, new Uint8Array(3), { applied() {}, failed });
+  replica.linearizableRead({ readable: () => log.push('readable'), failed });
+  await receive({ from: 2n, term: 5 });
+  replica.linearizableRead({ readable() {}, failed });
+  await receive({ from: 2n, term: 5 });
+  await receive({});
+  replica.propose(4, new Uint8Array(3), { applied() {}, failed });
+  await receive({});
+  assert.deepEqual(proposals(), [[2n, 5, 1]], 'the new leader may still commit the entry');
+  const request = sent(MessageType.MsgReadIndex).at(-1);
+  assert.equal(request?.to, 3n);
+  await receive({ type: MessageType.MsgReadIndexResp, index: 4, entries: request.entries });
+  const entries = [{ type: EntryType.Normal, term: 6, index: 4, data: new Uint8Array(0) }];
+  await receive({ type: MessageType.MsgApp, index: 3, logTerm: 1, entries, commit: 4 });
+  assert.deepEqual([proposals()[1], log], [[3n, 6, 2], ['readable']]);
   replica.stop();
 });
 

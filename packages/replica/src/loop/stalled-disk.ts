@@ -9,6 +9,13 @@ interface Probe {
   followerMs: number | undefined;
 }
 
+/** A transfer of the leadership that the leader repeats until a time. */
+export interface Handover {
+  readonly to: bigint;
+  /** A slow follower needs several syncs until it has all entries and its new term. */
+  readonly untilMs: number;
+}
+
 /**
  * Notices that the disk of a leader stalls while the disk of a follower works. An entry waits for at most two syncs, so
  * with equally slow disks the leader needs at most twice as long as a follower.
@@ -25,10 +32,10 @@ export class StalledDisk {
   }
 
   /**
-   * @param voterAhead returns a voter that has stored more entries than this leader
-   * @returns the voter that should take over
+   * @param successors returns the voters that can take over, the best first
+   * @returns undefined unless a voter should take over
    */
-  tick(nowMs: number, isSyncingLeader: boolean, voterAhead: () => bigint | undefined): bigint | undefined {
+  tick(nowMs: number, isSyncingLeader: boolean, successors: () => readonly bigint[]): Handover | undefined {
     const { node, previous } = this;
     const index = node.lastIndex();
     this.previous = { index, atMs: nowMs };
@@ -41,11 +48,11 @@ export class StalledDisk {
     if (this.probe === undefined || hasStored(id, this.probe))
       this.probe = index > previous.index ? { index, sinceMs: previous.atMs, followerMs: undefined } : undefined;
     const { probe } = this;
-    const successor = probe && voterAhead();
-    if (probe === undefined || successor === undefined || !hasStored(successor, probe)) return undefined;
+    const successor = probe && successors().find((member) => hasStored(member, probe));
+    if (probe === undefined || successor === undefined) return undefined;
     probe.followerMs ??= nowMs - probe.sinceMs;
     if (nowMs - probe.sinceMs < this.electionMs + 2 * probe.followerMs) return undefined;
     this.probe = undefined;
-    return successor;
+    return { to: successor, untilMs: nowMs + 3 * probe.followerMs };
   }
 }

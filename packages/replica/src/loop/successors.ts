@@ -1,61 +1,67 @@
 import { type Message, MessageType, ProgressState, type RawNode } from '@quorate/raft';
+import { Fitness } from './candidacy.ts';
 
-/** Raft reads `rejectHint` only in a rejection, so etcd and older releases ignore this value in other responses. */
-const restoringHint = 1;
+const tellsFitness = ({ type, reject }: Message): boolean =>
+  type === MessageType.MsgHeartbeat ||
+  type === MessageType.MsgHeartbeatResp ||
+  (type === MessageType.MsgAppResp && !reject);
 
-const isAcknowledgement = ({ type, reject }: Message): boolean =>
-  type === MessageType.MsgHeartbeatResp || (type === MessageType.MsgAppResp && !reject);
-
-/**
- * Returns the messages of a follower, with acknowledgements which tell the leader that the follower restores a
- * snapshot.
- */
-export function markRestoring(messages: readonly Message[]): Message[] {
-  return messages.map((message) => (isAcknowledgement(message) ? { ...message, rejectHint: restoringHint } : message));
+/** Adds a member's fitness to its messages. Raft reads `rejectHint` only in a rejection, so etcd ignores it here. */
+export function withFitness(messages: readonly Message[], fitness: Fitness): readonly Message[] {
+  if (fitness === Fitness.fit) return messages;
+  return messages.map((message) => (tellsFitness(message) ? { ...message, rejectHint: fitness } : message));
 }
 
-/**
- * Tells a leader which followers can take over. A follower that restores a snapshot has the whole log, but ignores the
- * request.
- */
+/** Knows how well the other members could lead, and chooses the target of every transfer of the leadership. */
 export class Successors {
   private readonly node: RawNode;
-  private readonly restoring = new Set<bigint>();
+  private readonly activeSince: (id: bigint) => number | undefined;
+  /** Has only the members that are not fit. */
+  private readonly fitness = new Map<bigint, number>();
 
-  constructor(node: RawNode) {
+  /** @param activeSince returns the time since which another member is connected, or undefined */
+  constructor(node: RawNode, activeSince: (id: bigint) => number | undefined) {
     this.node = node;
+    this.activeSince = activeSince;
   }
 
   /** Records a message that raft has accepted. */
   record(message: Message): void {
-    if (!isAcknowledgement(message)) return;
-    if (message.rejectHint === restoringHint) this.restoring.add(message.from);
-    else if (this.restoring.size > 0) this.restoring.delete(message.from);
+    if (!tellsFitness(message)) return;
+    if (message.rejectHint !== Fitness.fit) this.fitness.set(message.from, message.rejectHint);
+    else if (this.fitness.size > 0) this.fitness.delete(message.from);
   }
 
-  /** Forgets all followers, because they report only to their leader. */
+  /** Forgets all members, because only a leader and its followers report to each other. */
   clear(): void {
-    this.restoring.clear();
+    this.fitness.clear();
   }
 
-  /** Returns the voter that has stored the most entries, if it has stored more than this leader and can take over. */
-  furthestAhead(voters: readonly bigint[]): bigint | undefined {
-    const { id: ownId, progress } = this.node.status();
-    const matchOf = (id: bigint) => progress.get(id)?.match ?? 0;
-    const ahead = this.among(voters).filter((id) => matchOf(id) > matchOf(ownId));
-    return ahead.sort((one, other) => matchOf(other) - matchOf(one))[0];
+  fitnessOf(id: bigint): number {
+    return this.fitness.get(id) ?? Fitness.fit;
+  }
+
+  /** Tells whether a member is neither unfit nor waiting for a snapshot, as far as this member knows. */
+  canTakeOver(id: bigint): boolean {
+    return (
+      this.fitnessOf(id) !== Fitness.unfit && this.node.status().progress.get(id)?.state !== ProgressState.Snapshot
+    );
   }
 
   /**
-   * Returns the voters that neither receive nor restore a snapshot, as far as this member knows. Those that keep up
-   * come first.
+   * Returns the other voters that are connected and can take over, the best first: it has a fast disk, keeps up, has
+   * stored the most entries, and has been connected for the longest time.
    */
   among(voters: readonly bigint[]): bigint[] {
-    const { progress } = this.node.status();
-    const stateOf = (id: bigint) => progress.get(id)?.state;
-    const rankOf = (id: bigint) => (stateOf(id) === ProgressState.Replicate ? 0 : 1);
+    const { id: ownId, progress } = this.node.status();
+    const ranksOf = (id: bigint) => {
+      const { state, match = 0 } = progress.get(id) ?? {};
+      return [this.fitnessOf(id), Number(state !== ProgressState.Replicate), -match, this.activeSince(id) ?? 0];
+    };
     return voters
-      .filter((id) => !this.restoring.has(id) && stateOf(id) !== ProgressState.Snapshot)
-      .sort((one, other) => rankOf(one) - rankOf(other));
+      .filter((id) => id !== ownId && this.activeSince(id) !== undefined && this.canTakeOver(id))
+      .map((id) => ({ id, ranks: ranksOf(id) }))
+      .sort((one, other) => one.ranks.reduce((order, rank, i) => order || rank - (other.ranks[i] as number), 0))
+      .map(({ id }) => id);
   }
 }

@@ -1,11 +1,12 @@
 import type { Clock, Logger, Timer } from '@quorate/base';
 import type { RawNode } from '@quorate/raft';
+import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
+import { ElectionTimer } from './election-timer.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { ReplicaRole } from './replica-role.ts';
-import type { SnapshotRestore } from './snapshot-restore.ts';
 import { type OwnDelays, SpeedMeter } from './speed-meter.ts';
-import { StalledDisk } from './stalled-disk.ts';
+import { type Handover, StalledDisk } from './stalled-disk.ts';
 import { Watchdog } from './watchdog.ts';
 
 export interface TickerDeps {
@@ -14,14 +15,12 @@ export interface TickerDeps {
   readonly metrics: Pick<ReplicaMetrics, 'stalled' | 'heartbeatsLate'>;
   readonly node: RawNode;
   readonly role: ReplicaRole;
-  readonly restore: Pick<SnapshotRestore, 'isActive' | 'tick'>;
-  /** Raft gets no ticks while this returns false. */
-  readonly mayCampaign: () => boolean;
+  readonly candidacy: Candidacy;
   /** Returns when the sync in flight began; undefined when there is none. */
   readonly syncSinceMs: () => number | undefined;
   readonly stepReceivedMessages: () => void;
-  /** Returns a connected voter that has stored more entries than this leader. */
-  readonly voterAhead: () => bigint | undefined;
+  /** Returns the voters that can take over the leadership, the best first. */
+  readonly successors: () => readonly bigint[];
   /** The ticker calls it after each tick of raft. */
   readonly onTick: (nowMs: number) => void;
   readonly onFatal: (error: unknown) => void;
@@ -31,11 +30,13 @@ export interface TickerDeps {
 export class Ticker {
   /** The time of the last tick. Timeouts that need no better precision use it instead of the clock. */
   lastTickMs: number;
-  readonly meter: SpeedMeter;
   private readonly deps: TickerDeps;
   private readonly options: ReplicaOptions;
+  private readonly meter: SpeedMeter;
+  private readonly elections: ElectionTimer;
   private readonly watchdog: Watchdog;
   private readonly stalledDisk: StalledDisk;
+  private handover: Handover | undefined;
   private timer: Timer | undefined;
 
   constructor(deps: TickerDeps, options: ReplicaOptions) {
@@ -43,6 +44,7 @@ export class Ticker {
     this.options = options;
     this.lastTickMs = deps.clock.nowMs();
     this.meter = new SpeedMeter(options.heartbeatMs);
+    this.elections = new ElectionTimer(deps, options);
     this.stalledDisk = new StalledDisk(deps.node, options.electionMs);
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
   }
@@ -55,6 +57,11 @@ export class Ticker {
     this.timer?.cancel();
   }
 
+  synced(tookMs: number): void {
+    this.meter.synced(tookMs);
+    this.elections.synced(this.deps.clock.nowMs(), tookMs);
+  }
+
   delays(): OwnDelays {
     const sinceMs = this.watchdog.isDiskStalled ? this.deps.syncSinceMs() : undefined;
     return this.meter.delays(sinceMs === undefined ? 0 : this.lastTickMs - sinceMs);
@@ -62,8 +69,8 @@ export class Ticker {
 
   /** Lets the election timer run ahead, unless this member must not campaign. */
   advance(ticks: number): void {
-    const { node, restore, mayCampaign } = this.deps;
-    for (let i = 0; i < ticks && mayCampaign() && !restore.isActive; i++) node.tick();
+    const { node, candidacy } = this.deps;
+    for (let i = 0; i < ticks && candidacy.mayCampaign(); i++) node.tick();
   }
 
   private tick(): void {
@@ -84,29 +91,41 @@ export class Ticker {
    * missing.
    */
   private tickRaft(): void {
-    const { node, role, restore, metrics } = this.deps;
+    const { role } = this.deps;
     const syncSinceMs = this.deps.syncSinceMs();
     const intervals = this.watchdog.tick(this.lastTickMs, syncSinceMs);
     this.deps.stepReceivedMessages();
     const { isLeader } = role;
-    this.leaveStalledDisk(isLeader && syncSinceMs !== undefined);
-    if (!this.deps.mayCampaign()) return;
-    // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too,
-    // up to the point where this leader steps down.
-    const { electionMs, heartbeatMs } = this.options;
-    if (isLeader && intervals > 2 && !role.isSoleVotingLeader) metrics.heartbeatsLate();
-    const ticks = isLeader ? Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)) : 1;
-    if (restore.isActive) restore.tick();
-    else for (let i = 0; i < ticks; i++) node.tick();
+    if (isLeader) this.tickLeader(intervals);
+    else this.elections.tick(this.lastTickMs, this.lastTickMs - (syncSinceMs ?? this.lastTickMs));
     role.refresh();
+    this.leaveStalledDisk(syncSinceMs !== undefined);
   }
 
-  private leaveStalledDisk(isSyncingLeader: boolean): void {
-    const { logger, node, voterAhead } = this.deps;
-    const successor = this.stalledDisk.tick(this.lastTickMs, isSyncingLeader, voterAhead);
-    if (successor === undefined) return;
-    logger.warn('the disk is stalled, so this leader transfers the leadership', { 'transferee-member-id': successor });
-    node.transferLeader(successor);
+  /**
+   * After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up
+   * to the point where this leader steps down.
+   */
+  private tickLeader(intervals: number): void {
+    const { node, role, metrics } = this.deps;
+    const { electionMs, heartbeatMs } = this.options;
+    this.elections.reset();
+    if (intervals > 2 && !role.isSoleVotingLeader) metrics.heartbeatsLate();
+    for (let left = Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)); left > 0; left--) node.tick();
+  }
+
+  /** Raft ends a transfer after an election timeout. Further entries would then make the successor's log too short. */
+  private leaveStalledDisk(isSyncing: boolean): void {
+    const { logger, node, role, successors } = this.deps;
+    const started = this.stalledDisk.tick(this.lastTickMs, role.isLeader && isSyncing, successors);
+    if (started !== undefined)
+      logger.warn('the disk is stalled, so this leader transfers the leadership', {
+        'transferee-member-id': started.to,
+      });
+    const handover = started ?? this.handover;
+    const isRunning = handover !== undefined && role.isLeader && this.lastTickMs <= handover.untilMs;
+    this.handover = isRunning ? handover : undefined;
+    if (isRunning && node.basicStatus().leadTransferee === 0n) node.transferLeader(handover.to);
   }
 
   private reportStall(what: 'disk' | 'loop', stalledMs: number): void {

@@ -47,7 +47,16 @@ export class WaitingCalls<Result, Failure> {
   }
 
   has(sequence: number): boolean {
-    return sequence >= this.oldest && sequence < this.next && this.calls[sequence % (this.mask + 1)] !== undefined;
+    return this.get(sequence) !== undefined;
+  }
+
+  get(sequence: number): ProposalOutcome<Result, Failure> | undefined {
+    return sequence >= this.oldest && sequence < this.next ? this.calls[sequence % (this.mask + 1)] : undefined;
+  }
+
+  /** No call waits with a lower sequence than this one. */
+  get oldestSequence(): number {
+    return this.count === 0 ? this.next : this.oldest;
   }
 
   /** Removes and returns the call with this sequence. */

@@ -13,6 +13,7 @@ test('a leader drops the acknowledgement of entries that it has never had, and s
     isLeader: true,
     term: 5,
     lastIndex: 14,
+    candidacy: { setObstacle() {} },
     configuration: createConfState({ voters: [1n, 2n, 3n] }),
     receive: ({ index }: { index: number }) => received.push(index) > 0,
   };
@@ -44,6 +45,11 @@ function recover(lastLogTerm: number) {
   const replica = {
     leader: 2n,
     mayCampaign: true,
+    candidacy: {
+      setObstacle(_: string, exists: boolean) {
+        replica.mayCampaign = !exists;
+      },
+    },
     linearizableRead: (read: PendingRead<unknown>) => read.readable(),
     whenLogDurable: () =>
       new Promise<void>((resolve) => {

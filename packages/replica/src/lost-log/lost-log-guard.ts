@@ -1,5 +1,6 @@
 import type { Clock, Logger, Timer } from '@quorate/base';
 import { createMessage, type MemoryStorage, type Message, MessageType } from '@quorate/raft';
+import type { Candidacy } from '../loop/candidacy.ts';
 import { readBarrier } from '../loop/linearizable-reads.ts';
 import type { Replica } from '../loop/replica.ts';
 import type { LogStatus, LogStatusFile } from './log-status.ts';
@@ -23,12 +24,11 @@ export interface LostLogGuardDeps extends Pick<MemberListsDeps, 'memberId' | 'fe
     | 'lastIndex'
     | 'configuration'
     | 'network'
-    | 'mayCampaign'
     | 'receive'
     | 'withNode'
     | 'linearizableRead'
     | 'whenLogDurable'
-  >;
+  > & { readonly candidacy: Pick<Candidacy, 'setObstacle'> };
   /** The log has become complete. */
   readonly onComplete: () => void;
   readonly onFatal: (error: unknown) => void;
@@ -360,7 +360,7 @@ export class LostLogGuard {
     this.status = status;
     this.held = [];
     this.probed.clear();
-    this.deps.replica.mayCampaign = this.isComplete || this.isUnverified;
+    this.deps.replica.candidacy.setObstacle('incomplete-log', !this.isComplete && !this.isUnverified);
   }
 
   private enterAndSave(status: LogStatus): void {

@@ -78,8 +78,8 @@ export class LeaderChooser {
   }
 
   private candidates(speeds: readonly MemberSpeed[]): MemberSpeed[] {
-    const { memberId, replica } = this.deps;
-    const able = replica.successorsAmong(replica.configuration.voters.filter((id) => id !== memberId));
+    const { replica } = this.deps;
+    const able = replica.successorsAmong(replica.configuration.voters);
     return speeds.filter(({ id }) => able.includes(id) && (replica.matchOf(id) ?? 0) >= this.previousCommit);
   }
 

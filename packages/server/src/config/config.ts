@@ -91,6 +91,8 @@ export interface MemberConfig extends HttpSettings {
   readonly keepaliveMinTimeMs: number;
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
+  /** A member that stops serves for this time after its readiness checks have begun to fail. */
+  readonly shutdownDelayMs?: number;
   /** The policy of automatic compaction, or undefined if it is off. */
   readonly autoCompaction: CompactionPolicy | undefined;
   /**
@@ -251,6 +253,7 @@ function readKeepalive(read: SettingReader) {
   return {
     keepaliveMinTimeMs: read.durationMs('grpc-keepalive-min-time'),
     keepaliveIntervalMs: read.durationMs('grpc-keepalive-interval'),
+    shutdownDelayMs: read.durationMs('shutdown-delay'),
     keepaliveTimeoutMs: read.durationMs('grpc-keepalive-timeout'),
   };
 }

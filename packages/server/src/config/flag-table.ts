@@ -42,6 +42,7 @@ export const flags: readonly Flag[] = [
   { name: 'max-snapshots', fileKey: 'max-snapshots', kind: 'uint', default: '5', status: 'deprecated', meaning: 'How many .snap and .snap.db files to keep. 0 keeps all files' },
   { name: 'max-wals', fileKey: 'max-wals', kind: 'uint', default: '5', status: 'normal', meaning: 'How many WAL segments to keep. 0 keeps all segments' },
   { name: 'memory-mlock', fileKey: 'memory-mlock', kind: 'bool', default: 'false', status: 'normal', meaning: 'Lock the memory of the database' },
+  { name: 'shutdown-delay', fileKey: 'shutdown-delay', kind: 'duration', default: '0s', status: 'normal', isQuorateOnly: true, meaning: 'How long a member that stops fails its readiness checks and still serves, so that load balancers move away' },
   { name: 'memory-limit', fileKey: 'memory-limit', kind: 'string', default: '', status: 'normal', isQuorateOnly: true, meaning: 'Memory that the member may use, such as 512MiB. The member also keeps to the limit of its container' },
   { name: 'quota-backend-bytes', fileKey: 'quota-backend-bytes', kind: 'int', default: '0', status: 'normal', meaning: 'Size of the database at which the member raises the alarm NOSPACE; 0 means 2 GiB, and a negative value disables the quota. More than 8 GiB causes a warning' },
   { name: 'auto-disarm-nospace', fileKey: 'auto-disarm-nospace', kind: 'bool', default: 'false', status: 'normal', isQuorateOnly: true, meaning: 'Each member disarms its own NOSPACE alarm automatically once a tenth of its quota is free again' },

@@ -163,6 +163,9 @@ function reserve(claims: readonly Claim[], outcome: ProposalOutcome): ProposalOu
     for (const { limit, demand } of claims) limit.release(demand);
   };
   return {
+    get isCancelled() {
+      return outcome.isCancelled;
+    },
     applied(result) {
       release();
       outcome.applied(result);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { type ConfState, createConfState, createEntry, EntryType, type Progress } from '@quorate/raft';
+import { type ConfState, createConfState, createEntry, EntryType, type Progress, type RawNode } from '@quorate/raft';
 import { PackedStorage, Snapshotter } from '@quorate/replica/core';
 import { Cluster } from '@quorate/state-machine';
 import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
@@ -32,8 +32,20 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
   raftStorage.append(all);
   const snapshots = new SnapshotStore(deps, '/snap');
   const cluster = new Cluster({ backend });
+  const followers = new Map<bigint, { match: number; isConnected: boolean }>();
+  const node: Pick<RawNode, 'withProgress'> = {
+    withProgress: (visit) => {
+      for (const [id, { match }] of followers) visit(id, { match } as Parameters<typeof visit>[1]);
+    },
+  };
   const policy = new DatabaseSnapshots(
-    { ...deps, spilled, node: { withProgress() {} }, state: { backend, cluster } },
+    {
+      ...deps,
+      spilled,
+      node,
+      isConnected: (id) => followers.get(id)?.isConnected === true,
+      state: { backend, cluster },
+    },
     { ...options, ...limits },
   );
   const snapshotter = new Snapshotter(
@@ -46,12 +58,12 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
     await wal.close();
     await backend.close();
   };
-  return { snapshotter, raftStorage, snapshots, backend, stop };
+  return { snapshotter, raftStorage, snapshots, backend, followers, stop };
 }
 
 /** Reports that entries of term 1 were applied. */
 function apply(snapshotter: Snapshotter, appliedIndex: number, configuration: ConfState, appliedBytes: number): void {
-  snapshotter.entriesApplied({ appliedIndex, appliedTerm: 1, appliedBytes }, { configuration });
+  snapshotter.entriesApplied({ appliedIndex, appliedTerm: 1, appliedBytes }, { configuration, isRestoring: false });
 }
 
 test('entries that raft does not know to be applied stay in the log', async () => {
@@ -73,6 +85,18 @@ test('the log in memory is compacted by entries and by bytes, and a single membe
   assert.equal(raftStorage.firstIndex(), 1_501);
   apply(snapshotter, 7_000, createConfState({ voters: [1n], learners: [2n] }), 68 * mebibyte);
   assert.equal(raftStorage.firstIndex(), 2_001);
+  await stop();
+});
+
+test('a leader keeps the entries for a follower that is connected, up to a size', async () => {
+  const { snapshotter, raftStorage, followers, stop } = await makeSnapshotter(20_000);
+  followers.set(2n, { match: 100, isConnected: false }).set(3n, { match: 2_000, isConnected: true });
+  apply(snapshotter, 10_000, three, 10 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 2_001);
+  apply(snapshotter, 15_000, three, 250 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 2_001);
+  apply(snapshotter, 20_000, three, 300 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 15_001);
   await stop();
 });
 
@@ -120,7 +144,7 @@ test('the receiver of a snapshot finds the entries after it as long as it gains 
   let [nowMs, match] = [0, 0];
   const node = { withProgress: (visit: (id: bigint, progress: Progress) => void) => visit(2n, { match } as Progress) };
   const deps = { clock: { nowMs: () => nowMs }, logger: silentLogger, node } as DatabaseSnapshotsDeps;
-  const policy = new DatabaseSnapshots({ ...deps, spilled }, options);
+  const policy = new DatabaseSnapshots({ ...deps, spilled, isConnected: () => false }, options);
   const two = createConfState({ voters: [1n, 2n] });
   const keptAt = (seconds: number, matched: number) => {
     [nowMs, match] = [1000 * seconds, matched];
@@ -156,7 +180,14 @@ test('entries above the size for the log go to the file only while a follower ne
   const calls: (number | 'clear')[] = [];
   const file = { ...spilled, spillThrough: (index: number) => calls.push(index), clear: () => calls.push('clear') };
   const state = { backend: { size: () => 0 } };
-  const deps = { clock: { nowMs: () => 0 }, logger: silentLogger, node, state, spilled: file };
+  const deps = {
+    clock: { nowMs: () => 0 },
+    logger: silentLogger,
+    node,
+    state,
+    spilled: file,
+    isConnected: () => false,
+  };
   const limited = { ...options, memory: { ...memory, logBytes: 1000 } };
   const policy = new DatabaseSnapshots(deps as unknown as DatabaseSnapshotsDeps, limited);
   const keptAt = (appliedIndex: number, matched: number) => {

@@ -12,6 +12,7 @@ export interface DatabaseSnapshotsDeps {
   readonly node: Pick<RawNode, 'withProgress'>;
   /** Takes the entries that a follower needs and that do not fit into memory. */
   readonly spilled: Pick<SpilledLog, 'bytes' | 'firstIndex' | 'spillThrough' | 'clear'>;
+  readonly isConnected: (id: bigint) => boolean;
   readonly state: { readonly backend: Backend; readonly cluster: Cluster };
 }
 
@@ -22,6 +23,10 @@ export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'sna
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
 const catchUpBytesMin = 64 * 1024 * 1024;
+/** A leader keeps up to this size of entries for a follower that is connected, so that a pause costs no snapshot. */
+const pausedFollowerBytesMax = 256 * 1024 * 1024;
+/** A user who asks for fewer entries than this default wants early snapshots. */
+const catchUpEntriesDefault = 5000;
 /** The entries in a file may have twice the size of the database, but at least this size. */
 const spilledBytesMin = 1024 * 1024 * 1024;
 /**
@@ -97,7 +102,18 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     // A new member gets a snapshot faster than a longer log, whose history would also swell its file.
     if (this.options.autopilot !== undefined)
       index = Math.max(index, this.marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
+    if (count >= catchUpEntriesDefault) index = this.keepForConnected(index);
     return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
+  }
+
+  private keepForConnected(index: number): number {
+    const { node, spilled, isConnected } = this.deps;
+    const first = Math.max(spilled.firstIndex() - 1, this.marks.indexWithin(pausedFollowerBytesMax), 1);
+    let kept = index;
+    node.withProgress((id, { match }) => {
+      if (match >= first && match < kept && isConnected(id)) kept = match;
+    });
+    return kept;
   }
 
   private hasFollowerBetween(from: number, to: number): boolean {

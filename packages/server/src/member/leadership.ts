@@ -20,8 +20,8 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly advanceTicks: (ticks: number) => void;
   readonly isLeader: () => boolean;
   readonly isSoleVoter: () => boolean;
-  /** Returns those of these voters that can take over the leadership, the best first. */
-  readonly successorsAmong: (voters: readonly bigint[]) => readonly bigint[];
+  /** Returns the voters that can take over the leadership, the best first. */
+  readonly successors: () => readonly bigint[];
   /** Returns whether this member is the only one in the configuration, learners included. */
   readonly isSoleMember: () => boolean;
 }
@@ -50,7 +50,7 @@ export class Leadership implements MemberPart {
   constructor(deps: LeadershipDeps, options: LeadershipOptions) {
     this.deps = deps;
     this.options = options;
-    this.transfer = new LeaderTransfer(deps);
+    this.transfer = new LeaderTransfer(deps, options.heartbeatMs);
     const { clock, logger, memberId, isSoleMember, peers } = deps;
     this.initialTickAdvance = new InitialElectionTickAdvance(
       {
@@ -101,24 +101,29 @@ export class Leadership implements MemberPart {
   }
 
   /**
-   * Transfers the leadership before the member stops, if it is the leader and there are other voters. The new leader is
-   * the voter that has been connected for the longest time, among those that can take over. Resolves when the other
-   * members know the new leader too, because this member's clients connect to them next.
+   * Transfers the leadership before the member stops, if it is the leader and there are other voters. Resolves when the
+   * other members know the new leader too, because this member's clients connect to them next.
    */
   async transferOnShutdown(): Promise<void> {
-    const { logger, memberId, peers, isLeader, isSoleVoter, successorsAmong } = this.deps;
-    const { electionMs, heartbeatMs } = this.options;
+    const { logger, memberId, isLeader, isSoleVoter } = this.deps;
     const fields = { 'local-member-id': memberId, 'current-leader-member-id': this.deps.leader() };
     if (!isLeader()) logger.info('skipped leadership transfer; local server is not leader', fields);
     else if (isSoleVoter()) logger.info('skipped leadership transfer for single voting member cluster', fields);
-    else {
-      const [successor] = successorsAmong(peers.connectedVoters());
-      if (successor === undefined) {
-        logger.warn('leadership transfer failed', { ...fields, error: 'unhealthy cluster' });
-      } else if (await this.transfer.move(successor, transferElectionTimeouts * electionMs)) {
-        await this.pause(announceHeartbeats * heartbeatMs);
-      }
+    else if (this.deps.successors().length === 0)
+      logger.warn('leadership transfer failed', { ...fields, error: 'unhealthy cluster' });
+    else if (await this.moveToSuccessor()) await this.pause(announceHeartbeats * this.options.heartbeatMs);
+  }
+
+  /** The chosen member may begin to stop or to stall at the same time. The next one is then chosen. */
+  private async moveToSuccessor(): Promise<boolean> {
+    const { clock, isLeader, successors } = this.deps;
+    const endMs = clock.nowMs() + transferElectionTimeouts * this.options.electionMs;
+    for (let [to] = successors(); to !== undefined && isLeader() && clock.nowMs() < endMs; [to] = successors()) {
+      const chosen = to;
+      const isHopeless = () => isLeader() && !successors().includes(chosen);
+      if (await this.transfer.move(chosen, endMs - clock.nowMs(), isHopeless)) return true;
     }
+    return false;
   }
 
   private pause(ms: number): Promise<void> {

@@ -42,7 +42,7 @@ function start(leases = 1) {
       Object.assign(replica, { term, predecessor: isLeader ? predecessor : undefined });
       if (isLeader) expiry.promote(electionMs);
       else expiry.demote();
-      const status = { term, leader, isLeader, configuration: createConfState({}) };
+      const status = { term, leader, isLeader, configuration: createConfState({}), isRestoring: false };
       handover.entriesApplied({ appliedTerm: term, appliedIndex: term, appliedBytes: 0 }, status);
     };
     return { lessor, expiry, handover, revoked, enter, expiryMs: (id = 1n) => lessor.get(id)?.expiryMs };

@@ -52,8 +52,6 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     {
       requestTimeoutMs,
       requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax),
-      waitingCallsMax: memory.waitingCalls,
-      queuedBytesMax: Math.min(memory.waitingWritesBytes, 256 * 1024 * 1024),
     },
   );
   const machine = new MemberStateMachine({
@@ -62,13 +60,15 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     node,
     state,
     notify,
+    stallMs: config.electionMs,
     applier: makeApplier(context, quota, proposer, memory.responseBytes),
     onApplied: (data, tookMs, isSuccess) => {
       slow.applied(data, tookMs);
       metrics.applied(data, tookMs, isSuccess);
     },
   });
-  const policy = new DatabaseSnapshots({ clock, logger, node, state, spilled }, { ...config, memory });
+  const isConnected = (id: bigint): boolean => replica.network.activeSince(id) !== undefined;
+  const policy = new DatabaseSnapshots({ clock, logger, node, state, spilled, isConnected }, { ...config, memory });
   const snapshotter = new Snapshotter(
     { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
     {
@@ -80,7 +80,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     },
     storage.snapshot.index,
   );
-  const replica = new Replica(
+  const replica: MemberReplica = new Replica(
     {
       clock,
       logger,
@@ -104,6 +104,8 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       readTimeoutMs: requestTimeoutMs,
       limits: {
         ...(windowBytesMin !== undefined && { windowBytesMin }),
+        waitingCallsMax: memory.waitingCalls,
+        queuedBytesMax: Math.min(defaultLimits.queuedBytesMax, memory.waitingWritesBytes),
         waitingReadsMax: memory.waitingCalls,
         delayedRequestsMax: memory.waitingCalls,
         delayedBytesMax: Math.min(defaultLimits.delayedBytesMax, memory.waitingWritesBytes),

@@ -7,11 +7,13 @@ import { featureGates } from '../config/flag-table.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';
 import { etcdVersion } from '../version.ts';
+import type { ServingState } from './serving-state.ts';
 
 interface MeasuredMember {
   readonly memberId: bigint;
   readonly config: { readonly featureGates: ReadonlyMap<string, boolean> };
   readonly store: MvccStore;
+  readonly serving: Pick<ServingState, 'kind'>;
   hasLeader(): boolean;
   isLeader(): boolean;
   isLearner(): boolean;
@@ -71,6 +73,16 @@ function gaugesOf(
       'etcd_server_proposals_committed_total',
       'The total number of consensus proposals committed.',
       () => replica.committedIndex,
+    ],
+    [
+      'quorate_server_stalled',
+      '1 while this member cannot apply and sends its clients to other members, and 0 otherwise.',
+      () => Number(member.serving.kind === 'stalled'),
+    ],
+    [
+      'quorate_server_unhealthy',
+      '1 while a disk of this member hangs or a write would fail, and 0 otherwise.',
+      () => Number(member.serving.kind === 'stalled' || member.serving.kind === 'unhealthy'),
     ],
     [
       'quorate_wal_synced_index',

@@ -40,6 +40,7 @@ import type { ServiceParts } from './member-services.ts';
 import type { MemberStateMachine } from './member-state-machine.ts';
 import type { PartContext } from './part-context.ts';
 import { PeerRequestHandler } from './peer-request-handler.ts';
+import { StallMonitor } from './stall-monitor.ts';
 
 /** The parts of a member that `Member` uses by name. */
 export interface MemberParts {
@@ -108,6 +109,20 @@ export function makeParts(context: PartContext): MemberParts {
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
   const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
+  const moveLeader = (to: bigint) => leadership.move(to);
+  const stalls = new StallMonitor(
+    {
+      clock,
+      logger,
+      replica,
+      streams,
+      appliedIndex,
+      moveLeader,
+      serving: context.serving,
+      backend: () => state.backend,
+    },
+    config,
+  );
   const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
   const load = makeLoadParts(context, replicaParts, { access, quota, streams });
@@ -166,6 +181,7 @@ export function makeParts(context: PartContext): MemberParts {
   const tasks = [
     instanceParts.monitor,
     speed,
+    stalls,
     load.counter,
     maintenance,
     noSpace,
@@ -208,7 +224,7 @@ export function makeParts(context: PartContext): MemberParts {
       storageVersion,
       instanceId: () => context.instance.current.id,
       raiseNoSpace: (then) => noSpace.raise(then),
-      moveLeader: (to) => leadership.move(to),
+      moveLeader,
     },
   };
 }
@@ -315,11 +331,11 @@ function makeLeadership(
       peers,
       streams,
       expiry,
-      withNode: (action) => replica.withNode(action),
+      startTransfer: (to) => replica.transferLeadership(to),
       advanceTicks: (ticks) => replica.advanceTicks(ticks),
       leader: () => replica.leader,
       isLeader: () => replica.isLeader,
-      successorsAmong: (voters) => replica.successorsAmong(voters),
+      successors: () => replica.successorsAmong(),
       isSoleVoter: () => cluster.voters.length === 1,
       isSoleMember: () => replica.configuration.voters.length + replica.configuration.learners.length === 1,
     },

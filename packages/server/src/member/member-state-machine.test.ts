@@ -50,6 +50,7 @@ function start() {
     logger: silentLogger,
     clock,
     onApplied: (_data, tookMs) => took.push(tookMs),
+    stallMs: 1000,
     notify() {},
   });
   const apply = (entry: Entry) => {

@@ -26,6 +26,8 @@ export interface MemberStateMachineDeps {
   /** The state machine calls it after each entry, with the duration. */
   readonly onApplied: (data: Uint8Array, tookMs: number, isSuccess: boolean) => void;
   readonly notify: Notify;
+  /** A commit of the database that takes longer counts as stalled. */
+  readonly stallMs: number;
 }
 
 /**
@@ -135,5 +137,11 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
 
   whenDiskCaughtUp(): Promise<void> | undefined {
     return this.deps.state.backend.whenBelow();
+  }
+
+  isDiskStalled(): boolean {
+    const { clock, state, stallMs } = this.deps;
+    const sinceMs = state.backend.commitSinceMs;
+    return sinceMs !== undefined && state.backend.isFull === true && clock.nowMs() - sinceMs > stallMs;
   }
 }

@@ -93,6 +93,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       storage,
       state,
       instance,
+      serving: this.serving,
       notify,
       flushResponses,
       requestTimeoutMs: requestTimeoutMs(config),
@@ -212,6 +213,12 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     registerServices(server, { member: this, serving: this.serving, ...this.parts.services });
   }
 
+  /** Fails the readiness checks, and keeps the leadership away. The member still serves. */
+  announceStop(): void {
+    this.serving.end();
+    this.parts.replica.candidacy.setObstacle('stopping', true);
+  }
+
   /** Transfers the leadership before a stop, if this member is the leader and there are other voters. */
   giveUpLeadership(): Promise<void> {
     return this.parts.leadership.transferOnShutdown();
@@ -309,6 +316,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     const startMs = this.clock.nowMs();
     let status: number = GrpcStatus.unavailable;
     try {
+      const problem = serializable ? undefined : this.serving.problem;
+      if (problem !== undefined) throw new Error(problem);
       await tryRead(() => this.store, this.parts.replica, serializable);
       status = GrpcStatus.ok;
     } finally {

@@ -29,5 +29,6 @@ export function observeStateMachine(
     restore: (snapshot) => machine.restore(snapshot),
     batchApplied: () => machine.batchApplied(),
     whenDiskCaughtUp: () => machine.whenDiskCaughtUp?.(),
+    isDiskStalled: () => machine.isDiskStalled?.() === true,
   };
 }

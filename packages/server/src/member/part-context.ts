@@ -4,6 +4,7 @@ import type { ClusterInstance } from '../membership/instance/cluster-instance.ts
 import type { PartDeps } from './member-deps.ts';
 import type { Notify } from './member-part.ts';
 import type { MemberState } from './member-state.ts';
+import type { ServingState } from './serving-state.ts';
 
 /** All parts of a member are created from these. */
 export interface PartContext {
@@ -13,6 +14,7 @@ export interface PartContext {
   readonly state: MemberState;
   readonly instance: ClusterInstance;
   readonly requestTimeoutMs: number;
+  readonly serving: ServingState;
   readonly notify: Notify;
   /** Writes the buffered responses to the sockets. */
   readonly flushResponses: () => void;

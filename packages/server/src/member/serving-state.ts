@@ -1,9 +1,19 @@
 import type { Logger } from '@quorate/base';
-import type { ServingStatus } from '../services/health.ts';
+
+/** Whether a member can serve. */
+export type Condition =
+  | { readonly kind: 'serving' }
+  /** The member responds as well as it can, but a write would fail here, or the cluster must not rely on it. */
+  | { readonly kind: 'unhealthy'; readonly reason: string }
+  /** The member cannot apply, and other members can. It refuses calls. */
+  | { readonly kind: 'stalled'; readonly reason: string };
+
+type State = Condition | { readonly kind: 'starting' } | { readonly kind: 'stopping' };
 
 /** Stores whether the member serves clients, and notifies its subscribers of changes. */
-export class ServingState implements ServingStatus {
-  private serving = false;
+export class ServingState {
+  private state: State = { kind: 'starting' };
+  private isPaused = false;
   private readonly callbacks = new Set<() => void>();
   private readonly logger: Logger;
 
@@ -11,8 +21,20 @@ export class ServingState implements ServingStatus {
     this.logger = logger;
   }
 
+  get kind(): State['kind'] {
+    return this.state.kind;
+  }
+
+  /** Says why the health checks fail; undefined if this state is no reason. */
+  get problem(): string | undefined {
+    const { state } = this;
+    if (state.kind === 'stopping') return 'the member is stopping';
+    return state.kind === 'unhealthy' || state.kind === 'stalled' ? state.reason : undefined;
+  }
+
+  /** Returns false if clients should use another member. */
   isServing(): boolean {
-    return this.serving;
+    return !this.isPaused && (this.kind === 'serving' || this.kind === 'unhealthy');
   }
 
   onChange(callback: () => void): () => void {
@@ -22,26 +44,37 @@ export class ServingState implements ServingStatus {
     };
   }
 
+  /** Ends the start, or a pause. */
   begin(): void {
-    if (this.serving) return;
-    this.logger.info('grpc service status changed', { service: '', status: 'SERVING' });
-    this.set(true);
+    this.change(this.kind === 'starting' ? { kind: 'serving' } : this.state, false);
   }
 
-  /** Stops serving until the next {@link begin}. */
+  /** Asks clients to use another member until the next {@link begin}. */
   pause(reason: string): void {
-    if (!this.serving) return;
-    this.logger.warn('grpc service status changed', { service: '', status: 'NOT_SERVING', reason });
-    this.set(false);
+    this.change(this.state, true, reason);
   }
 
-  /** Stops serving when the member stops. */
+  /** Has no effect while the member starts or stops. Returns whether the kind of the state has changed. */
+  report(condition: Condition): boolean {
+    const { kind } = this;
+    if (kind === 'starting' || kind === 'stopping') return false;
+    this.change(condition, this.isPaused, condition.kind === 'stalled' ? condition.reason : undefined);
+    return condition.kind !== kind;
+  }
+
+  /** The member begins to stop. It still responds. */
   end(): void {
-    if (this.serving) this.set(false);
+    this.change({ kind: 'stopping' }, this.isPaused);
   }
 
-  private set(serving: boolean): void {
-    this.serving = serving;
+  private change(state: State, isPaused: boolean, reason?: string): void {
+    const wasServing = this.isServing();
+    this.state = state;
+    this.isPaused = isPaused;
+    if (this.isServing() === wasServing) return;
+    const message = 'grpc service status changed';
+    if (!wasServing) this.logger.info(message, { service: '', status: 'SERVING' });
+    else if (reason !== undefined) this.logger.warn(message, { service: '', status: 'NOT_SERVING', reason });
     for (const callback of this.callbacks) callback();
   }
 }

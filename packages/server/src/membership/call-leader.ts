@@ -1,6 +1,9 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { type Clock, delay } from '@quorate/base';
+import { type Clock, delay, type Timer } from '@quorate/base';
 import type { Cluster } from '@quorate/state-machine';
+
+export const retry = { kind: 'retry' } as const;
+type Retry = typeof retry;
 
 export interface LeaderCallDeps {
   readonly clock: Clock;
@@ -13,9 +16,9 @@ export interface LeaderCall<Result> {
   /** The pause between two attempts. */
   readonly pauseMs: number;
   readonly isLeader: () => boolean;
-  readonly runLocally: () => Promise<Result>;
+  readonly runLocally: () => Promise<Result | Retry>;
   /** Sends the request to a peer URL of the leader. It is sent again if this rejects or returns `retry`. */
-  readonly request: (url: string, timeoutMs: number) => Promise<Result | { readonly kind: 'retry' }>;
+  readonly request: (url: string, timeoutMs: number) => Promise<Result | Retry>;
 }
 
 /**
@@ -23,22 +26,46 @@ export interface LeaderCall<Result> {
  * the leader.
  */
 export async function callLeader<Result extends { readonly kind: string }>(
-  { clock, cluster, replica }: LeaderCallDeps,
+  deps: LeaderCallDeps,
   { timeoutMs, pauseMs, isLeader, runLocally, request }: LeaderCall<Result>,
 ): Promise<Result | { readonly kind: 'failed'; readonly symbol: ErrorSymbol }> {
+  const { clock, cluster, replica } = deps;
   const endMs = clock.nowMs() + timeoutMs;
   let hasLeader = false;
   while (clock.nowMs() < endMs) {
-    if (isLeader()) return runLocally();
+    const result = isLeader() ? await runLocally() : retry;
+    if (result.kind !== 'retry') return result as Result;
     const leader = cluster.member(replica.leader);
     hasLeader = leader !== undefined;
     for (const url of leader?.peerUrls ?? []) {
       const remainingMs = endMs - clock.nowMs();
-      if (remainingMs <= 0) break;
-      const response = await request(url, remainingMs).catch(() => ({ kind: 'retry' }) as const);
+      if (remainingMs <= 0 || replica.leader !== leader?.id) break;
+      const response = await unlessReplaced(deps, request(url, remainingMs), pauseMs);
       if (response.kind !== 'retry') return response as Result;
     }
     await delay(clock, pauseMs);
   }
   return { kind: 'failed', symbol: hasLeader ? 'ErrGRPCTimeout' : 'ErrGRPCNoLeader' };
+}
+
+/** Waits for the response of the leader until this member knows another leader. A frozen leader never responds. */
+function unlessReplaced<Result>(
+  { clock, replica }: LeaderCallDeps,
+  response: Promise<Result>,
+  everyMs: number,
+): Promise<Result | Retry> {
+  const { leader } = replica;
+  return new Promise((resolve) => {
+    let timer: Timer;
+    const check = () => {
+      if (replica.leader !== leader && replica.leader !== 0n) resolve(retry);
+      else timer = clock.setTimer(everyMs, check);
+    };
+    const end = (result: Result | Retry) => {
+      timer.cancel();
+      resolve(result);
+    };
+    check();
+    response.then(end, () => end(retry));
+  });
 }

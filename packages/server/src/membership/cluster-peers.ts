@@ -123,18 +123,6 @@ export class ClusterPeers implements MemberPart {
     return cluster.members.filter(({ id }) => id !== memberId && replica.network.activeSince(id) !== undefined).length;
   }
 
-  /**
-   * Returns the other voters that are connected, beginning with the one that has been connected for the longest time.
-   */
-  connectedVoters(): bigint[] {
-    const { cluster, memberId, replica } = this.deps;
-    const connected = cluster.voters.flatMap(({ id }) => {
-      const sinceMs = id === memberId ? undefined : replica.network.activeSince(id);
-      return sinceMs === undefined ? [] : [{ id, sinceMs }];
-    });
-    return connected.sort((one, other) => one.sinceMs - other.sinceMs).map(({ id }) => id);
-  }
-
   stop(): void {
     this.removalTimer?.cancel();
   }

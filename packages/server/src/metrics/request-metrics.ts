@@ -25,6 +25,7 @@ export class RequestMetrics implements ReplicaMetrics {
   private readonly requests = new Map<number, Histogram>();
   private readonly applies = new Map<number, Histogram>();
   private readonly failedProposals: Counter;
+  private readonly repeatedProposals: Counter;
   private readonly leaderChanges: Counter;
   private readonly slowReads: Counter;
   private readonly failedReads: Counter;
@@ -36,6 +37,10 @@ export class RequestMetrics implements ReplicaMetrics {
     this.metrics = metrics;
     const counter = (name: string, help: string) => metrics.counter(`etcd_server_${name}`, help);
     this.failedProposals = counter('proposals_failed_total', 'The total number of failed proposals seen.');
+    this.repeatedProposals = metrics.counter(
+      'quorate_proposals_repeated_total',
+      'The number of writes that a former leader has lost, and that this member has proposed again.',
+    );
     this.leaderChanges = counter('leader_changes_seen_total', 'The number of leader changes seen.');
     this.slowReads = counter('slow_read_indexes_total', 'The total number of pending read indexes that timed out.');
     this.failedReads = counter('read_indexes_failed_total', 'The total number of failed read indexes seen.');
@@ -96,6 +101,10 @@ export class RequestMetrics implements ReplicaMetrics {
       executionBounds,
       { version: 'v3', op: kind, success },
     );
+  }
+
+  proposalsRepeated(count: number): void {
+    this.repeatedProposals.add(count);
   }
 
   leaderChanged(): void {

@@ -14,7 +14,6 @@ export const failures: core.Failures<ErrorSymbol> = {
   tooLarge: 'ErrGRPCRequestTooLarge',
   dropped: 'ProposalDropped',
   notProposed: 'ContextDeadlineExceeded',
-  leaderChanged: 'ErrGRPCLeaderChanged',
   timeout: 'ErrGRPCTimeout',
   timeoutAfterLeaderLoss: 'ErrGRPCTimeoutDueToLeaderFail',
   timeoutWhileDisconnected: 'ErrGRPCTimeoutDueToConnectionLost',

@@ -20,6 +20,10 @@ export abstract class CallOutcome<C extends Call, Context> implements ProposalOu
     this.context = context;
   }
 
+  get isCancelled(): boolean {
+    return this.call.cancelled;
+  }
+
   applied(result: ApplyResult): void {
     meterOf(this.call)?.entryApplied();
     if (result.kind === 'error') failCall(this.call, result.symbol);

@@ -1,4 +1,4 @@
-import { type Method, services, v3electionpb } from '@quorate/api';
+import { errorSymbolOf, type Method, services, v3electionpb } from '@quorate/api';
 import { copyBytes, TurnQueue } from '@quorate/base';
 import {
   type Call,
@@ -65,12 +65,12 @@ function serveUnary<Q extends object, A extends object>(
       .finally(leave)
       .then(
         (response) => replyMessage(call, method.response, method.response.create(response as A)),
-        (error: unknown) => call.fail(GrpcStatus.unknown, textOf(error)),
+        (error: unknown) => failWith(call, error),
       );
   });
 }
 
-function serveObserve({ callsFor }: Context, call: StreamCall, waiters: Waiters): void {
+function serveObserve({ member, callsFor }: Context, call: StreamCall, waiters: Waiters): void {
   const cancellation = new Cancellation();
   let hasRequest = false;
   call.onCancel(() => cancellation.cancel());
@@ -93,13 +93,15 @@ function serveObserve({ callsFor }: Context, call: StreamCall, waiters: Waiters)
       return canWrite;
     });
     observing.finally(leave).then(
-      () => call.end(),
-      (error: unknown) => call.fail(GrpcStatus.unknown, textOf(error)),
+      () => (member.serving.kind === 'stalled' ? failCall(call, 'MemberStalled') : call.end()),
+      (error: unknown) => failWith(call, error),
     );
   });
   call.sendHeaders();
 }
 
-function textOf(error: unknown): string {
-  return error instanceof GrpcStatusError ? error.details : (error as Error).message;
+/** The key of a waiter stays on a stalled member, so a client that repeats its call elsewhere keeps its position. */
+function failWith(call: Call, error: unknown): void {
+  const text = error instanceof GrpcStatusError ? error.details : (error as Error).message;
+  call.fail(errorSymbolOf(text) === 'MemberStalled' ? GrpcStatus.unavailable : GrpcStatus.unknown, text);
 }

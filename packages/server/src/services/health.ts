@@ -1,15 +1,11 @@
 import { healthpb, services } from '@quorate/api';
 import type { GrpcServer, StreamHandler } from '@quorate/transport';
+import type { ServingState } from '../member/serving-state.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
 
-/** Provides the serving status and notifies subscribers of its changes. */
-export interface ServingStatus {
-  isServing(): boolean;
-  /** @returns a function that ends the subscription. */
-  onChange(callback: () => void): () => void;
-}
+type ServingStatus = Pick<ServingState, 'isServing' | 'onChange'>;
 
 const servingStatus = { serving: 1, notServing: 2, serviceUnknown: 3 } as const;
 /** The services that have a health status. The empty name stands for the whole server. */

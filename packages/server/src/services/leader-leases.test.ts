@@ -12,13 +12,15 @@ function start(isSingleMember: boolean) {
   const clock = new ManualClock({ turns: 'automatic' });
   const role = { term: 2, committedIndex: 10, appliedIndex: 10, hasOfferedLeadership: false };
   const expiry = { isPrimary: true, renewals: 0, renew: () => 60 + expiry.renewals++ };
+  const peerClient = { ...noPeerClient };
+  peerClient.renewLease = async () => ({ kind: 'found', lease: 7 });
   const leases = new LeaderLeases(
     {
       clock,
       lessor: { get: () => undefined } as unknown as Lessor,
       expiry: expiry as unknown as LeaseExpiry,
-      cluster: { member: () => ({ peerUrls: ['http://leader'] }) } as unknown as Cluster,
-      peerClient: { ...noPeerClient, renewLease: async () => ({ kind: 'found', lease: 7 }) },
+      cluster: { member: (id: bigint) => ({ id, peerUrls: ['http://leader'] }) } as unknown as Cluster,
+      peerClient,
       replica: Object.assign(role, {
         leader: 1n,
         isReadable: () => isSingleMember,
@@ -35,7 +37,7 @@ function start(isSingleMember: boolean) {
     assert.equal((await renewal).kind, 'found');
     return renewal instanceof Promise;
   };
-  return { leases, expiry, readRequests, clock, role, asksQuorum };
+  return { leases, expiry, readRequests, clock, role, peerClient, asksQuorum };
 }
 
 const renewed = (ttlSeconds: number) => ({ kind: 'found', lease: ttlSeconds });
@@ -76,6 +78,19 @@ test('a leader that is replaced during a renewal forwards the renewal to the new
   readRequests[0]?.failed('ErrGRPCLeaderChanged');
   assert.deepEqual(await renewal, renewed(7));
   assert.equal(expiry.renewals, 0);
+});
+
+test('a renewal that waits for a frozen leader goes to the next leader', async () => {
+  const { leases, expiry, role, clock, peerClient } = start(false);
+  expiry.isPrimary = false;
+  const { renewLease } = peerClient;
+  peerClient.renewLease = () => new Promise(() => {});
+  const renewal = leases.renew(5n, leases.leadershipChecks);
+  await clock.advanceAsync(1_500);
+  peerClient.renewLease = renewLease;
+  Object.assign(role, { leader: 2n });
+  await clock.advanceAsync(100);
+  assert.deepEqual(await renewal, renewed(7));
 });
 
 test('a leader says that a lease does not exist only after a quorum has confirmed its leadership', async () => {

@@ -3,7 +3,7 @@ import { type Clock, latin1ToBytes } from '@quorate/base';
 import type { PeerClient, PeerLease, PeerLeaseResult } from '@quorate/rafthttp';
 import { leaderLeaseShare, readBarrier } from '@quorate/replica/core';
 import { type Cluster, type LeaseExpiry, type Lessor, renewError } from '@quorate/state-machine';
-import { callLeader } from '../membership/call-leader.ts';
+import { callLeader, retry } from '../membership/call-leader.ts';
 import { waitForApplied } from '../replica/applied-entries.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 
@@ -120,7 +120,6 @@ export class LeaderLeases {
 
   /** Returns the remaining TTL of a lease. */
   async timeToLive(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
-    if (this.deps.expiry.isPrimary) return this.timeToLiveAsLeader(id, wantsKeys);
     return this.callLeader(
       (url, timeoutMs) => this.deps.peerClient.leaseTimeToLive(url, id, wantsKeys, timeoutMs),
       () => this.timeToLiveAsLeader(id, wantsKeys),
@@ -167,8 +166,14 @@ export class LeaderLeases {
 
   private callLeader<Found>(
     request: (url: string, timeoutMs: number) => Promise<PeerLeaseResult<Found>>,
-    runLocally: () => Promise<LeaseResult<Found>>,
+    runAsLeader: () => Promise<LeaseResult<Found>>,
   ): Promise<LeaseResult<Found>> {
+    const { replica } = this.deps;
+    const runLocally = async () => {
+      const { term } = replica;
+      const result = await runAsLeader();
+      return result.kind === 'failed' && replica.term > term ? retry : result;
+    };
     const isLeader = () => this.deps.expiry.isPrimary;
     const timeoutMs = this.options.requestTimeoutMs;
     return callLeader<LeaseResult<Found>>(this.deps, { timeoutMs, pauseMs, isLeader, runLocally, request });

@@ -145,6 +145,10 @@ function failUnexpectedly(call: Call, member: MemberContext, error: unknown): vo
   call.fail(GrpcStatus.Unknown, text);
 }
 
+function problemsOf({ serving: { kind, problem } }: MemberContext): string[] {
+  return kind === 'stalled' || kind === 'unhealthy' ? [`quorate: the member is ${kind}: ${problem}`] : [];
+}
+
 function serveStatus(
   call: UnaryCall,
   member: MemberContext,
@@ -163,7 +167,7 @@ function serveStatus(
     raftIndex: source.raftIndex(),
     raftTerm: member.appliedTerm(),
     raftAppliedIndex: source.appliedIndex(),
-    errors: leader === 0n ? ['etcdserver: no leader', ...alarms] : alarms,
+    errors: [...(leader === 0n ? ['etcdserver: no leader'] : []), ...alarms, ...problemsOf(member)],
     isLearner: member.isLearner(),
     storageVersion: source.storageVersion(),
     dbSizeQuota: source.quotaBytes(),

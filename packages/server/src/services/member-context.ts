@@ -1,6 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { Clock, Logger, SliceScheduler } from '@quorate/base';
 import type { MemoryBudget } from '../config/memory-budget.ts';
+import type { ServingState } from '../member/serving-state.ts';
 import type { Access } from './access.ts';
 import type { ProposalGate } from './proposal-gate.ts';
 import type { RequestSpans } from './request-spans.ts';
@@ -10,7 +11,7 @@ interface OpenStream {
   readonly needsLeader: boolean;
 }
 
-/** Open streams that must end when the member stops or loses its leader. */
+/** Open streams that must end when the member stops, stalls or loses its leader. */
 export class OpenStreams {
   private readonly open = new Set<OpenStream>();
   private closed = false;
@@ -39,6 +40,10 @@ export class OpenStreams {
   /** Ends all streams and rejects new ones. Otherwise a client that reopens its watch at once would delay the stop. */
   close(symbol: ErrorSymbol): void {
     this.closed = true;
+    this.endAll(symbol);
+  }
+
+  endAll(symbol: ErrorSymbol): void {
     this.endWhere(symbol, () => true);
   }
 
@@ -65,6 +70,7 @@ export interface MemberContext {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly streams: OpenStreams;
+  readonly serving: Pick<ServingState, 'kind' | 'problem'>;
   readonly access: Access;
   readonly gate: ProposalGate;
   readonly memory: MemoryBudget;

@@ -2,14 +2,22 @@ import type { Call } from '@quorate/transport';
 import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
 
+/** Another member could not answer these calls, or tools need them to find the other members. */
+const callsForOneMember = /^\/(?:grpc\.health\.v1\.Health|etcdserverpb\.Maintenance)\/|\/MemberList$/;
+
 /**
- * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, and a
- * client that requires a leader gets a response only while one is known.
+ * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, a
+ * client that requires a leader gets a response only while one is known, and a stalled member serves only the calls
+ * that ask for this member itself.
  * @returns true when the call has been rejected.
  */
 export function refuseCall(call: Call, member: MemberContext, servedByLearner: boolean): boolean {
   if (!servedByLearner && member.isLearner()) {
     failCall(call, 'ErrGRPCNotSupportedForLearner');
+    return true;
+  }
+  if (member.serving.kind === 'stalled' && !callsForOneMember.test(call.path)) {
+    failCall(call, 'MemberStalled');
     return true;
   }
   if (member.leader() === 0n && needsLeader(call)) {

@@ -1,5 +1,5 @@
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { copyBytes, messageOf, type Steps } from '@quorate/base';
+import { copyBytes, latin1FromBytes, messageOf, type Steps } from '@quorate/base';
 import {
   checkRangeRequest,
   checkRangeStreamRequest,
@@ -50,10 +50,21 @@ export function registerRange(server: GrpcServer, member: MemberContext, source:
   );
 }
 
+/**
+ * `etcdctl endpoint health` reads this key. A read would succeed, but the caller wants to know whether a write would.
+ */
+function failsHealthProbe({ key, rangeEnd, serializable }: etcdserverpb.RangeRequest, member: MemberContext): boolean {
+  const isProbe = !serializable && rangeEnd.length === 0 && key.length === 6 && latin1FromBytes(key) === 'health';
+  return isProbe && member.serving.problem !== undefined;
+}
+
 function serveRange(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: RangeSource): void {
   const request = decodeRequest(call, etcdserverpb.RangeRequest, bytes);
   if (request === undefined || refuseCall(call, member, request.serializable)) return;
-  const symbol = checkRangeRequest(request);
+  const symbol =
+    member.serving.kind !== 'serving' && failsHealthProbe(request, member)
+      ? 'ErrGRPCUnhealthy'
+      : checkRangeRequest(request);
   if (symbol !== undefined) {
     failCall(call, symbol);
     return;

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { LineQueue } from '@quorate/telemetry/node';
-import type { MemberUrl } from '@quorate/text-formats';
+import { formatDuration, type MemberUrl } from '@quorate/text-formats';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
 import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
@@ -144,9 +145,9 @@ async function openAndServe(
   // If the member fails before it has a leader, the start would otherwise wait forever.
   await fatal.race(started, signal);
   progress.close();
-  let isGraceful = true;
+  const hurry = new AbortController();
   cleanup.add(clients, async () => {
-    if (isGraceful) await stopServing(member, clients, grpc, requestTimeoutMs(config));
+    if (!hurry.signal.aborted) await stopServing(member, clients, grpc, hurry.signal);
   });
   let stopped: Promise<void> | undefined;
   const running: RunningMember = {
@@ -155,7 +156,7 @@ async function openAndServe(
     clientUrls: clients.urls,
     member,
     stop: ({ graceful = true } = {}) => {
-      isGraceful &&= graceful;
+      if (!graceful) hurry.abort();
       stopped ??= closeMember(cleanup, config, logger);
       return stopped;
     },
@@ -322,13 +323,23 @@ async function stopServing(
   member: Member,
   clients: ClientListeners,
   grpc: GrpcServer,
-  drainTimeoutMs: number,
+  hurry: AbortSignal,
 ): Promise<void> {
+  const { config, logger } = member;
+  const { shutdownDelayMs = 0 } = config;
+  member.announceStop();
+  if (shutdownDelayMs > 0)
+    logger.info('serving until load balancers have moved away', { 'shutdown-delay': formatDuration(shutdownDelayMs) });
+  const delayed = shutdownDelayMs > 0 && setTimeout(shutdownDelayMs, undefined, { signal: hurry }).catch(() => {});
   // Disconnected clients connect to other members immediately, and these need a leader by then.
   await member.giveUpLeadership();
-  member.serving.end();
+  if (delayed !== false) {
+    await delayed;
+    // An election may have left no other choice meanwhile.
+    if (member.isLeader()) await member.giveUpLeadership();
+  }
   await clients.stopAccepting();
   // Watches and keepalives do not end themselves.
   member.streams.close('ErrGRPCStopped');
-  await grpc.drain(drainTimeoutMs);
+  await grpc.drain(requestTimeoutMs(config));
 }

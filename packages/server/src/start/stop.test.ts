@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { MemoryDisk, utf8ToBytes } from '@quorate/base';
-import { freePorts } from '@quorate/harness';
+import { freePorts, waitUntil } from '@quorate/harness';
 import type { GrpcClient } from '@quorate/transport';
 import { call, clientOf } from '../testing/member-client.ts';
 import type { RunningMember } from './start-member.ts';
@@ -118,4 +118,20 @@ test('a stop that is not graceful closes connections at once, and the data is st
     body: JSON.stringify({ key: btoa('k') }),
   });
   assert.equal(((await response.json()) as { count: string }).count, '1');
+});
+
+test('with a shutdown delay, a member fails its readiness checks and still serves', async (t) => {
+  const member = await startQuorate({ inMemory: true, flags: { 'shutdown-delay': '1h' } });
+  const client = clientOf(member);
+  t.after(() => client.close());
+  const statuses = () =>
+    Promise.all(
+      ['readyz', 'health', 'livez'].map(async (path) => (await fetch(`${member.clientUrls[0]}/${path}`)).status),
+    );
+  assert.deepEqual(await statuses(), [200, 200, 200]);
+  const stopped = member.stop();
+  await waitUntil('the readiness to fail', 5_000, async () => (await statuses())[0] === 503);
+  assert.deepEqual(await statuses(), [503, 503, 200]);
+  await call(client, services.KV.methods.Put, { key });
+  await Promise.all([member.stop({ graceful: false }), stopped]);
 });

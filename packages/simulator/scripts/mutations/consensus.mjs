@@ -54,7 +54,7 @@ export const consensus = [
     script: 'stale-leader',
     edits: [
       edit(
-        'loop/replica.js',
+        'loop/replica-loop.js',
         'nextContext: () => proposer.ids.nextSequence(),',
         'nextContext: () => (this.readContext ??= proposer.ids.nextSequence()),',
       ),

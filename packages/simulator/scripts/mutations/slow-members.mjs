@@ -1,4 +1,4 @@
-// Bugs in the rules of decisions 0028 and 0029, which the scenarios of `--slow` detect.
+// Bugs in the rules of decisions 0028, 0029 and 0031, which the scenarios of `--slow` detect.
 import { edit, sendsAtOnce } from './edit.mjs';
 
 const handover = 'member/lease-handover.js';
@@ -25,7 +25,7 @@ export const slowMembers = [
     why: 'An entry is committed although only a minority has it on disk. A power loss then removes an acknowledged write.',
     edits: [
       edit(
-        'loop/replica.js',
+        'loop/replica-loop.js',
         'this.writer.write(ready, afterSync);',
         `this.writer.write(ready, afterSync);
         this.deliver(afterSync.filter(({ type, to }) => type === MessageType.MsgAppResp && to === this.id));`,
@@ -51,7 +51,7 @@ export const slowMembers = [
   {
     name: 'follower ignores a refused connection',
     why: 'The followers of a dead leader wait for the election timeout.',
-    edits: [edit('loop/replica.js', 'this.failover.peerRefused(id);', ';')],
+    edits: [edit('loop/replica-loop.js', 'this.failover.peerRefused(id);', ';')],
   },
   {
     name: 'follower forgets its leader at once',
@@ -116,5 +116,66 @@ export const slowMembers = [
     name: 'transfer restarts the TTLs',
     why: 'A lease that nobody renews never ends while the leadership moves often.',
     edits: [edit(handover, 'expiry.adoptExpiries(expiriesMs);', ';')],
+  },
+  {
+    name: 'proposal is not bound to its term',
+    why: 'A delayed copy of a proposal is applied after the copy that was proposed again.',
+    edits: [edit('loop/raft-node.js', 'bindProposalsToTerm: true', 'bindProposalsToTerm: false')],
+  },
+  {
+    name: 'proposal is repeated before an entry of a later term is applied',
+    why: 'The new leader commits the first copy too.',
+    edits: [edit('loop/proposer.js', 'term <= sent.term || !this.hasSent', 'term < sent.term || !this.hasSent')],
+  },
+  {
+    name: 'proposal is repeated after a snapshot',
+    why: 'The snapshot already has the effect of the proposal.',
+    edits: [edit('loop/proposer.js', 'this.sent.dropBefore(endSequence);', '')],
+  },
+  {
+    name: 'later proposals do not wait for the lost ones',
+    why: 'The writes of a connection are applied in another order, or not at all.',
+    edits: [edit('loop/proposer.js', 'term !== this.sent.term && this.hasSent', 'false')],
+  },
+  {
+    name: 'proposal is repeated after a later one was applied',
+    why: 'An earlier write of a connection overwrites a later one.',
+    test: 'replica/dist/loop/proposer.test.js',
+    edits: [
+      edit(
+        'loop/proposer.js',
+        'Math.max(this.appliedEndSequence, pendingCalls.oldestSequence)',
+        'pendingCalls.oldestSequence',
+      ),
+    ],
+  },
+  {
+    name: 'cancelled call is proposed',
+    why: 'The write of a client that has given up overwrites a later write.',
+    test: 'replica/dist/loop/proposer.test.js',
+    edits: [edit('loop/proposer.js', 'call?.isCancelled !== true', 'true')],
+  },
+  {
+    name: 'election timer ignores slow disks',
+    why: 'Each election ends before the votes are durable, so the cluster never gets a leader.',
+    edits: [
+      edit('loop/election-timer.js', 'this.elections++;', ';'),
+      edit('loop/election-timer.js', 'syncMs > this.options.heartbeatMs', 'false'),
+    ],
+  },
+  {
+    name: 'stalled member keeps its streams',
+    why: 'A waiter never learns that it owns a lock, so the lock is blocked for everybody.',
+    edits: [edit('member/stall-monitor.js', "streams.endAll('MemberStalled');", '')],
+  },
+  {
+    name: 'health ignores a majority that stores nothing',
+    why: 'A member is healthy although no write succeeds.',
+    edits: [edit('member/stall-monitor.js', 'waitedMs >= hangMs', 'false')],
+  },
+  {
+    name: 'leader keeps its role with a hanging database',
+    why: 'Its leases stop expiring when its memory is full.',
+    edits: [edit('member/stall-monitor.js', 'this.handOver();', ';')],
   },
 ].map((mutation) => ({ ...mutation, name: `slow members: ${mutation.name}`, seeds: 300, isSlow: true }));

@@ -28,7 +28,7 @@ export const snapshots = [
     seeds: 300,
     edits: [
       edit(
-        'loop/replica.js',
+        'loop/replica-loop.js',
         'this.send(atOnce);',
         'this.send(snapshot === undefined ? atOnce : [...atOnce, ...afterSync.filter(({ to }) => to !== this.id)]);',
       ),
@@ -40,7 +40,7 @@ export const snapshots = [
     seeds: 300,
     script: 'two-snapshots',
     edits: [
-      edit('loop/replica.js', 'await this.applying.whenIdle();', ''),
+      edit('loop/replica-loop.js', 'await this.applying.whenIdle();', ''),
       edit('loop/snapshot-restore.js', 'isOutdated || !this.mustQueue', 'true'),
     ],
   },

@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { equalBytes } from '@quorate/base';
+import { equalBytes, latin1FromBytes } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
 import { readV2Request } from '@quorate/state-machine';
 import type { TimedEntry, Violation } from '../history/history.ts';
@@ -22,6 +22,8 @@ interface KnownEntry extends TimedEntry, Outcome {
   readonly isMembership: boolean;
 }
 
+const idBytes = 64;
+
 /** Errors that the key-value model does not predict. */
 const authErrors = new Set<ErrorSymbol>([
   'ErrGRPCPermissionDenied',
@@ -38,12 +40,17 @@ function comparableError(error: ErrorSymbol | undefined): ErrorSymbol | undefine
   return error === 'ErrGRPCNoSpace' ? undefined : error;
 }
 
-/** Checks that all members apply the same entry at the same index, and that it leads all of them to the same state. */
+/**
+ * Checks that all members apply the same entry at the same index, that it leads all of them to the same state, and that
+ * no request has two entries.
+ */
 export class Agreement {
   /** Maps a log index to the entry that the first member applied there. */
   private readonly known: (KnownEntry | undefined)[] = [];
   /** The highest index that each node has applied. */
   private readonly lastApplied = new Map<string, number>();
+  /** Maps the beginning and the end of a request, where its id is, to the index of its entry. */
+  private readonly requests = new Map<string, number>();
   readonly violations: Violation[];
 
   constructor(violations: Violation[] = []) {
@@ -58,6 +65,7 @@ export class Agreement {
     if (known === undefined) {
       const isMembership = entry.type !== EntryType.Normal;
       this.known[index] = { index, term, data: data.slice(), appliedMs: atMs, ...now, isMembership };
+      if (!isMembership && data.length > 0) this.checkAppliedOnce(index, data);
       return;
     }
     if (known.term !== term || !equalBytes(known.data, data)) {
@@ -79,6 +87,13 @@ export class Agreement {
     }
     this.compare(node, index, 'revision', now.revision, known.revision, initial.revision);
     this.compare(node, index, 'auth revision', now.authRevision, known.authRevision, initial.authRevision);
+  }
+
+  private checkAppliedOnce(index: number, data: Uint8Array): void {
+    const request = latin1FromBytes(data.subarray(0, idBytes)) + latin1FromBytes(data.subarray(-idBytes));
+    const other = this.requests.get(request);
+    if (other !== undefined) this.reportViolation(`the entries ${other} and ${index} have the same request`);
+    this.requests.set(request, index);
   }
 
   /** Records that a node has applied an entry, without any check. @returns false if that is a replay */

@@ -12,7 +12,7 @@ import { checkPermissions } from './permissions.ts';
 const configuration = '[1] and learners []';
 const initial = { revision: 1, authRevision: 1, configuration };
 
-function entryOf(index: number, term = 2, id = 1n) {
+function entryOf(index: number, term = 2, id = BigInt(index)) {
   const data = etcdserverpb.InternalRaftRequest.encode(etcdserverpb.InternalRaftRequest.create({ id }));
   return createEntry(term, index, EntryType.Normal, data);
 }
@@ -22,6 +22,12 @@ function outcome(revision: number, error?: Outcome['error']): Outcome {
 }
 
 describe('agreement', () => {
+  test('reports a request that has two entries', () => {
+    const agreement = new Agreement();
+    for (const index of [1, 2]) agreement.applied('a', index, entryOf(index, 2, 7n), outcome(index), initial);
+    assert.match(agreement.violations[0]?.text ?? '', /entries 1 and 2 have the same request/);
+  });
+
   test('accepts members that apply the same entries, and restarted members at the state of their database', () => {
     const agreement = new Agreement();
     agreement.applied('a', 1, entryOf(1), outcome(2), initial);

@@ -18,7 +18,8 @@ export function drawSlowScenario(seed: number): Scenario {
   // Only the last member may have the priority 0, so that a slow leader always has a successor.
   const priorities = each((node) => (hasPriorities ? pick(random, node === members - 1 ? [0, 1, 2] : [1, 2]) : 1));
   // With so few entries in memory, a slow follower needs snapshots and cannot be fast.
-  const hasShortLogs = trial !== 'slow-disk' && chance(random, 0.3);
+  const needsLog = trial === 'slow-disk' || trial === 'lost-requests' || trial === 'hanging-disks';
+  const hasShortLogs = trial === 'covered-writes' || (!needsLog && chance(random, 0.3));
   const disk = { syncMs: pick(random, [0.5, 1, 2]), otherMs: 0.02, isSteady: true };
   return {
     ...defaultScenario(members),
@@ -37,7 +38,9 @@ export function drawSlowScenario(seed: number): Scenario {
     walSegmentBytes: each(() => pick(random, [16_384, 65_536])),
     flags: each((node) => [
       ...(hasAutopilot ? ['--autopilot', `--leader-priority=${priorities[node]}`] : []),
-      `--snapshot-count=${pick(random, [10, 10_000, 10_000])}`,
+      `--snapshot-count=${trial === 'covered-writes' ? 10 : pick(random, [10, 10_000, 10_000])}`,
+      // With this limit, a few large values fill the memory for the changes that wait for the database.
+      ...(trial === 'hanging-disks' ? ['--memory-limit=128MiB'] : []),
       `--snapshot-catchup-entries=${hasShortLogs ? 2 : 5_000}`,
       `--backend-batch-interval=${pick(random, ['20ms', '100ms', '100ms'])}`,
     ]),

@@ -1,13 +1,14 @@
-import { etcdserverpb, services } from '@quorate/api';
+import { etcdserverpb, type Init, type Method, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { renewLease } from '../clients/renew-lease.ts';
-import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
+import { type CallOutcome, describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
 
 const { KV, Lease, Maintenance } = services;
 const timeoutMs = 3_000;
+const memberTimeoutMs = 8_000;
 const put = etcdserverpb.PutRequest.create({ key: utf8ToBytes('trial'), value: utf8ToBytes('value') });
 
 interface TrialLease extends LeaseRecord {
@@ -36,6 +37,18 @@ export class TrialClient {
     return outcome.kind === 'ok' ? tookMs : Number.POSITIVE_INFINITY;
   }
 
+  /** Makes a call that waits for as long as a member does. */
+  async call<Request, Response>(
+    node: SimulatedNode,
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    waitMs = memberTimeoutMs,
+  ): Promise<CallOutcome<Response>> {
+    const outcome = await this.rpc.call(node, method, method.request.create(request), { timeoutMs: waitMs });
+    this.cluster.trace.add('trial', `${method.name} at ${node.name}: ${describeOutcome(outcome)}`);
+    return outcome;
+  }
+
   async moveLeader(from: SimulatedNode, to: SimulatedNode): Promise<void> {
     const targetId = to.member?.memberId ?? 0n;
     const outcome = await this.rpc.call(from, Maintenance.methods.MoveLeader, { targetId }, { timeoutMs });
@@ -53,12 +66,13 @@ export class TrialClient {
     return lease;
   }
 
-  async renew(node: SimulatedNode, { id, renewals }: TrialLease): Promise<void> {
+  async renew(node: SimulatedNode, { id, renewals }: TrialLease, waitMs = timeoutMs): Promise<boolean> {
     const { scheduler, trace } = this.cluster;
     const sentMs = scheduler.nowMs;
-    const ttlSeconds = await renewLease(this.rpc, node, id, timeoutMs);
+    const ttlSeconds = await renewLease(this.rpc, node, id, waitMs);
     trace.add('trial', `renew ${id.toString(16)} at ${node.name}: ${ttlSeconds}`);
     if (ttlSeconds) renewals.push({ sentMs, receivedMs: scheduler.nowMs, ttlSeconds });
+    return Boolean(ttlSeconds);
   }
 
   async revoke(node: SimulatedNode, lease: TrialLease): Promise<void> {

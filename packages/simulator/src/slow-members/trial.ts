@@ -4,7 +4,10 @@ import { revocationsOf } from '../checkers/leases.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { TrialName, TrialPlan } from '../scenario.ts';
+import { hangingDisks } from './hanging-disks.ts';
+import { coveredWrites, lostRequests, slowElection } from './leader-failures.ts';
 import { TrialClient } from './trial-client.ts';
+import type { TrialContext } from './trial-context.ts';
 
 const failoverMsMax = 250;
 const transferMsMax = 10_000;
@@ -14,11 +17,11 @@ const decisionMs = 5_500;
 const expiryDelayMsMax = 800;
 
 /** Creates one kind of trouble in a healthy cluster, and checks the times that docs/slow-members.md promises. */
-export class Trial {
+export class Trial implements TrialContext {
   readonly client: TrialClient;
-  private readonly cluster: SimulatedCluster;
+  readonly cluster: SimulatedCluster;
   private readonly plan: TrialPlan;
-  private readonly random: Random;
+  readonly random: Random;
 
   constructor(cluster: SimulatedCluster, plan: TrialPlan, seed: number) {
     this.cluster = cluster;
@@ -38,6 +41,10 @@ export class Trial {
       'refusing-proxy': (leader) => this.refusingProxy(leader),
       'unrenewed-lease': (leader) => this.unrenewedLease(leader),
       'renewed-leases': (leader) => this.renewedLeases(leader),
+      'lost-requests': (leader) => lostRequests(this, leader),
+      'covered-writes': (leader) => coveredWrites(this, leader),
+      'hanging-disks': (leader) => hangingDisks(this, leader),
+      'slow-election': (leader) => slowElection(this, leader),
     };
     const highest = Math.max(...plan.priorities);
     const preferred = cluster.nodes.filter((node) => this.priorityOf(node) === highest);
@@ -194,8 +201,7 @@ export class Trial {
     }
   }
 
-  /** Waits for a leader other than `former`. */
-  private async leader(former?: SimulatedNode): Promise<SimulatedNode> {
+  async leader(former?: SimulatedNode): Promise<SimulatedNode> {
     for (;;) {
       const leader = this.cluster.nodes.find((node) => node !== former && node.member?.isLeader());
       if (leader !== undefined) return leader;
@@ -207,7 +213,7 @@ export class Trial {
     return Math.max(...this.cluster.nodes.map(({ member }) => member?.appliedTerm() ?? 0));
   }
 
-  private othersThan(node: SimulatedNode): SimulatedNode[] {
+  othersThan(node: SimulatedNode): SimulatedNode[] {
     return this.cluster.nodes.filter((other) => other !== node);
   }
 
@@ -215,7 +221,7 @@ export class Trial {
     return this.plan.priorities[index] ?? 1;
   }
 
-  private check(promise: string, holds: boolean, text: string): void {
+  check(promise: string, holds: boolean, text: string): void {
     this.cluster.count(promise);
     if (!holds) this.cluster.violations.push({ checker: this.plan.name, text: `expected ${promise}: ${text}` });
   }

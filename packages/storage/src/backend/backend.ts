@@ -132,6 +132,13 @@ export interface Backend extends BackendReader {
   /** Makes everything written before the call durable. */
   commit(): Promise<void>;
 
+  /** The time when the commit in flight began; undefined when there is none. */
+  readonly commitSinceMs?: number | undefined;
+  /** The duration of the last commit. */
+  readonly lastCommitMs?: number;
+  /** Tells whether {@link whenBelow} makes a writer wait. */
+  readonly isFull?: boolean;
+
   /** Counts the bytes that are written and not yet committed, with an allowance for each operation. */
   pendingBytes(): number;
   /**

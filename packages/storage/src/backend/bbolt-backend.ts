@@ -135,6 +135,8 @@ class BboltBackend implements Backend {
   private whenLogDurable: (() => Promise<void>) | undefined;
   consistentIndex: number;
   consistentTerm: number;
+  commitSinceMs: number | undefined;
+  lastCommitMs = 0;
 
   constructor(deps: BackendDeps, path: string, options: BackendOptions, database: Database) {
     this.clock = deps.clock;
@@ -275,8 +277,12 @@ class BboltBackend implements Backend {
     return this.current.bytes + (this.frozen?.bytes ?? 0);
   }
 
+  get isFull(): boolean {
+    return this.pendingBytes() > this.pendingBytesMax;
+  }
+
   whenBelow(): Promise<void> | undefined {
-    if (this.pendingBytes() <= this.pendingBytesMax) return undefined;
+    if (!this.isFull) return undefined;
     if (this.state !== 'open') return Promise.reject(this.stateError());
     this.belowWaiter ??= new Deferred();
     this.isCommitDue = true;
@@ -330,6 +336,7 @@ class BboltBackend implements Backend {
     while (this.mustCloseBatch()) {
       const batch = this.freeze();
       const startMs = this.clock.nowMs();
+      this.commitSinceMs = startMs;
       const transaction = this.database.beginWrite();
       try {
         await writeBatch(transaction, batch, new Slice(this.clock), this.pendingBytesMax);
@@ -342,11 +349,13 @@ class BboltBackend implements Backend {
       this.committedIndex = batch.consistentIndex;
       this.frozen = undefined;
       this.batches = [this.current];
-      this.metrics.committed((this.clock.nowMs() - startMs) / 1000, this.database.commitTimes);
+      this.commitSinceMs = undefined;
+      this.lastCommitMs = this.clock.nowMs() - startMs;
+      this.metrics.committed(this.lastCommitMs / 1000, this.database.commitTimes);
       const done = this.frozenDone;
       this.frozenDone = undefined;
       done?.resolve();
-      if (this.belowWaiter !== undefined && this.pendingBytes() <= this.pendingBytesMax) {
+      if (this.belowWaiter !== undefined && !this.isFull) {
         this.belowWaiter.resolve();
         this.belowWaiter = undefined;
       }

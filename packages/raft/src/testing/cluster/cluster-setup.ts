@@ -29,7 +29,12 @@ export function drawSetup(seed: number, random: SeededRandom): ClusterSetup {
     nodes,
     voters: members.slice(0, members.length - learners.length),
     learners,
-    options: { ...drawOptions(random), skipCommitAcks: seed % 2 === 0, confirmOwnReads: seed % 3 !== 0 },
+    options: {
+      ...drawOptions(random),
+      skipCommitAcks: seed % 2 === 0,
+      confirmOwnReads: seed % 3 !== 0,
+      bindProposalsToTerm: seed % 5 < 2,
+    },
     sendsEarly: random.chance(0.5),
     durableApply: random.chance(0.6),
   };
@@ -68,6 +73,7 @@ const plainOptions: Partial<NodeOptions> = {
   preVote: false,
   skipCommitAcks: false,
   confirmOwnReads: false,
+  bindProposalsToTerm: false,
   checkQuorum: false,
   readOnlyOption: ReadOnlyOption.Safe,
   stepDownOnRemoval: false,

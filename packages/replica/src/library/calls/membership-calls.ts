@@ -178,7 +178,7 @@ export class MembershipCalls {
 
   private obstacleToLeading(id: string): string | undefined {
     if (!this.isConnected(id)) return `node ${id} is not connected`;
-    return this.loop.successorsAmong([raftIdOf(id)]).length === 0 ? `node ${id} restores a snapshot` : undefined;
+    return this.loop.canLead(raftIdOf(id)) ? undefined : `node ${id} restores a snapshot or its log`;
   }
 
   private propose(change: Member): void {
@@ -186,7 +186,7 @@ export class MembershipCalls {
   }
 
   private transferTo(raftId: bigint): void {
-    this.loop.withNode((node) => node.transferLeader(raftId));
+    this.loop.transferLeadership(raftId);
   }
 }
 

@@ -12,7 +12,7 @@ export function makeSpeedMonitor(
 ): SpeedMonitor {
   const transfer = (to: bigint, reason: string, figures: LogFields) => {
     logger.warn('this node transfers the leadership', { reason, ...figures });
-    loop.withNode((node) => node.transferLeader(to));
+    loop.transferLeadership(to);
   };
   return new SpeedMonitor(
     {

@@ -34,6 +34,7 @@ export function makeReplica(
     preVote,
     asyncStorageWrites: true,
     applyUnstable: true,
+    bindProposalsToTerm: true,
   });
   node.bootstrap(voters.map((id) => ({ id })));
   const setup = {

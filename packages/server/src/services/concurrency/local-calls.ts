@@ -1,4 +1,4 @@
-import { errors, etcdserverpb, type Init, type Method, services } from '@quorate/api';
+import { etcdserverpb, type Init, type Method, services } from '@quorate/api';
 import type { TurnQueue } from '@quorate/base';
 import { CodedError } from '@quorate/base';
 import {
@@ -42,21 +42,8 @@ export class LocalCalls {
     return method.response.decode(await this.client.unary(method.path, bytes, options));
   }
 
-  /**
-   * Reads a range. It retries the read when the leader has changed, so that a client in a queue does not lose its
-   * position.
-   */
-  async read(
-    request: Init<etcdserverpb.RangeRequest>,
-    cancellation?: Cancellation,
-  ): Promise<etcdserverpb.RangeResponse> {
-    for (;;) {
-      try {
-        return await this.call(services.KV.methods.Range, request, cancellation);
-      } catch (error) {
-        if (!(error instanceof GrpcStatusError) || error.details !== errors.ErrGRPCLeaderChanged.message) throw error;
-      }
-    }
+  read(request: Init<etcdserverpb.RangeRequest>, cancellation?: Cancellation): Promise<etcdserverpb.RangeResponse> {
+    return this.call(services.KV.methods.Range, request, cancellation);
   }
 
   /** Watches until the callback returns false, the watch ends, or the caller cancels. */

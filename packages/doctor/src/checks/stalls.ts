@@ -1,0 +1,23 @@
+import { type Finding, step } from '../finding.ts';
+import { metricsOf } from '../observations.ts';
+import type { Context } from './context.ts';
+
+/** Reports the members that say that a write would fail on them. */
+export function checkStalls({ view }: Context): Finding[] {
+  const members = view.responders.filter(({ now }) => metricsOf(now)?.isUnhealthy === true).map(({ now }) => now.id);
+  if (members.length === 0) return [];
+  return [
+    {
+      code: 'disk-hangs',
+      severity: members.length < view.responders.length / 2 ? 'warning' : 'critical',
+      summary: `The health checks fail at ${view.namesOf(members)}, because a disk hangs there or on a majority of the members.`,
+      members,
+      steps: [
+        step(
+          'Find the disk: the log of its member says that a sync or a commit hangs. The member returns by itself when its disk works.',
+        ),
+        step('Do not stop another member until then.'),
+      ],
+    },
+  ];
+}
