@@ -31,6 +31,7 @@ ${soakUsage}
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
   --mix-with a,b           other servers of the suites mixed and agreement, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
+  --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
   --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup, agreement and guards
   --keep                   keep scratch directories
@@ -91,6 +92,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       'no-cgroup': { type: 'boolean', default: false },
       'open-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
       'mix-with': { type: 'string' },
+      fault: { type: 'string' },
       previous: { type: 'string' },
       verbose: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
@@ -139,6 +141,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       ?.split(',')
       .filter((item) => item !== '')
       .map(parseMixed),
+    fault: values.fault,
     previous: values.previous,
   };
 }

@@ -30,6 +30,8 @@ export interface Options {
   readonly openWith: readonly ServerKind[];
   /** Without the flag, the suite `agreement` has its own list, and other suites use {@link mixedKindsOf}. */
   readonly mixWith: readonly ServerKind[] | undefined;
+  /** The only fault that the suite `robustness` injects. */
+  readonly fault: string | undefined;
   /** The command of an earlier release, which the suites `autopilot` and `backup` upgrade from. */
   readonly previous: string | undefined;
 }

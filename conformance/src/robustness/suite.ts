@@ -15,6 +15,7 @@ import { readVerdict, type Verdict } from './verdict.ts';
 
 /** A scenario runs at most this often while its histories are valid but the machine is too slow. */
 const attemptsMax = 3;
+const drawsMax = 100;
 const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.js', import.meta.url))];
 
 /** Runs a scenario once. The files of a failure remain, because no seed repeats it. */
@@ -23,8 +24,15 @@ async function runScenario(programs: TestPrograms, scenario: string, options: Op
   const tested = { server: options.serverUnderTest, tools: options.tools };
   // EXPECT_DEBUG adds the logs of the members to the output.
   const setup = { launcher, env: { RESULTS_DIR: results, EXPECT_DEBUG: 'true' } };
-  const { stdout, stderr, exit } = await programs.run('robustness', scenario, tested, setup);
-  const output = `${stdout}${stderr}`;
+  const test = options.fault === undefined ? scenario : `${scenario}/${options.fault}`;
+  let output = '';
+  let exit: number | string = 0;
+  // The scenario draws its fault, and ends at once if that is not the chosen one.
+  for (let draws = 0; draws < drawsMax && exit === 0 && !output.includes(`=== RUN   ${test}\n`); draws++) {
+    const result = await programs.run('robustness', test, tested, setup);
+    output = `${result.stdout}${result.stderr}`;
+    exit = result.exit;
+  }
   let verdict = readVerdict(scenario, output, exit);
   if (verdict.kind === 'failed') {
     const kept = mkdtempSync(join(tmpdir(), 'quorate-robustness-failure-'));
@@ -79,6 +87,6 @@ export async function runRobustnessSuite(options: Options, report: Report): Prom
   const endMs = Date.now() + options.minutes * 60_000;
   do {
     for (const scenario of chosen) verdicts.push(await checkScenario(programs, scenario, options, report));
-  } while (Date.now() < endMs);
+  } while (Date.now() < endMs || (options.fault !== undefined && verdicts.length < options.rounds));
   reportHistories(verdicts, report);
 }

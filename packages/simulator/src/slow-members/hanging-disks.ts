@@ -56,7 +56,7 @@ export async function hangingDisks(trial: TrialContext, leader: SimulatedNode): 
   for (const node of nodes) {
     const kind = node.member?.serving.kind;
     const mustFail = what !== 'database' && (victims.includes(node) || !isMinority);
-    if (mustFail) trial.check('no health with a hanging log', kind !== 'serving', `${text}: ${node.name}`);
+    if (mustFail) trial.check('no health with a hanging log', !(await isHealthy(trial, node)), `${text}: ${node.name}`);
     if (victims.length === nodes.length) trial.check('calls wait without another member', kind !== 'stalled', text);
     if (isMinority && !victims.includes(node)) trial.check('health beside a hanging disk', kind === 'serving', text);
   }
