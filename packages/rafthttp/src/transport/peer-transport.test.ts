@@ -344,19 +344,32 @@ describe('a peer that does not keep up', () => {
 });
 
 describe('POSTs', () => {
-  test('four are active and 64 can wait; further ones are dropped', async () => {
+  test('one is active until the peer responds, and 64 can wait; further ones are dropped', async () => {
     const [one, two] = [node(a, urlA), node(b, urlB)];
     network.hangs = (request) => request.path.startsWith('/raft/stream/');
     one.transport.setPeer(b, [urlB]);
     const votes = Array.from({ length: 70 }, (_, i) => message(MessageType.MsgVote, { index: i }));
     await send(one, votes);
     assert.deepEqual(one.source.unreachable, [b]);
-    assert.equal(two.source.messages.length, 68);
+    assert.equal(two.source.messages.length, 65);
     assert.ok(one.transport.activeSince(b) !== undefined, 'a successful POST makes the peer active');
     const post = network.requests.find((request) => request.path === '/raft');
     assert.equal(post?.headers['Content-Type'], 'application/protobuf');
     assert.deepEqual(post?.body, encodeMessage(votes[0] as Message));
     assert.equal(post?.headers['X-Raft-To'], undefined);
+  });
+
+  test('four are active once the peer has responded', async () => {
+    const [one] = [node(a, urlA), node(b, urlB)];
+    network.hangs = (request) => request.path.startsWith('/raft/stream/');
+    one.transport.setPeer(b, [urlB]);
+    await send(one, [message(MessageType.MsgVote)]);
+    network.hangs = () => true;
+    await send(
+      one,
+      Array.from({ length: 10 }, () => message(MessageType.MsgVote)),
+    );
+    assert.equal(network.requests.filter((request) => request.path === '/raft').length, 1 + 4);
   });
 
   test('a failure is reported to raft, and the next POST uses another URL', async () => {
@@ -383,7 +396,7 @@ describe('POSTs', () => {
       one.transport.setPeer(b, [urlB]);
       await send(one, [message(MessageType.MsgVote), message(MessageType.MsgVote)]);
       assert.equal(one.source.removalReports, removals);
-      assert.deepEqual(one.source.unreachable, [b]);
+      assert.deepEqual(one.source.unreachable, [b, b]);
     });
   }
 });

@@ -30,13 +30,9 @@ export class Pipeline {
 
   /** Sends or queues a message. Returns false if the queue is full. */
   trySend(message: Message): boolean {
-    const { pipelineQueueMax, pipelineWorkers } = this.context.limits;
-    if (this.inflight.size < pipelineWorkers) {
-      this.post(message);
-      return true;
-    }
-    if (this.waiting.length >= pipelineQueueMax) return false;
+    if (this.waiting.length >= this.context.limits.pipelineQueueMax) return false;
     this.waiting.push(message);
+    this.postWaiting();
     return true;
   }
 
@@ -45,6 +41,12 @@ export class Pipeline {
     this.waiting.length = 0;
     for (const exchange of this.inflight) exchange.cancel();
     this.inflight.clear();
+  }
+
+  /** A peer that does not respond gets one POST at a time, because each one holds a connection of a proxy before it. */
+  private postWaiting(): void {
+    const workers = this.activity.sinceMs === undefined ? 1 : this.context.limits.pipelineWorkers;
+    for (const message of this.waiting.splice(0, workers - this.inflight.size)) this.post(message);
   }
 
   private post(message: Message): void {
@@ -73,8 +75,7 @@ export class Pipeline {
       metrics.sentFailures(this.id).add(1);
       reports.reportUnreachable(this.id);
     }
-    const next = this.waiting.shift();
-    if (next !== undefined) this.post(next);
+    this.postWaiting();
   }
 }
 
