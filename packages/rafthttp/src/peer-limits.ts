@@ -11,6 +11,11 @@ export interface PeerLimits {
   readonly writeStallMs: number;
   /** The minimum time between two attempts to open the same stream. */
   readonly redialMs: number;
+  /**
+   * The same for a peer that has never been heard. It connects to this member when it starts. The proxy of etcd's tests
+   * stops for good after 16 connections that it could not forward.
+   */
+  readonly unstartedRedialMs: number;
   /** The time between two heartbeats on a stream. */
   readonly heartbeatMs: number;
   /** The time between two probes of a peer. */
@@ -37,6 +42,7 @@ export const defaultPeerLimits: PeerLimits = {
   stallMs: 5_000,
   writeStallMs: 5_000,
   redialMs: 100,
+  unstartedRedialMs: 2_000,
   heartbeatMs: 5_000 / 3,
   probeMs: 4_000,
   probeUnhealthyReportMs: 5_000,

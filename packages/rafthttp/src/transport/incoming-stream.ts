@@ -36,6 +36,7 @@ export class IncomingStream {
   private stallTimer: Timer | undefined;
   private dialedAtMs = Number.NEGATIVE_INFINITY;
   private lastReadMs = 0;
+  private hasPeerStarted = false;
 
   constructor(
     context: PeerContext,
@@ -65,6 +66,15 @@ export class IncomingStream {
     this.state = { name: 'stopped' };
   }
 
+  /** The peer has connected to this member, so it listens too. */
+  peerStarted(): void {
+    if (this.hasPeerStarted) return;
+    this.hasPeerStarted = true;
+    if (this.state.name !== 'pausing') return;
+    this.release();
+    this.dial();
+  }
+
   private dial(): void {
     const { clock, dialer, local, limits } = this.context;
     const url = this.picker.pick();
@@ -90,6 +100,7 @@ export class IncomingStream {
   private onResponse(url: string, status: number, header: ReadHeader): void {
     const { clock, local, logger } = this.context;
     this.lastReadMs = clock.nowMs();
+    this.hasPeerStarted = true;
     if (!supportsStreams(header, local.serverVersion)) {
       this.picker.onFailure(url);
       const version = header('x-server-version');
@@ -189,7 +200,8 @@ export class IncomingStream {
   private pause(): void {
     if (this.state.name === 'stopped') return;
     const { clock, limits } = this.context;
-    const waitMs = Math.max(0, this.dialedAtMs + limits.redialMs - clock.nowMs());
+    const intervalMs = this.hasPeerStarted ? limits.redialMs : limits.unstartedRedialMs;
+    const waitMs = Math.max(0, this.dialedAtMs + intervalMs - clock.nowMs());
     this.state = { name: 'pausing', timer: clock.setTimer(waitMs, () => this.dial()) };
   }
 

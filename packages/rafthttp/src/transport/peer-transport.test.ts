@@ -182,11 +182,14 @@ describe('streams', () => {
   test('a stream is opened again at most every 100 ms, and after a failure with the next URL', async () => {
     const one = node(a, urlA);
     one.transport.setPeer(b, ['http://b:2', urlB]);
+    node(b, 'http://b:3').transport.setPeer(a, [urlA]);
+    await clock.advanceAsync(0);
+    network.requests.length = 0;
     await clock.advanceAsync(1000);
     const dials = network.requests.filter((request) => request.path === '/raft/stream/msgapp/a');
     assert.ok(dials.length >= 10 && dials.length <= 11, `${dials.length} attempts in a second`);
     for (const [i, dial] of dials.entries()) assert.ok(i === 0 || dial.atMs - (dials[i - 1]?.atMs ?? 0) >= 100);
-    assert.deepEqual(new Set(dials.map((dial) => dial.url)), new Set([urlB, 'http://b:2']));
+    assert.deepEqual(new Set(network.requests.map(({ url }) => url)), new Set([urlB, 'http://b:2']));
   });
 
   test('a stream that breaks after a while is opened again at once', async () => {
@@ -341,6 +344,16 @@ describe('a peer that does not keep up', () => {
     await clock.settleAsync();
     assert.deepEqual(one.source.unreachable, [b]);
   });
+});
+
+test('a peer that has not started is dialed rarely, and at once when it connects', async () => {
+  const one = node(a, urlA);
+  one.transport.setPeer(b, [urlB]);
+  await clock.advanceAsync(2_500);
+  assert.equal(network.requests.filter((request) => request.path.startsWith('/raft/stream/')).length, 2 * 2);
+  node(b, urlB).transport.setPeer(a, [urlA]);
+  await clock.advanceAsync(10);
+  assert.equal(network.streams.filter((stream) => stream.isOpen).length, 4);
 });
 
 describe('POSTs', () => {

@@ -62,6 +62,7 @@ export class Peer {
 
   /** Uses a stream that the peer has opened. */
   attach(kind: StreamKind, sink: PeerSink): PeerSinkEvents {
+    for (const stream of this.incoming) stream.peerStarted();
     return this.outgoing[kind].attach(sink);
   }
 

@@ -17,6 +17,7 @@ interface Batch {
   bytes: number;
   /** The lowest index among the entries. */
   firstIndex: number;
+  hasNewTerm: boolean;
   readonly messages: Message[];
 }
 
@@ -32,6 +33,7 @@ export class LogWriter {
   private readonly deps: LogWriterDeps;
   private syncing: Batch | undefined;
   private next: Batch | undefined;
+  private term = 0;
 
   constructor(deps: LogWriterDeps) {
     this.deps = deps;
@@ -42,16 +44,22 @@ export class LogWriter {
     return Math.min(this.syncing?.firstIndex ?? Infinity, this.next?.firstIndex ?? Infinity);
   }
 
+  get hasUnsyncedTerm(): boolean {
+    return this.syncing?.hasNewTerm === true || this.next?.hasNewTerm === true;
+  }
+
   /** Appends the records of a `Ready`. Delivers the messages when these records and all earlier records are durable. */
   write({ hardState, entries, mustSync }: Ready, messages: readonly Message[]): void {
     if (hardState !== undefined || entries.length > 0) this.deps.log.append(hardState, entries);
     if (mustSync) {
       const bytes = entriesSize(entries);
-      this.next ??= { bytes: 0, firstIndex: Infinity, messages: [] };
+      this.next ??= { bytes: 0, firstIndex: Infinity, hasNewTerm: false, messages: [] };
+      this.next.hasNewTerm ||= hardState !== undefined && hardState.term !== this.term;
       this.next.firstIndex = Math.min(this.next.firstIndex, entries[0]?.index ?? Infinity);
       this.next.bytes += bytes;
       this.unsyncedBytes += bytes;
     }
+    if (hardState !== undefined) this.term = hardState.term;
     const batch = this.next ?? this.syncing;
     if (batch === undefined) this.deps.deliver(messages);
     else for (const message of messages) addMessage(batch, message);

@@ -293,13 +293,22 @@ export class ReplicaLoop<Result, Failure, Author> {
       !this.proposer.isEmpty &&
       !this.admission.isThrottled() &&
       !this.role.isTransferring() &&
-      !this.role.isLeaderDisconnected()
+      !this.role.isLeaderDisconnected() &&
+      !this.isSyncingTerm()
     )
       this.proposer.proposeAll(this.deps.node);
     const context = this.reads.startReadIndex(this.ticker.lastTickMs);
     if (context !== undefined || this.needsReadIndex)
       this.requestReadIndex(context ?? this.proposer.ids.nextSequence());
     this.needsReadIndex = false;
+  }
+
+  /**
+   * A follower gets the entries of a new leader only after it has synced the term. If that sync hangs, a write that it
+   * has not proposed can still go to another member.
+   */
+  private isSyncingTerm(): boolean {
+    return this.writer.hasUnsyncedTerm && this.role.leader !== this.id;
   }
 
   private requestReadIndex(sequence: number): void {

@@ -157,7 +157,7 @@ async function openAndServe(
     member,
     stop: ({ graceful = true } = {}) => {
       if (!graceful) hurry.abort();
-      stopped ??= closeMember(cleanup, config, logger);
+      stopped ??= closeMember(cleanup, config, platform);
       return stopped;
     },
   };
@@ -312,9 +312,12 @@ function makeAuditLog({ clock, metrics }: Platform, member: Member, file: LineQu
   });
 }
 
-async function closeMember(cleanup: CleanupStack, config: MemberConfig, logger: Logger): Promise<void> {
+async function closeMember(cleanup: CleanupStack, config: MemberConfig, { clock, logger }: Platform): Promise<void> {
   logClosing(logger, config, 'closing etcd server');
-  await cleanup.close();
+  const timer = clock.setTimer((config.shutdownDelayMs ?? 0) + 2 * requestTimeoutMs(config), () =>
+    logger.warn('the member has not stopped yet; it may be waiting for a disk that hangs'),
+  );
+  await cleanup.close().finally(() => timer.cancel());
   logClosing(logger, config, 'closed etcd server');
 }
 

@@ -164,6 +164,11 @@ export const slowMembers = [
     ],
   },
   {
+    name: 'follower proposes before it has synced the term',
+    why: 'A former leader whose log hangs lets writes time out that another member could have served.',
+    edits: [edit('loop/replica-loop.js', '!this.isSyncingTerm()', 'true')],
+  },
+  {
     name: 'stalled member keeps its streams',
     why: 'A waiter never learns that it owns a lock, so the lock is blocked for everybody.',
     edits: [edit('member/stall-monitor.js', "streams.endAll('MemberStalled');", '')],

@@ -39,7 +39,11 @@ export async function hangingDisks(trial: TrialContext, leader: SimulatedNode): 
   const untilMs = scheduler.nowMs + pick(random, [40_000, 40_000, 40_000, 150_000]);
   for (const { disk } of victims) Object.assign(disk, { stalledUntilMs: untilMs, stalledPathSuffix: suffixes[what] });
   cluster.count(`${what} hangs on ${isMinority ? 'a minority' : 'a majority'}`);
+  const hasHungLeader = isMinority && victim === leader && what === 'log';
+  const own = hasHungLeader ? writeSteadily(trial, victim) : [];
   const failures = await write(trial, last, isMinority);
+  const unknown = (await own).filter((outcome) => outcome.kind !== 'ok' && !isRefused(outcome)).map(describeOutcome);
+  trial.check('a leader whose log hangs applies or refuses a write', unknown.length === 0, `${text}: ${unknown}`);
   await checkHealth(trial, text);
   if (isMinority) {
     trial.check('no error beside a hanging disk', failures.length === 0, `${text}: ${failures}`);
@@ -78,11 +82,17 @@ async function write(trial: TrialContext, node: SimulatedNode, isMinority: boole
     puts.push(client.call(node, Put, { key, value: new Uint8Array(bytes) }));
     await cluster.scheduler.delay(3);
   }
+  const later = await writeSteadily(trial, node);
+  return [...(await Promise.all(puts)), ...later].filter(({ kind }) => kind !== 'ok').map(describeOutcome);
+}
+
+async function writeSteadily({ cluster, client }: TrialContext, node: SimulatedNode): Promise<CallOutcome<unknown>[]> {
+  const puts: Promise<CallOutcome<unknown>>[] = [];
   for (let leftMs = noticeMs + 3_000; leftMs > 0; leftMs -= 500) {
     puts.push(client.call(node, Put, { key }));
     await cluster.scheduler.delay(500);
   }
-  return (await Promise.all(puts)).filter(({ kind }) => kind !== 'ok').map(describeOutcome);
+  return Promise.all(puts);
 }
 
 async function isHealthy({ client }: TrialContext, node: SimulatedNode): Promise<boolean> {
