@@ -7,7 +7,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { buildTestPrograms, TestPrograms } from '../upstream/test-programs.ts';
 import { gofailScenarios, quickScenarios, scenarios } from './scenarios.ts';
-import { readVerdict, type Verdict } from './verdict.ts';
+import { hasStumbledOverReleases, readVerdict, type Verdict } from './verdict.ts';
 
 // Runs etcd's robustness tests with the server under test. The scenarios run one at a time, because they demand a
 // minimal request rate. A failed scenario never runs again: its history is random, so a second one proves nothing about
@@ -28,7 +28,8 @@ async function runScenario(programs: TestPrograms, scenario: string, options: Op
   let output = '';
   let exit: number | string = 0;
   // The scenario draws its fault, and ends at once if that is not the chosen one.
-  for (let draws = 0; draws < drawsMax && exit === 0 && !output.includes(`=== RUN   ${test}\n`); draws++) {
+  const hasOtherFault = () => exit === 0 && !output.includes(`=== RUN   ${test}\n`);
+  for (let draws = 0; draws < drawsMax && (hasOtherFault() || hasStumbledOverReleases(output)); draws++) {
     const result = await programs.run('robustness', test, tested, setup);
     output = `${result.stdout}${result.stderr}`;
     exit = result.exit;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readVerdict } from './verdict.ts';
+import { hasStumbledOverReleases, readVerdict } from './verdict.ts';
 
 const log = [
   'Finished triggering failpoint\t{"failpoint": "Kill"}',
@@ -25,6 +25,15 @@ test('a scenario fails when it is skipped, does not exist or does not end', () =
   assert.equal(verdictOf('SKIP', log).kind, 'failed');
   assert.equal(readVerdict('TestA/b', '--- PASS: TestA (0.00s)', 0).kind, 'failed');
   assert.equal(readVerdict('TestA/b', log.join('\n'), 'timeout').kind, 'failed');
+});
+
+test('only the two encodings of a first entry excuse logs that differ', () => {
+  const mismatch = (index: number, bytes: string) =>
+    `    main_test.go:113: mismatching entries on raft index ${index}, diff:\n        - \t\t"${bytes}",\n`;
+  assert.equal(hasStumbledOverReleases(mismatch(1, '\\b\\x00')), true);
+  assert.equal(hasStumbledOverReleases(mismatch(1, '\\b\\x01')), false);
+  assert.equal(hasStumbledOverReleases(mismatch(12, '\\b\\x00')), false);
+  assert.equal(hasStumbledOverReleases(`${mismatch(1, '\\b\\x00')}${tooSlow}`), false);
 });
 
 test('a low request rate hides no other failure', () => {

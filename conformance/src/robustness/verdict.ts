@@ -35,6 +35,17 @@ function hasKeptUp(errors: readonly string[], output: string): boolean {
   return errors.length === faultTimeout.length && faultTimeout.every((text, i) => errors[i]?.includes(text));
 }
 
+/**
+ * Tells whether the test has refused the logs because etcd 3.6 writes the id 0 of a first entry, and etcd 3.7 and
+ * Quorate omit it. That happens in a mixed cluster when only two members still have this entry.
+ */
+export function hasStumbledOverReleases(output: string): boolean {
+  const [error = '', ...others] = output.match(errorLine) ?? [];
+  const changes = output.match(/^\s+[-+]\s\t.*/gm) ?? [];
+  const isOnlyId = changes.length === 1 && changes[0].endsWith('\t"\\b\\x00",');
+  return others.length === 0 && error.includes('mismatching entries on raft index 1,') && isOnlyId;
+}
+
 /** Judges one run of a scenario by the output of `go test -v`. */
 export function readVerdict(scenario: string, output: string, exit: number | string): Verdict {
   const outcome = readOutcome(scenario, output.replace(memberLine, ''), exit);
