@@ -11,9 +11,12 @@ export interface ActivityDeps {
 export class Activity {
   private readonly deps: ActivityDeps;
   private readonly id: bigint;
+  private readonly hasStream: () => boolean;
   private activeSinceMs: number | undefined;
 
-  constructor(deps: ActivityDeps, id: bigint) {
+  /** @param hasStream tells whether a stream carries the messages to the peer */
+  constructor(deps: ActivityDeps, id: bigint, hasStream: () => boolean = () => false) {
+    this.hasStream = hasStream;
     this.deps = deps;
     this.id = id;
   }
@@ -43,6 +46,11 @@ export class Activity {
     this.deps.logger.warn('peer became inactive (message send to peer failed)', { 'peer-id': this.id, error });
     this.deps.metrics.active(this.id).add(-1);
     this.deps.metrics.disconnected(this.id).add(1);
+  }
+
+  /** A single request has failed. Beside an open stream it does not count, because nothing would undo it. */
+  requestFailed(action: string, source: string, reason: string): void {
+    if (!this.hasStream()) this.deactivate(action, source, reason);
   }
 
   /** The peer was removed. It becomes inactive without a failure. */

@@ -385,6 +385,24 @@ describe('POSTs', () => {
     assert.equal(network.requests.filter((request) => request.path === '/raft').length, 1 + 4);
   });
 
+  test('one that fails after the streams have opened leaves the peer active', async () => {
+    const [one, two] = [node(a, urlA), node(b, urlB)];
+    let fail: (error: Error) => void = () => {};
+    const reply = new Promise<never>((_, reject) => {
+      fail = reject;
+    });
+    const request = network.request.bind(network);
+    network.request = (each) => (each.path === '/raft' ? { reply, cancel() {} } : request(each));
+    one.transport.setPeer(b, [urlB]);
+    await send(one, [message(MessageType.MsgVote)]);
+    two.transport.setPeer(a, [urlA]);
+    await clock.advanceAsync(150);
+    fail(new Error('connection reset'));
+    await clock.advanceAsync(1);
+    assert.deepEqual(one.source.unreachable, [b]);
+    assert.notEqual(one.transport.activeSince(b), undefined);
+  });
+
   test('a failure is reported to raft, and the next POST uses another URL', async () => {
     const [one, two] = [node(a, urlA), node(b, urlB)];
     network.hangs = (request) => request.path.startsWith('/raft/stream/');

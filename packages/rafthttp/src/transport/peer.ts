@@ -25,7 +25,7 @@ export class Peer {
   constructor(context: PeerContext, id: bigint, urls: readonly string[], onMessage: (message: Message) => void) {
     this.context = context;
     this.id = id;
-    const activity = new Activity(context, id);
+    const activity = new Activity(context, id, () => this.outgoing.message.isAttached);
     const picker = new UrlPicker(urls);
     this.activity = activity;
     this.picker = picker;

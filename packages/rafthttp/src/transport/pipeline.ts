@@ -71,7 +71,7 @@ export class Pipeline {
       metrics.sentBytes(this.id).add(bytes);
     } else {
       this.picker.onFailure(url);
-      this.activity.deactivate('write', 'pipeline', failure);
+      this.activity.requestFailed('write', 'pipeline', failure);
       metrics.sentFailures(this.id).add(1);
       reports.reportUnreachable(this.id);
     }
