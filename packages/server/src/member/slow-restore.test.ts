@@ -7,7 +7,9 @@ const timeout = 20_000;
 
 /** Returns a cluster whose first follower installs a snapshot until `finish` is called. */
 async function clusterWithRestore(t: TestContext) {
-  const cluster = new LocalCluster(['a', 'b', 'c'], ['--snapshot-count=100', '--snapshot-catchup-entries=20']);
+  // A transfer at a shutdown has only a few election timeouts, also on a busy machine.
+  const flags = ['--snapshot-count=100', '--snapshot-catchup-entries=20', '--election-timeout=500'];
+  const cluster = new LocalCluster(['a', 'b', 'c'], flags);
   let finish = () => {};
   const finished = new Promise<void>((resolve) => {
     finish = resolve;
