@@ -117,14 +117,18 @@ async function leaderOfElection(cluster: ScenarioCluster): Promise<void> {
   })();
   const leadership = await first.election('boss').campaign('first', { ttlSeconds });
   const successor = second.election('boss').campaign('second', { ttlSeconds });
+  // An observer may skip a value that is soon replaced.
+  const observed = (value: string) => waitUntil(`the observer to see "${value}"`, waitMs, () => seen.at(-1) === value);
+  await observed('first');
   const member = await cluster.leader();
   await member.kill();
   await leadership.proclaim('first, again');
+  await observed('first, again');
   await member.start();
   await leadership.resign();
   const next = await successor;
   await assert.rejects(leadership.proclaim('too late'), LeaseLostError);
-  await waitUntil('the observer to see the last leader', waitMs, () => seen.at(-1) === 'second');
+  await observed('second');
   await next.resign();
   await observer.close();
   await observation;

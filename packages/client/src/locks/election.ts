@@ -104,8 +104,8 @@ export class Election<Value> {
   }
 
   /**
-   * Reports the current leader, and every change of the leader or its value. It reports undefined while there is no
-   * leader.
+   * Reports the current leader, and the changes of the leader or its value. It may skip a value that is soon replaced,
+   * but always reports the latest one. It reports undefined while there is no leader.
    */
   observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     return interruptible((ending) => this.leaders(options, ending));

@@ -67,7 +67,7 @@ test('a scene shows each change of a role or a log for a third of a second, and 
 test('the lessons keep the names and the scenes that shared links refer to', () => {
   assert.equal(
     lessons.map(({ id, scenes }) => `${id}/${scenes.length}`).join(' '),
-    'first-start/5 election/7 pre-vote/6 put/7 unstable/9 slow-disk/6 conflict/8 old-term/7 snapshot/6 read-index/8 members/7',
+    'first-start/5 election/7 pre-vote/6 put/7 unstable/9 slow-disk/6 conflict/9 old-term/7 snapshot/6 read-index/8 members/7',
   );
 });
 
