@@ -20,6 +20,7 @@ export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } f
 export { MinHeap } from './min-heap.ts';
 export { parentOf } from './parent-of.ts';
 export { PeriodicTask } from './periodic-task.ts';
+export { majorityValue, quorumOf } from './quorum.ts';
 export * from './random.ts';
 export { RateLimitedLogger } from './rate-limited-logger.ts';
 export { SequentialWriter } from './sequential-writer.ts';

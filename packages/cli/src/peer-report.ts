@@ -1,7 +1,7 @@
-import type { LogFields } from '@quorate/base';
+import { type LogFields, quorumOf } from '@quorate/base';
 import type { MemberInfo } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
-import { majorityOf, tolerance } from './quorum-text.ts';
+import { tolerance } from './quorum-text.ts';
 
 type Peer = Pick<MemberInfo, 'id' | 'name' | 'peerUrls' | 'isLearner'>;
 
@@ -105,7 +105,7 @@ export class PeerReport {
       this.errors.has(id) ? ` ${name || id.toString(16)}: ${this.errors.get(id)}.` : [],
     );
     if (this.isReady) return `No connection to ${names}. ${tolerance(connected, voters)}${errors.join('')}`;
-    if (connected >= majorityOf(voters)) return '';
-    return `Waiting for ${names}. The cluster needs ${majorityOf(voters)} of its ${voters} voting members.${errors.join('')}`;
+    if (connected >= quorumOf(voters)) return '';
+    return `Waiting for ${names}. The cluster needs ${quorumOf(voters)} of its ${voters} voting members.${errors.join('')}`;
   }
 }

@@ -1,4 +1,5 @@
 import { compareVersions, parseVersion } from '@quorate/api';
+import { quorumOf } from '@quorate/base';
 import { endpointAddress, listed, shownName } from '@quorate/text-formats';
 import { groupsOf } from './finding.ts';
 import {
@@ -125,7 +126,7 @@ export class ClusterView {
   }
 
   get majority(): number {
-    return Math.floor(this.voters.length / 2) + 1;
+    return quorumOf(this.voters.length);
   }
 
   /** The voters that are known to run. */

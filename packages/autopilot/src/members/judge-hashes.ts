@@ -1,4 +1,4 @@
-import { quorumOf } from '@quorate/state-machine';
+import { majorityValue } from '@quorate/base';
 
 /** How the keys of another voter relate to those of this member. Voters with equal texts agree with each other. */
 export type Finding = 'same' | 'unknown' | 'fewer revisions' | 'more revisions' | `hash ${number}`;
@@ -14,10 +14,9 @@ export type Verdict =
 
 /** @param findings one for each voter, with `same` for this member if it is one */
 export function judgeHashes(findings: readonly Finding[]): Verdict {
-  const hasMajority = (finding: Finding) =>
-    findings.filter((each) => each === finding).length >= quorumOf(findings.length);
-  if (hasMajority('same')) return 'agrees';
-  const others = findings.filter((finding) => finding !== 'same' && finding !== 'unknown');
-  if (others.some(hasMajority)) return 'outvoted';
-  return others.length > 0 ? 'disputed' : 'unknown';
+  const known = findings.filter((finding) => finding !== 'unknown');
+  const majority = majorityValue(known, findings.length);
+  if (majority === 'same') return 'agrees';
+  if (majority !== undefined) return 'outvoted';
+  return known.some((finding) => finding !== 'same') ? 'disputed' : 'unknown';
 }

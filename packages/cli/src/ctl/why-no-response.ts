@@ -1,8 +1,8 @@
 import { type etcdserverpb, services } from '@quorate/api';
+import { quorumOf } from '@quorate/base';
 import { type Client, callPolicies } from '@quorate/client';
 import { connectedIds } from '@quorate/doctor';
 import { listed } from '@quorate/text-formats';
-import { majorityOf } from '../quorum-text.ts';
 import { describeFailure, startAdvice } from './call-failure.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { readMetrics } from './metrics.ts';
@@ -67,7 +67,7 @@ async function stateOf(session: Session, endpoint: string): Promise<EndpointStat
 function missingQuorum(members: readonly etcdserverpb.Member[], connected: readonly bigint[]): string | undefined {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const absent = voters.filter(({ id }) => !connected.includes(id));
-  const needed = majorityOf(voters.length);
+  const needed = quorumOf(voters.length);
   if (connected.length === 0 || absent.length === 0 || voters.length - absent.length >= needed) return undefined;
   const names = listed(absent.map(({ id, name }) => name || id.toString(16)).sort());
   return `The cluster has no quorum: it needs ${needed} of its ${voters.length} voting members, but ${names} cannot be reached. Start the stopped members, or run "doctor".`;

@@ -1,3 +1,4 @@
+import { majorityValue } from '@quorate/base';
 import { shellWord } from '@quorate/text-formats';
 import { idsOf, isIdle, isWorking } from '../cluster-view.ts';
 import { type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
@@ -73,9 +74,8 @@ export const differenceOf = (context: Context): Difference | undefined =>
  * Returns the members whose data equals that of a majority of all voters, including the voters that were not compared.
  */
 function confirmedBy({ view }: Context, { groups }: Difference): readonly bigint[] {
-  if (view.members.length === 0) return [];
-  const votersIn = (group: readonly bigint[]) => view.voters.filter(({ id }) => group.includes(id)).length;
-  return groups.find((group) => votersIn(group) >= view.majority) ?? [];
+  const groupOfEachVoter = view.voters.flatMap(({ id }) => groups.filter((group) => group.includes(id)));
+  return majorityValue(groupOfEachVoter, view.voters.length) ?? [];
 }
 
 export function alarmsOf({ view }: Context, name: string): Alarm[] {

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorate/base';
+import { type Clock, quorumOf } from '@quorate/base';
 import { type ConfState, type RawNode, StateType } from '@quorate/raft';
 import type { RoleStatus } from './contract.ts';
 import type { FailureName } from './outcomes.ts';
@@ -131,7 +131,7 @@ export class ReplicaRole implements RoleStatus {
   reachesQuorum(sinceMs = this.deps.clock.nowMs()): boolean {
     const ownId = this.deps.node.basicStatus().id;
     const { voters } = this.confState;
-    return voters.filter((id) => id === ownId || this.isActiveSince(id, sinceMs)).length > voters.length / 2;
+    return voters.filter((id) => id === ownId || this.isActiveSince(id, sinceMs)).length >= quorumOf(voters.length);
   }
 
   private isActiveSince(id: bigint, sinceMs: number): boolean {

@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { CodedError, type Logger } from '@quorate/base';
+import { CodedError, type Logger, majorityValue } from '@quorate/base';
 import type { PeerHash } from '@quorate/rafthttp';
 import { type CompactionHash, type KeyHashResult, memberIdText } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
@@ -185,20 +185,20 @@ export class CorruptionCheck {
   /** Raises alarms for the members outside the majority. Without a majority the corrupt member is unknown. */
   private raiseMismatch(own: CompactionHash, membersByHash: Map<number, readonly bigint[]>, memberCount: number): void {
     const { logger, raise } = this.deps;
-    const quorum = Math.floor(memberCount / 2) + 1;
     const leader = {
       'leader-id': this.ownId,
       'leader-revision': own.hashRevision,
       'leader-compact-revision': own.compactRevision,
       'leader-hash': own.hash,
     };
-    const majority = [...membersByHash].find(([, ids]) => ids.length >= quorum);
+    const hashes = [...membersByHash].flatMap(([hash, ids]) => ids.map(() => hash));
+    const majority = majorityValue(hashes, memberCount);
     if (majority === undefined) {
       const text =
         'Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0';
       logger.error(text, leader);
       raise(0n);
-    } else membersByHash.delete(majority[0]);
+    } else membersByHash.delete(majority);
     for (const [hash, ids] of membersByHash) {
       if (majority !== undefined) for (const id of ids) raise(id);
       logger.error('Detected compaction hash mismatch', {

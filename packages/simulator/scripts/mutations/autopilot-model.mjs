@@ -28,15 +28,15 @@ export const autopilotModel = [
     edits: [
       edit(
         'members/judge-hashes.js',
-        "if (hasMajority('same'))",
-        "if (findings.some((each) => each.startsWith('hash'))) return 'outvoted';\n    if (hasMajority('same'))",
+        "if (majority === 'same')",
+        "if (findings.some((each) => each.startsWith('hash'))) return 'outvoted';\n    if (majority === 'same')",
       ),
     ],
   },
   {
     name: 'outvoted member continues',
     why: 'A member whose keys differ from the keys of the majority serves a damaged value forever.',
-    edits: [edit('members/judge-hashes.js', 'others.some(hasMajority)', 'false')],
+    edits: [edit('members/judge-hashes.js', 'majority !== undefined', 'false')],
   },
   {
     name: 'disputed member sends a snapshot',

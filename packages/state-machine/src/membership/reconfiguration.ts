@@ -1,14 +1,11 @@
 import type { MemberInfo } from '@quorate/api';
+import { quorumOf } from '@quorate/base';
 import { isStarted } from './member.ts';
 
 /*
  * These are the checks of `strict-reconfig-check` before a configuration change is proposed: enough members must have
  * been started, and enough of them must be connected. The caller counts the members that have been connected for 5 s.
  */
-
-export function quorumOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
-}
 
 function startedVoters(voters: readonly MemberInfo[]): number {
   return voters.filter(isStarted).length;

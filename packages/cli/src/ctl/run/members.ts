@@ -1,9 +1,9 @@
 import { services } from '@quorate/api';
+import { quorumOf } from '@quorate/base';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { majorityOf } from '../../quorum-text.ts';
 import { badArguments, onlyArgument } from '../arguments.ts';
 import { readMemberId } from '../member-id.ts';
 import { memberListRendering, membersRendering } from '../output/members.ts';
@@ -63,7 +63,7 @@ export async function add(invocation: Invocation): Promise<void> {
     program.stdout.write(`\n${lines.join('')}`);
     // A member that has never started has no name.
     const voters = members.filter(({ isLearner }) => !isLearner);
-    if (voters.filter(({ name }) => name !== '').length < majorityOf(voters.length))
+    if (voters.filter(({ name }) => name !== '').length < quorumOf(voters.length))
       tellPerson(
         program,
         `The cluster has no quorum until you start ${newName} with these settings. Next time, --learner avoids that.`,

@@ -1,3 +1,4 @@
+import { quorumOf } from '@quorate/base';
 import { readBarrier } from '../../loop/linearizable-reads.ts';
 import type { Description } from '../cluster/description.ts';
 import { ignoreOutcome, type NodeContext, type NodeLoop } from '../node-context.ts';
@@ -73,7 +74,7 @@ export class MembershipCalls {
       const problem = this.membership.problemWith(change);
       if (problem !== undefined) return refuse(call, problem);
       const connected = this.connectedVotersExcept(id);
-      if (member.stage === 'voter' && connected.length <= (this.membership.voters.length - 1) / 2) {
+      if (member.stage === 'voter' && connected.length < quorumOf(this.membership.voters.length - 1)) {
         call.waitsFor = `without node ${id}, the connected voters would be no majority`;
         return undefined;
       }

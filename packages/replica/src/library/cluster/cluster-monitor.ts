@@ -1,4 +1,4 @@
-import { PeriodicTask } from '@quorate/base';
+import { PeriodicTask, quorumOf } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { changedUrlAdvice, emptyDirectoryAdvice, lostMajorityAdvice } from '../replica-error.ts';
 import { otherInitialStateError } from '../state/founders.ts';
@@ -118,7 +118,7 @@ export class ClusterMonitor {
     );
     if (different.length >= nodes.length / 2) throw otherInitialStateError(different.map(({ id }) => id));
     const running = others.filter(({ description }) => description.instance !== undefined);
-    if (running.length > nodes.length / 2) throw this.twoClustersError(running);
+    if (running.length >= quorumOf(nodes.length)) throw this.twoClustersError(running);
   }
 
   /** Stops a node that has lost its directory and started a cluster of one, when its earlier cluster calls. */

@@ -1,4 +1,4 @@
-import { type Counter, messageOf } from '@quorate/base';
+import { type Counter, majorityValue, messageOf } from '@quorate/base';
 import { EntryKind } from '../format/entries.ts';
 import { ignoreOutcome, type NodeContext } from '../node-context.ts';
 import { emptyDirectoryAdvice, ReplicaError } from '../replica-error.ts';
@@ -104,14 +104,15 @@ export class StateComparison {
         one.version === own.version &&
         one.digest?.index === own.digest?.index,
     );
-    const groups = comparable.map(({ digest }) => comparable.filter((one) => one.digest?.value === digest?.value));
-    const majority = groups.find(({ length }) => length > voters.length / 2);
+    const digests = comparable.map(({ digest }) => digest?.value);
+    const majority = majorityValue(digests, voters.length);
     if (majority === undefined && comparable.length < voters.length) return;
     this.surveysLeft = 0;
-    if (majority !== undefined && majority[0]?.digest?.value !== own.digest?.value) {
+    if (majority !== undefined && majority !== own.digest?.value) {
+      const ids = comparable.filter(({ digest }) => digest?.value === majority).map(({ id }) => id);
       const error = new ReplicaError(
         'replica/diverged',
-        `after command ${position} the state of node ${settings.id} differs from that of the nodes ${majority.map(({ id }) => id).join(', ')}, so it stops. ` +
+        `after command ${position} the state of node ${settings.id} differs from that of the nodes ${ids.join(', ')}, so it stops. ` +
           `The machine may have changed without a new version, or apply may depend on more than its arguments. ${emptyDirectoryAdvice} ` +
           'Keep the moved directory: a snapshot can spread a wrong state to the majority.',
       );
