@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { spawnServer, waitUntil } from '@quorate/harness';
+import { writeFileSync } from 'node:fs';
+import { type RunResult, run, serverProgram, spawnServer, waitUntil } from '@quorate/harness';
 import { ClusterMember } from '../support/cluster-member.ts';
 
 export const TIMEOUT_MS = 60_000;
@@ -13,12 +14,57 @@ export class Machine extends ClusterMember {
   flags: readonly string[] = [];
   /** The path of another build to run. */
   command: string | undefined;
+  /** The member gets its settings in a configuration file. */
+  hasConfigFile = false;
+
+  /** The usual settings of the member, by the names of their flags. */
+  get settings(): [name: string, value: string][] {
+    const client = `http://${this.endpoint}`;
+    const given = this.flags.map((flag) => /^--([^=]+)=?(.*)$/.exec(flag) ?? []);
+    return [
+      ...new Map<string, string>([
+        ['name', this.name],
+        ['data-dir', this.dataDir],
+        ['listen-client-urls', client],
+        ['advertise-client-urls', client],
+        ['listen-peer-urls', this.peerUrl],
+        ['initial-advertise-peer-urls', this.peerUrl],
+        ...given.map(([, name = '', value]) => [name, value || 'true'] as const),
+      ]),
+    ];
+  }
+
+  private get usualArgs(): string[] {
+    if (!this.hasConfigFile) return this.settings.map(([name, value]) => `--${name}=${value}`);
+    const path = `${this.dataDir}.yaml`;
+    writeFileSync(path, this.settings.map(([name, value]) => `${name}: ${value}\n`).join(''));
+    return [`--config-file=${path}`];
+  }
+
+  /** Runs `quorate recover` with the usual settings of the member. */
+  tryRecover(flags: readonly string[], { givesSettings = true, killedAtRename = 0 } = {}): Promise<RunResult> {
+    const program = serverProgram('quorate');
+    assert.ok(program.found);
+    const words = [program.command, ...program.args, 'recover', ...flags, ...(givesSettings ? this.usualArgs : [])];
+    // strace counts the calls of each thread.
+    const fault = `inject=/^rename:signal=KILL:when=${killedAtRename}`;
+    const tracer = ['strace', '-f', '-o/dev/null', '-EUV_THREADPOOL_SIZE=1', '-e', 'trace=/^rename', '-e', fault];
+    const [command = '', ...args] = killedAtRename === 0 ? words : [...tracer, ...words];
+    return run(command, args, { timeoutMs: TIMEOUT_MS, stdin: '' });
+  }
+
+  /** Lets `quorate recover` carry out its plan, and returns its output. */
+  async recover(...flags: readonly string[]): Promise<string> {
+    const { exit, stdout, stderr } = await this.tryRecover(['--yes', ...flags]);
+    assert.equal(exit, 0, `${stdout}${stderr}`);
+    return stdout;
+  }
 
   /** @param moreFlags apply only to this start */
   override start(...moreFlags: readonly string[]): void {
     const { kind, command, dataDir, clientPort, peerPort } = this;
     const own = [`--name=${this.name}`, `--initial-advertise-peer-urls=${this.peerUrl}`];
-    const bootstrapArgs = [...own, ...this.flags, ...moreFlags];
+    const bootstrapArgs = this.hasConfigFile ? this.usualArgs : [...own, ...this.flags, ...moreFlags];
     this.server = spawnServer({ kind, command, dataDir, clientPort, peerPort, bootstrapArgs });
   }
 

@@ -4,6 +4,7 @@ import type { Report } from '../support/report.ts';
 import { doctorScenarios } from './doctor-scenarios.ts';
 import { historyScenarios } from './history-scenarios.ts';
 import { moveScenarios } from './move-scenarios.ts';
+import { recoverScenarios } from './recover-scenarios.ts';
 import { repairScenarios } from './repair-scenarios.ts';
 import { runScenarios } from './run-scenarios.ts';
 import { Site } from './site.ts';
@@ -24,6 +25,7 @@ export async function runAutopilotSuite(options: Options, report: Report): Promi
     historyScenarios,
     strangerScenarios,
     repairScenarios,
+    recoverScenarios,
     upgradeScenarios,
     walScenarios,
     spaceScenarios,

@@ -59,7 +59,6 @@ class Fixture {
         quota: {} as Quota,
         history: undefined,
         member: this.makeMember(),
-        advice: { choose: () => '' },
         peerClient: this.makePeerClient() as PeerClient,
         onFatal: (error) => this.failures.push(error),
       },

@@ -1,23 +1,22 @@
 import { delay, type LogFields, PeriodicTask } from '@quorate/base';
+import { recoverAdvice } from '@quorate/recovery';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
 import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
-import type { Advice, AutopilotDeps, PilotedMember } from './contract.ts';
+import type { AutopilotDeps, PilotedMember } from './contract.ts';
 import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
 import { HashComparison } from './members/hash-comparison.ts';
 import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
 import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
-import { lostMajorityAdvice } from './start/decide-start.ts';
 
 const unsyncedWarning =
   'This member has writes that its disk lacks, and a stop may lose them. Run "quorate ctl doctor" before you stop it';
 
 export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly member: PilotedMember;
-  readonly advice: Pick<Advice, 'choose'>;
   readonly quota: Quota;
   /** It is undefined if the operator has configured the retention. */
   readonly history: HistorySize | undefined;
@@ -156,8 +155,8 @@ export class Autopilot {
     const foreign = (await this.findForeignUrls()).flat();
     const advice =
       foreign.length === 0
-        ? lostMajorityAdvice
-        : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. ${this.deps.advice.choose(foreign)}`;
+        ? recoverAdvice.lostMajority
+        : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. ${recoverAdvice.choose}`;
     // A new cluster starts with what is on disk.
     const entry = Math.min(member.appliedIndex(), member.raft.syncedIndex ?? Infinity);
     const unsynced =

@@ -17,18 +17,6 @@ export interface AutopilotDeps {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Returns steps for an operator, with the paths of this member. The URLs are those of other members. */
-export interface Advice {
-  /** The member gives up its data and joins the others. */
-  rejoin(urls: readonly string[]): string;
-  /** The operator chooses between the history of this member and that of the others. */
-  choose(urls: readonly string[]): string;
-  /** The member gives up its data and starts with its usual flags. */
-  startAnew(): string;
-  /** The member forgets that it has found its files to be outdated. */
-  unmark(): string;
-}
-
 export interface AutopilotOptions {
   readonly electionMs: number;
   /**

@@ -1,8 +1,12 @@
 export { Autopilot } from './autopilot.ts';
-export type { Advice, AutopilotOptions, PilotedMember } from './contract.ts';
-export type { JoinToken } from './protocol.ts';
+export { catchUpPeer } from './catch-up-peer.ts';
+export type { AutopilotOptions, PilotedMember } from './contract.ts';
+export { missingCredentials } from './members/credentials.ts';
+export { AutopilotClient, type JoinToken } from './protocol.ts';
 export { freeShare } from './space/decide-compaction.ts';
 export { HistorySize } from './space/history-size.ts';
 export { MemberStart } from './start/member-start.ts';
 export { type Identity, restartCode } from './start/place-search.ts';
+export { objectToReplacement } from './start/prove-history.ts';
 export type { ClusterFlags } from './start/recognize-cluster.ts';
+export { type MemberPeer, type Peer, survey } from './start/survey.ts';

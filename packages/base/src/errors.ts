@@ -1,3 +1,20 @@
+/** The reason why a member must not run with its files. */
+export interface Damage {
+  /**
+   * - `unusable`: the files cannot be read, or do not belong together
+   * - `different`: the files are intact, but the other members have other data. The data of another history looks like
+   *   this too.
+   * - `ahead`: the files have entries or revisions that the others lack. Only an operator may give them up.
+   */
+  readonly kind: 'unusable' | 'different' | 'ahead';
+  /** It is undefined if no single file is at fault. */
+  readonly place?: 'log' | 'database' | 'snapshot' | undefined;
+  readonly text: string;
+}
+
+/** Marks an error as a sign of damaged files. The default of `text` is the message. */
+export type DamageMark = Omit<Damage, 'text'> & { readonly text?: string };
+
 /**
  * An operational error, for example bad input, an exceeded limit, a missing file or a failing disk. Callers check
  * `code`, which is stable, and never parse `message`. `data` holds typed details that belong to the code.
@@ -5,13 +22,25 @@
 export class CodedError<Code extends string = string, Data = unknown> extends Error {
   readonly code: Code;
   readonly data: Data | undefined;
+  declare readonly damage?: DamageMark;
 
-  constructor(code: Code, message: string, options: { data?: Data; cause?: unknown } = {}) {
+  constructor(
+    code: Code,
+    message: string,
+    options: { data?: Data; cause?: unknown; damage?: DamageMark | undefined } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CodedError';
     this.code = code;
     this.data = options.data;
+    if (options.damage !== undefined) this.damage = options.damage;
   }
+}
+
+/** Returns the damage that an error or its cause shows. A failing system call shows none. */
+export function findDamage(error: unknown): Damage | undefined {
+  if (!(error instanceof CodedError)) return undefined;
+  return error.damage === undefined ? findDamage(error.cause) : { text: error.message, ...error.damage };
 }
 
 /** Tells whether `error` is a {@link CodedError} with this code. */

@@ -27,6 +27,9 @@ export type BboltErrorCode =
   | 'bbolt/key-too-large'
   | 'bbolt/value-too-large';
 
+const damageCodes: readonly BboltErrorCode[] = ['bbolt/invalid', 'bbolt/version', 'bbolt/checksum', 'bbolt/corrupt'];
+
 export function bboltError(code: BboltErrorCode, message: string, cause?: unknown): CodedError<BboltErrorCode> {
-  return new CodedError(code, message, cause === undefined ? {} : { cause });
+  const damage = damageCodes.includes(code) ? ({ kind: 'unusable', place: 'database' } as const) : undefined;
+  return new CodedError(code, message, { cause, damage });
 }

@@ -2,6 +2,7 @@
 export const commandNames: readonly string[] = [
   'ctl',
   'utl',
+  'recover',
   'backup',
   'dashboard',
   'playground',

@@ -57,6 +57,17 @@ export async function readConfiguration(args: readonly string[], program: Progra
   }
 }
 
+/** Reads the same settings for a tool, which must not write to the member's log. @throws UsageError */
+export async function readQuietly(args: readonly string[], program: Program): Promise<MemberConfig> {
+  const given = parseArguments(args);
+  const file = given.values.get('config-file') || program.env.ETCD_CONFIG_FILE || '';
+  const settings = file === '' ? given : await fromFile(given, file, program);
+  if (file === '') addEnvironment(settings, program.env, existsSync);
+  for (const text of ignoredSettings(given, program.env, settings)) program.stderr.write(`Warning: ${text}\n`);
+  const host = defaultHost();
+  return makeConfig(settings, 'address' in host ? { defaultHost: host.address } : {});
+}
+
 function makeConfiguration(
   settings: RawSettings,
   file: string,

@@ -25,6 +25,8 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
       return (await import('./dashboard/main.ts')).runDashboard(rest, program);
     case 'playground':
       return (await import('./playground/main.ts')).runPlayground(rest, program);
+    case 'recover':
+      return (await import('./recover/main.ts')).runRecover(rest, program);
     case 'backup':
       return (await import('./backup/main.ts')).runBackup(rest, program);
     // The launcher adds the names of etcd's tools when it is started under them.

@@ -96,7 +96,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
 }
 
 const removedAdvice = (dataDir: string): string =>
-  `${dataDir} belongs to a removed member. Keep that directory: if another member was started with --force-new-cluster, it may have the newest keys.\nTo join again, rename the directory, and start with all settings that "member add" prints.`;
+  `${dataDir} belongs to a removed member. To join again, run "quorate recover" with the same flags. It keeps the files.`;
 
 /** A person gets the reason also if the log goes to a file. */
 async function explainFailure(program: Program, error: unknown, explanation?: Explanation): Promise<void> {

@@ -27,6 +27,12 @@ export type { MemberDeps } from './member/member-deps.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export { checkDatabaseVersion } from './membership/bootstrap/newer-data.ts';
+export {
+  type DirectoryPaths,
+  MemberRecovery,
+  type MemberRecoveryDeps,
+  type MemberRecoveryOptions,
+} from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
 export type { NewMember } from './restore/new-member.ts';
 export {
@@ -37,5 +43,6 @@ export {
 } from './restore/restore-snapshot.ts';
 export { withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
+export { openRecovery } from './start/open-recovery.ts';
 export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
 export { etcdVersion } from './version.ts';

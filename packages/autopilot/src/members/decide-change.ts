@@ -1,7 +1,7 @@
 import type { MemberInfo } from '@quorate/api';
+import { memberAt } from '@quorate/recovery';
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import type { ChangeRequest } from '../protocol.ts';
-import { memberAt } from '../start/own-urls.ts';
 
 /** What a leader knows after it has confirmed its majority. */
 export interface LeaderView {

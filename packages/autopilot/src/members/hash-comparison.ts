@@ -105,7 +105,7 @@ export class HashComparison {
       throw new CodedError(
         'member/inconsistent',
         `the keys of this member differ from those of a majority: ${details}`,
-        { data: details.includes('fewer revisions' satisfies Finding) ? 'ahead' : undefined },
+        { damage: { kind: details.includes('fewer revisions' satisfies Finding) ? 'ahead' : 'different' } },
       );
     const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
     if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { details, majority });

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Damage } from '@quorate/base';
+import { recoverAdvice } from '@quorate/recovery';
 import type { Instance } from '@quorate/storage';
 import type { MemberStatus } from '../protocol.ts';
-import type { Damage } from './damage.ts';
-import { decideStart, lostMajorityAdvice, type StartView } from './decide-start.ts';
+import { decideStart, type StartView } from './decide-start.ts';
 import type { MemberPeer, Peer } from './survey.ts';
 
 const listOf = (count: number, servedCount = count) =>
@@ -36,7 +37,6 @@ const decide = (peers: Peer[], view: Partial<StartView> = {}) =>
     own: undefined,
     damage: undefined,
     obstacle: undefined,
-    advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
     ...view,
   });
 
@@ -55,7 +55,7 @@ test('a member that has served asks the leader for a new id, and waits without o
   assert.deepEqual(decide([leader], { ownUrls: ['u4'] }), { kind: 'ask', leader, replaces: 0n });
   assert.deepEqual(decide([running(2, 0), silent]), {
     kind: 'wait',
-    reason: `the cluster has no leader; u2 runs at entry 9; u3 does not respond (refused). ${lostMajorityAdvice}`,
+    reason: `the cluster has no leader; u2 runs at entry 9; u3 does not respond (refused). ${recoverAdvice.lostMajority}`,
   });
   assert.equal(decide([leader, { ...running(2, 0), clusterId: 8n }]).kind, 'wait');
 });

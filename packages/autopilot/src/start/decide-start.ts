@@ -1,9 +1,8 @@
 import type { MemberInfo } from '@quorate/api';
+import type { Damage } from '@quorate/base';
+import { memberAt, recoverAdvice } from '@quorate/recovery';
 import { hasServed, memberIdText } from '@quorate/state-machine';
 import { areCompatible, describeInstance, type Instance } from '@quorate/storage';
-import type { Advice } from '../contract.ts';
-import type { Damage } from './damage.ts';
-import { memberAt } from './own-urls.ts';
 import { membersOfOwnHistory, objectToReplacement, type Provenance } from './prove-history.ts';
 import { type ClusterFlags, objectAsStranger, strangerAdvice } from './recognize-cluster.ts';
 import { type MemberPeer, type Peer, runningOf } from './survey.ts';
@@ -24,7 +23,6 @@ export interface StartView {
   /** Tells why no leader gives this member a new id. */
   readonly obstacle: string | undefined;
   readonly peers: readonly Peer[];
-  readonly advice: Advice;
 }
 
 /** The member starts with an empty log under an id that the cluster has. */
@@ -49,9 +47,6 @@ export type StartDecision =
    */
   | { readonly kind: 'wait'; readonly reason: string; readonly clusterUrls?: readonly string[] };
 
-export const lostMajorityAdvice =
-  'If a majority is lost for good, start the member with the highest entry once with --force-new-cluster';
-
 const wait = (reason: string): StartDecision => ({ kind: 'wait', reason });
 export const isLeader = ({ status }: MemberPeer): boolean => status !== undefined && status.leader === status.id;
 
@@ -68,12 +63,7 @@ export function decideStart(view: StartView): StartDecision {
   const division = findDivision(running);
   if (division !== undefined) return wait(`${division}. Stop the members of the cluster that is not meant`);
   const objection = objectToReplacement(own, damage, running);
-  if (objection !== undefined) {
-    const choice = view.advice.choose(running.map(({ url }) => url));
-    return wait(
-      `${objection}. ${choice}${damage !== undefined && damage.kind !== 'unusable' ? ` ${view.advice.unmark()}` : ''}`,
-    );
-  }
+  if (objection !== undefined) return wait(`${objection}. ${recoverAdvice.choose}`);
   const listed = memberAt(newest.members, ownUrls);
   const decision = decideInCluster(view, running, newest, listed);
   const wasMember = own?.clusterId === newest.clusterId && (damage !== undefined || own.instance.id !== undefined);
@@ -111,7 +101,7 @@ function decideInCluster(
   const obstacle = view.obstacle ?? (hasPlainLeader(running) ? 'the leader runs without the autopilot' : undefined);
   const ask = isLeader(newest)
     ? ({ kind: 'ask', leader: newest, replaces: listed?.id ?? 0n } as const)
-    : wait(`the cluster has no leader${describe(view.peers)}. ${lostMajorityAdvice}`);
+    : wait(`the cluster has no leader${describe(view.peers)}. ${recoverAdvice.lostMajority}`);
   if (listed === undefined) {
     if (obstacle === undefined) return ask;
     return wait(
@@ -135,12 +125,12 @@ function decideInCluster(
 }
 
 /** A peer that does not respond may have the cluster's data, so all must say that they have none. */
-function decideWithoutCluster({ peers, isFounder, hasPast, damage, advice }: StartView): StartDecision {
+function decideWithoutCluster({ peers, isFounder, hasPast, damage }: StartView): StartDecision {
   const silence = `no member of a cluster responds${describe(peers)}`;
   if (damage !== undefined || !isFounder) return wait(silence);
   if (hasPast)
     return wait(
-      `${silence}. This directory has belonged to a cluster. Only if all its data is lost, ${advice.startAnew()}`,
+      `${silence}. This directory has belonged to a cluster. Only if all its data is lost, stop this member, rename \`member\` in its data directory, and start it again`,
     );
   if (peers.every(({ kind }) => kind === 'empty')) return { kind: 'form', reason: 'no member has data' };
   return wait(

@@ -1,22 +1,15 @@
-import { type CodedError, type Disk, hasCode } from '@quorate/base';
+import { DecodeError } from '@quorate/api';
+import { type CodedError, type Damage, findDamage, hasCode } from '@quorate/base';
+import { type InspectionDeps, memberAt, recoverAdvice } from '@quorate/recovery';
 import { LogStatusFile } from '@quorate/replica/core';
-import { type BackendView, type DataDirectoryLayout, inspectDatabase } from '@quorate/storage';
+import type { DataDirectoryLayout } from '@quorate/storage';
 import { catchUpPeer } from '../catch-up-peer.ts';
-import type { Advice, AutopilotDeps, AutopilotOptions } from '../contract.ts';
+import type { AutopilotDeps, AutopilotOptions } from '../contract.ts';
 import type { AutopilotClient } from '../protocol.ts';
-import type { Damage } from './damage.ts';
 import { isLeader } from './decide-start.ts';
-import { memberAt } from './own-urls.ts';
 import { type Peer, runningOf, survey } from './survey.ts';
 
-export interface DiagnosisDeps extends AutopilotDeps {
-  readonly disk: Disk;
-  readonly advice: Advice;
-  /** Returns the finding if an error of the member means that its files are damaged or outdated. */
-  readonly describeDamage: (error: unknown) => string | undefined;
-  /** Throws if a newer release has written the database. Such a database is not damaged. */
-  readonly checkDatabaseVersion?: (content: BackendView) => void;
-}
+export type DiagnosisDeps = AutopilotDeps & InspectionDeps;
 
 export interface DiagnosisOptions extends AutopilotOptions {
   readonly layout: DataDirectoryLayout;
@@ -35,11 +28,6 @@ export interface FailedMember {
   readonly hasForked: (urls: readonly string[]) => Promise<boolean>;
 }
 
-/**
- * A crash during the first start can leave a database of up to this size half written. The next start writes it again.
- */
-const newDatabaseBytes = 16 * 1024;
-
 /** Finds out what is wrong with the files of a member, and in which state the others are. It changes nothing. */
 export class Diagnosis {
   private readonly deps: DiagnosisDeps;
@@ -54,14 +42,11 @@ export class Diagnosis {
 
   /** Returns the damage that an error shows, and throws any other error. */
   async damageOf(error: unknown, failed?: FailedMember): Promise<Damage> {
-    // An operator is in the middle of a restore.
-    if (hasCode(error, 'member/old-cluster')) throw error;
     if (hasCode(error, 'member/removed')) return this.damageOfRemoved(error as CodedError, failed);
-    const text = this.deps.describeDamage(error);
-    if (text === undefined) throw error;
-    if (hasCode(error, 'member/inconsistent'))
-      return { kind: (error as CodedError).data === 'ahead' ? 'ahead' : 'different', text };
-    return { kind: hasCode(error, 'member/stale-log') ? 'different' : 'unusable', text };
+    if (error instanceof DecodeError) return { kind: 'unusable', text: error.message };
+    const damage = findDamage(error);
+    if (damage === undefined) throw error;
+    return damage.place === undefined ? damage : { ...damage, text: `damaged ${damage.place}: ${damage.text}` };
   }
 
   /** A member that an operator has removed stays away. Only one whose id an earlier repair has replaced is damaged. */
@@ -79,24 +64,9 @@ export class Diagnosis {
       leader?.members.flatMap(({ peerUrls }) => peerUrls) ?? [...knownUrls, ...options.peerUrls],
     );
     deps.logger.warn('autopilot leaves a removed member out', {
-      advice: `To join again, ${deps.advice.rejoin(urls)}. Keep the moved files if --force-new-cluster has removed this member: they may have writes that the cluster lacks`,
+      advice: `To join again, ${recoverAdvice.rejoin(urls)}`,
     });
     throw error;
-  }
-
-  async findDatabaseWithoutLog(): Promise<Damage | undefined> {
-    const { database, wal } = this.options.layout;
-    if (!(await this.deps.disk.exists(database))) return undefined;
-    const file = await this.deps.disk.open(database);
-    const isSmall = file.size() <= newDatabaseBytes;
-    await file.close();
-    try {
-      const { consistentIndex } = await inspectDatabase(this.deps, database, this.deps.checkDatabaseVersion);
-      if (consistentIndex === 0) return undefined;
-      return { kind: 'unusable', text: `${database} has entries, but ${wal} has no log` };
-    } catch (error) {
-      return isSmall ? undefined : this.damageOf(error);
-    }
   }
 
   survey(moreUrls: readonly string[], skippedUrls: readonly string[] = []): Promise<Peer[]> {

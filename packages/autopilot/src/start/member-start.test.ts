@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { CodedError, hasCode, MemoryDisk, messageOf, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
+import { inspectDirectory } from '@quorate/recovery';
 import { layoutOf, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
 import { decodeRequest, encodeMessage } from '../protocol.ts';
 import { MemberStart } from './member-start.ts';
@@ -12,7 +13,7 @@ const electionMs = 1_000;
 const layout = layoutOf('/data', '/data/member/wal');
 const urlOf = (id: number): string => `http://m${id}:2380`;
 const instanceId = 'a'.repeat(16);
-const damage = new CodedError('member/inconsistent', 'the keys differ');
+const damage = new CodedError('member/inconsistent', 'the keys differ', { damage: { kind: 'different' } });
 
 /**
  * Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2
@@ -67,8 +68,8 @@ class Fixture {
       return identity.id !== 1n && identity.id === this.members[0]?.id ? 'successor' : 'other id';
     };
     let outcome = 'waits';
-    void this.makeStart()
-      .open(openMember)
+    void inspectDirectory({ disk: this.disk, clock: this.clock, logger: silentLogger }, layout)
+      .then((state) => this.makeStart().open(state, openMember))
       .catch(messageOf)
       .then((text) => {
         outcome = text;
@@ -93,10 +94,8 @@ class Fixture {
         metrics: noMetrics,
         onFatal: assert.ifError,
         peerClient: this.makePeerClient() as PeerClient,
-        describeDamage: (error) => (hasCode(error, damage.code) ? damage.message : undefined),
         serveWaiting: (source) => source.contacted(this.contacts),
         checkWanted: () => {},
-        advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
       },
       {
         electionMs,
@@ -188,7 +187,7 @@ test('files with other keys stay usable unless the majority has their instance',
 });
 
 test('a member with writes that its instance lacks waits, also when that no longer shows', async () => {
-  const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { data: 'ahead' });
+  const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { damage: { kind: 'ahead' } });
   for (const error of [ahead, damage]) {
     const fixture = await Fixture.create();
     fixture.hasForked = error === damage;

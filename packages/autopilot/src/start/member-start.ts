@@ -1,8 +1,16 @@
-import { CodedError, hasCode, messageOf } from '@quorate/base';
-import { checkLogPair, hasMemberData, readInstanceRecord } from '@quorate/storage';
+import { CodedError, type Damage, hasCode, messageOf } from '@quorate/base';
+import {
+  type DirectoryState,
+  hasLog,
+  inspectDirectory,
+  RepairJournal,
+  recoverAdvice,
+  removeFiles,
+  withAdvice,
+} from '@quorate/recovery';
+import { checkLogPair, readInstanceRecord } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
 import { AutopilotClient } from '../protocol.ts';
-import type { Damage } from './damage.ts';
 import { Diagnosis, type FailedMember } from './diagnosis.ts';
 import {
   type Identity,
@@ -12,12 +20,16 @@ import {
   restartCode,
 } from './place-search.ts';
 import { membersOfOwnHistory, objectToReplacement } from './prove-history.ts';
-import { RepairJournal } from './repair-journal.ts';
 import { runningOf } from './survey.ts';
 
 export interface MemberStartOptions extends PlaceSearchOptions {
   readonly forceNewCluster: boolean;
 }
+
+type OpenMember<Member> = (identity?: Identity) => Promise<Member>;
+
+/** The open member, or the reason why the files are of no use. `failure` ends the start if no other member helps. */
+type Outcome<Member> = { readonly member: Member } | { readonly damage?: Damage; readonly failure?: unknown };
 
 /** Opens a member with the files that it has, or lets it find its place in a cluster first. */
 export class MemberStart {
@@ -37,34 +49,59 @@ export class MemberStart {
     this.log = new ActionLog(deps);
   }
 
-  /** @param openMember gets an identity only if the directory has no files of a member */
-  async open<Member>(openMember: (identity?: Identity) => Promise<Member>): Promise<Member> {
+  /**
+   * @param found the state of the directory at the start
+   * @param openMember gets an identity only if the directory has no files of a member
+   */
+  async open<Member>(found: DirectoryState, openMember: OpenMember<Member>): Promise<Member> {
     const { journal, deps, options, client, diagnosis, log } = this;
-    const repairs = await journal.load();
-    let { damage } = repairs;
-    let failure: unknown;
-    if (repairs.isMoving === true) await journal.withLock(() => journal.moveAside());
-    const hasLog = await hasMemberData(deps, options.layout);
+    const outcome = await this.useFiles(await this.finishRepair(found), openMember);
+    if ('member' in outcome) return outcome.member;
+    const search = new PlaceSearch({ ...deps, client, diagnosis, journal, log }, options, outcome.damage);
+    return openMember(await search.run(outcome.failure));
+  }
+
+  private async finishRepair(state: DirectoryState): Promise<DirectoryState> {
+    if (state.kind !== 'incomplete' || state.program !== 'autopilot') return state;
+    await this.journal.withLock(() => this.journal.moveAside());
+    return inspectDirectory(this.deps, this.options.layout);
+  }
+
+  private async useFiles<Member>(state: DirectoryState, openMember: OpenMember<Member>): Promise<Outcome<Member>> {
+    const { journal, deps, options } = this;
     // A repair would move both directories aside.
-    if (hasLog && damage !== undefined) await checkLogPair(deps.disk, options.layout);
-    if (options.forceNewCluster && hasLog) {
+    if (state.kind === 'damaged' && state.hasLog) await checkLogPair(deps.disk, options.layout);
+    if (options.forceNewCluster && hasLog(state)) {
       await this.checkForce();
-      if (damage !== undefined) await journal.withLock(() => journal.update({ damage: undefined }));
-      return openMember();
+      if (state.kind === 'damaged') await journal.withLock(() => journal.update({ damage: undefined }));
+      return { member: await openMember() };
     }
-    if (damage === undefined && hasLog) {
-      try {
-        return await openMember();
-      } catch (error) {
-        failure = error;
-        // Such a log has no entry and no vote.
-        if (!hasCode(error, 'member/unfinished-bootstrap')) damage = await diagnosis.damageOf(error);
-        else await journal.withLock(() => deps.disk.removeAll(options.layout.wal));
-      }
+    switch (state.kind) {
+      case 'incomplete':
+        throw state.error;
+      case 'empty':
+        return state.join?.seat === undefined ? {} : { member: await openMember() };
+      case 'damaged':
+        return { damage: state.damage, failure: state.error && withAdvice(state.error) };
+      case 'restored':
+      case 'forced':
+      case 'complete':
+        return openMember().then(
+          (member) => ({ member }),
+          (failure: unknown) => this.examineFailure(failure),
+        );
+      default:
+        return state satisfies never;
     }
-    damage ??= await diagnosis.findDatabaseWithoutLog();
-    const search = new PlaceSearch({ ...deps, client, diagnosis, journal, log }, options, damage);
-    return openMember(await search.run(failure));
+  }
+
+  /** Most damage shows only when the member reads its files. */
+  private async examineFailure(failure: unknown): Promise<Outcome<never>> {
+    if (!hasCode(failure, 'member/unfinished-bootstrap'))
+      return { damage: await this.diagnosis.damageOf(failure), failure };
+    // Such a log has no entry and no vote.
+    await this.journal.withLock(() => removeFiles(this.deps.disk, this.options.layout.wal));
+    return {};
   }
 
   /**
@@ -103,15 +140,14 @@ export class MemberStart {
     if (running.length === 0 && own?.instance.id !== undefined) return damage;
     const objection = objectToReplacement(own, damage, running);
     if (objection === undefined) return damage;
-    const advice = `${deps.advice.choose(this.diagnosis.withoutOwn(knownUrls))} ${deps.advice.unmark()}`;
-    const text = `the autopilot changes nothing, because ${objection}. ${advice} The member has stopped for this reason: ${damage.text}`;
+    const text = `the autopilot changes nothing, because ${objection}. ${recoverAdvice.choose} The member has stopped for this reason: ${damage.text}`;
     throw new CodedError('member/no-repair', text, { cause });
   }
 
   private async checkForce(): Promise<void> {
     const peers = await this.diagnosis.surveyOthers([]);
     if (!(await this.diagnosis.hasMajority(peers))) return;
-    const rejoin = this.deps.advice.rejoin(runningOf(peers).map(({ url }) => url));
+    const rejoin = recoverAdvice.rejoin(runningOf(peers).map(({ url }) => url));
     throw new CodedError(
       'config/start',
       `the cluster has a majority, whose members --force-new-cluster would remove: start without that flag. If this member cannot rejoin then, ${rejoin}`,

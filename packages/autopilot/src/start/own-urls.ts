@@ -1,7 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
-
-export const memberAt = (members: readonly MemberInfo[], urls: readonly string[]): MemberInfo | undefined =>
-  members.find(({ peerUrls }) => peerUrls.some((url) => urls.includes(url)));
+import { memberAt } from '@quorate/recovery';
 
 /** The URLs that may be those of this process. */
 export interface UrlSources {

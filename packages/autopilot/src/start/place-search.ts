@@ -1,17 +1,16 @@
-import { CodedError, delay, nextUint64, type Random } from '@quorate/base';
+import { CodedError, type Damage, delay, nextUint64, type Random } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { checkRestoreFinished, hasMemberData, readInstanceRecord } from '@quorate/storage';
+import { inspectDirectory, memberAt, type RepairJournal, type Repairs } from '@quorate/recovery';
+import { readInstanceRecord } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
 import { missingCredentials } from '../members/credentials.ts';
 import type { AutopilotClient } from '../protocol.ts';
-import type { Damage } from './damage.ts';
 import { decideStart, newestOf, type StartDecision, type StartView } from './decide-start.ts';
 import type { Diagnosis, DiagnosisDeps, DiagnosisOptions } from './diagnosis.ts';
-import { findOwnUrls, memberAt } from './own-urls.ts';
+import { findOwnUrls } from './own-urls.ts';
 import { membersOfOwnHistory } from './prove-history.ts';
 import type { ClusterFlags } from './recognize-cluster.ts';
-import type { RepairJournal, Repairs } from './repair-journal.ts';
 import { type Peer, runningOf } from './survey.ts';
 import { WaitingPeer } from './waiting-peer.ts';
 
@@ -105,14 +104,15 @@ export class PlaceSearch {
   }
 
   /**
-   * The others would form an empty cluster if this member said that it has no data while a restore writes its
-   * directory.
+   * Another program may write the directory while this member waits. The others would form an empty cluster if this
+   * member went on saying that it has no data.
    */
   private async checkStillEmpty(): Promise<void> {
     const { deps, options } = this;
     if (this.damage !== undefined) return;
-    await checkRestoreFinished(deps, options.layout);
-    if (await hasMemberData(deps, options.layout)) throw new CodedError(restartCode, 'the directory has data now');
+    const state = await inspectDirectory(deps, options.layout);
+    if (state.kind === 'incomplete') throw state.error;
+    if (state.kind !== 'empty') throw new CodedError(restartCode, 'the directory has data now');
   }
 
   /** Asks all members that the flags or the directory name, or that have contacted this one. */
@@ -137,7 +137,6 @@ export class PlaceSearch {
       ownUrls,
       own,
       damage,
-      advice: deps.advice,
       isFounder: options.isFounder,
       hasPast,
       peers: peers.filter((peer) => peer.kind !== 'silent' || !ownUrls.includes(peer.url)),

@@ -1,5 +1,5 @@
+import type { Damage } from '@quorate/base';
 import { describeInstance, type InstanceRecord, isBeginning, unknownInstance } from '@quorate/storage';
-import type { Damage } from './damage.ts';
 import type { MemberPeer } from './survey.ts';
 
 /** What a directory says about the cluster that it has belonged to. */

@@ -14,6 +14,8 @@ import { diskError } from './node-disk-error.ts';
 export type NodeDiskOptions = Partial<NodeLockOptions> & {
   /** Disables all syncs: a crash of the machine may lose acknowledged data. */
   readonly unsafeNoSync?: boolean;
+  /** New files and directories get this owner, if the process may give them away. */
+  readonly owner?: { readonly uid: number; readonly gid: number } | undefined;
 };
 
 /** Elsewhere, O_DSYNC may leave the data in the disk's own cache. */
@@ -42,8 +44,10 @@ export class NodeDisk implements Disk {
   readonly isWindows = process.platform === 'win32';
   private readonly locks: Locks;
   private readonly syncs: boolean;
+  private readonly owner: NodeDiskOptions['owner'];
 
   constructor(options: NodeDiskOptions = {}) {
+    this.owner = options.owner;
     this.syncs = options.unsafeNoSync !== true;
     this.locks = {
       flockProgram: options.flockProgram ?? 'flock',
@@ -61,6 +65,7 @@ export class NodeDisk implements Disk {
     const syncsWrites = options.syncsWrites === true && this.syncs && canSyncWrites;
     if (syncsWrites) flags |= fs.constants.O_DSYNC;
     const fd = await promiseOf<number>((done) => fs.open(name, flags, options.mode ?? 0o600, done));
+    if (options.create === true && this.owner !== undefined && fs.fstatSync(fd).size === 0) this.giveAway(name);
     return new NodeFile(name, fd, this.locks, {
       syncs: this.syncs,
       syncsWrites,
@@ -90,9 +95,19 @@ export class NodeDisk implements Disk {
     if (parent !== name && !(await this.exists(parent))) await this.makeDirectory(parent, mode);
     try {
       await fsPromises.mkdir(name, { mode });
+      this.giveAway(name);
     } catch (error) {
       const hasName = (error as NodeJS.ErrnoException).code === 'EEXIST';
       if (!hasName || !(await withDiskErrors(fsPromises.stat(name))).isDirectory()) throw diskError(error);
+    }
+  }
+
+  /** It follows no link, because the owner may have put one there. */
+  private giveAway(name: string): void {
+    try {
+      if (this.owner !== undefined) fs.lchownSync(name, this.owner.uid, this.owner.gid);
+    } catch {
+      // Some file systems and containers allow no change of the owner.
     }
   }
 

@@ -2,6 +2,7 @@ import { decodeStored, etcdserverpb } from '@quorate/api';
 import { type Logger, latin1ToBytes, noMetrics, readUint64BE, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import type { WriteBucket } from '@quorate/bbolt';
+import { storageVersion, storageVersionKey } from '@quorate/recovery';
 import { compareVersions, parseVersion, readV2Request } from '@quorate/state-machine';
 import {
   BucketId,
@@ -20,7 +21,6 @@ import { badArguments } from '../ctl/arguments.ts';
 import { consoleLog } from './console-log.ts';
 import { changeDatabase, checkExists, lockTimeoutOf, openDatabase, openOrExit } from './database-file.ts';
 import { failureText, withExitCodes } from './failures.ts';
-import { storageVersion, storageVersionKey } from './storage-version.ts';
 
 /** The oldest version that can be recognized in a database. */
 const oldestVersion = '3.5.0';

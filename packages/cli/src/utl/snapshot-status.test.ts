@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { Database } from '@quorate/bbolt';
 import { scratchDir } from '@quorate/harness';
-import { KeySet } from './key-set.ts';
 import { utl } from './testing/run-utl.ts';
 import { createSnapshot, createStore, sampleSnapshot } from './testing/sample-store.ts';
 
@@ -61,24 +60,6 @@ test('a file that is no valid database is rejected with the reason', async () =>
     stderr: `Error: stat ${missing}: no such file or directory\n`,
   });
   assert.equal((await utl('snapshot', 'status')).code, 128);
-});
-
-test('a set of keys has the same size as a set of texts', () => {
-  const [keys, texts] = [new KeySet(), new Set<string>()];
-  let random = 1;
-  for (let i = 0; i < 60_000; i++) {
-    random = (random * 48_271) % 0x7fff_ffff;
-    const text = `key ${random % 20_000}`;
-    const bytes = Buffer.from(text);
-    if (random % 3 === 0) {
-      keys.delete(bytes, 0, bytes.length);
-      texts.delete(text);
-    } else {
-      keys.add(bytes, 0, bytes.length);
-      texts.add(text);
-    }
-    assert.equal(keys.size, texts.size);
-  }
 });
 
 test('status rejects the files that restore rejects, but accepts a database without a checksum', async () => {

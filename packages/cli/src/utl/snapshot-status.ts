@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { type Clock, compareBytes, crc32c, emptyBytes, humanBytes, readUint64BE } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { type Cursor, type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
+import { KeySet, storageVersion } from '@quorate/recovery';
 import { KeyValueFields } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, isRevisionKey, tombstoneKeyBytes } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -12,8 +13,6 @@ import { onlyArgument } from '../ctl/arguments.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { checkExists, lockTimeoutOf } from './database-file.ts';
 import { withExitCodes } from './failures.ts';
-import { KeySet } from './key-set.ts';
-import { storageVersion } from './storage-version.ts';
 import { openVerifiedSnapshot } from './verify-snapshot.ts';
 
 interface SnapshotStatus {

@@ -93,3 +93,18 @@ export function requestHead({ authority }: PeerTarget, { method, path, headers, 
   if (body !== undefined) head += `Content-Length: ${body.length}\r\n`;
   return `${head}\r\n`;
 }
+
+/** Tells whether a process accepts connections at a peer URL. */
+export function isListening(url: string, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const { address } = peerTarget(url);
+    const socket =
+      'socketPath' in address ? connect(address.socketPath) : connect(Number(address.port ?? 0), address.host);
+    prepareSocket(socket, false, timeoutMs, (error) => socket.destroy(error));
+    socket.on('error', () => resolve(false));
+    socket.on('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
+}

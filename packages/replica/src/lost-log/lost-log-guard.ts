@@ -96,13 +96,7 @@ export class LostLogGuard {
   constructor(deps: LostLogGuardDeps, options: LostLogGuardOptions) {
     this.deps = deps;
     this.options = options;
-    const isRestored =
-      deps.logStatus.kind === 'complete' &&
-      deps.members().length > 1 &&
-      deps.raftStorage.firstIndex() > 1 &&
-      this.hasOnlyBootstrapEntries() &&
-      !this.hasOwnRecord();
-    this.status = isRestored ? { kind: 'restored' } : deps.logStatus;
+    this.status = deps.logStatus;
     this.enter(this.status);
     const knownMembers = () => [...deps.firstPeers, ...deps.members()];
     const onList = (url: string, members: readonly ListedMember[]) => this.handleList(url, members);

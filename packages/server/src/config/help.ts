@@ -59,6 +59,9 @@ export const usageText = `Usage:
   quorate gateway start | quorate grpc-proxy start
     Start a TCP gateway or a gRPC proxy in front of members.
 
+  quorate recover --help
+    Bring a stopped member back, after damage, a removal or a lost majority.
+
   quorate backup --help
     Save a cluster continuously, and restore it to any moment.
 
@@ -73,6 +76,7 @@ export const overviewText = `Usage: quorate [flags]   starts a member
 Commands:
   ctl                   reads and writes keys, manages a cluster (etcdctl)
   utl                   works on snapshots and data directories (etcdutl)
+  recover               brings a member back after damage or a lost majority
   backup                saves a cluster continuously, restores any moment
   dashboard             serves the web dashboard for a cluster
   playground            serves a page that shows Raft at work

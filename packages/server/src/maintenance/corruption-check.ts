@@ -46,7 +46,9 @@ export class CorruptionCheck {
       if (what === differentHash) hasMismatch = true;
     }
     if (hasMismatch) {
-      throw new CodedError('member/inconsistent', `${this.ownId} found data inconsistency with peers`);
+      throw new CodedError('member/inconsistent', `${this.ownId} found data inconsistency with peers`, {
+        damage: { kind: 'different' },
+      });
     }
     logger.info('initial corruption checking passed; no corruption', local);
   }

@@ -5,7 +5,6 @@ import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quor
 import { isSecure } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import { encodeAlarm } from '../maintenance/alarm-request.ts';
-import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { proposeCompaction, proposeRequest, RequestField } from '../replica/proposals.ts';
@@ -39,7 +38,7 @@ export function makeAutopilot(
     isAuthEnabled: () => state.auth.isEnabled,
     isOtherCluster: (id, text) => id !== clusterId || instance.differsFrom(text),
     catchUp: async () => (await readBarrier(replica)) === undefined,
-    changeAsLeader: (change, term) => changes.proposeAsLeader(change, term, config.electionMs),
+    changeAsLeader: (change, term) => changes.proposeOnce(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
     alarmedIds: (name) => state.alarms.list(AlarmType[name]).map((alarm) => alarm.memberId),
     disarm: (name, id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType[name], false)),
@@ -50,7 +49,7 @@ export function makeAutopilot(
     learnersMax: config.learnersMax,
     clusterToken: clusterTokenDigest(deps, config),
   };
-  return new Autopilot({ ...deps, member, quota, history, advice: makeHistoryAdvice(deps.clock, config) }, options);
+  return new Autopilot({ ...deps, member, quota, history }, options);
 }
 
 /** Members compare their tokens without showing them, because discovery uses a token as a secret. */

@@ -1,5 +1,4 @@
 import { readBarrier } from '@quorate/replica/core';
-import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import { InstanceHandler } from '../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { hasLeaderEntries } from '../membership/instance/open-instance.ts';
@@ -31,9 +30,10 @@ export function makeInstanceParts(
     appliedIndex: () => Math.max(appliedIndex(), state.backend.consistentIndex),
     raft: replica,
     revision: () => state.store.currentRevision,
+    lastEntry: () => ({ index: raftStorage.lastIndex(), term: raftStorage.term(raftStorage.lastIndex()) }),
     catchUp: async () => (await readBarrier(replica)) === undefined,
   };
-  const others = new OtherHistories({ ...deps, adviceFor: makeHistoryAdvice(deps.clock, config).choose });
+  const others = new OtherHistories(deps);
   const propose = versions.proposeCandidate.bind(versions);
   const isConnected = (id: bigint) => replica.network.activeSince(id) !== undefined;
   const hasFollowed = () => hasLeaderEntries(raftStorage);

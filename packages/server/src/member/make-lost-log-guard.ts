@@ -1,7 +1,8 @@
+import { CodedError } from '@quorate/base';
+import { recoverAdvice, staleLogError, withAdvice } from '@quorate/recovery';
 import { type ListedMember, LostLogGuard } from '@quorate/replica/core';
 import { hasServed, type MemberInfo } from '@quorate/state-machine';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
-import { oldClusterError, replaceAdvice, staleLogError } from '../membership/bootstrap/recovery-advice.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { PartContext } from './part-context.ts';
 
@@ -14,7 +15,7 @@ export function makeLostLogGuard(
 ): LostLogGuard {
   const { clock, logger, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, raftStorage, logStatus, logStatusFile } = storage;
-  const alone = 'If a majority is lost for good, start the member with the newest data with --force-new-cluster.';
+  const isRestored = storage.found === 'restored' && logStatus.kind === 'complete' && cluster.members.length > 1;
   /**
    * Only a member without an id may be looking at its own past. With the autopilot a restored member waits instead of
    * failing.
@@ -32,7 +33,7 @@ export function makeLostLogGuard(
       onFatal,
       memberId,
       raftStorage,
-      logStatus,
+      logStatus: isRestored ? { kind: 'restored' } : logStatus,
       logStatusFile,
       replica,
       members: () => cluster.members.map(listed),
@@ -49,11 +50,14 @@ export function makeLostLogGuard(
       electionMs: config.electionMs,
       dataDir: config.dataDir,
       peerUrls: otherPeerUrls(config),
-      advice: `${replaceAdvice(config, memberId)} ${alone}`,
-      conflictAdvice:
-        'Stop all members, and copy their directories. Choose the member whose keys you want to keep. Keys that only the others have will be lost. Start that member once with --force-new-cluster, and add the others again.',
-      staleLogError: (finding) => staleLogError(finding, config, memberId, logStatusFile.path),
-      oldClusterError: () => oldClusterError(config),
+      advice: `Start the other members. ${recoverAdvice.lostMajority}.`,
+      conflictAdvice: recoverAdvice.choose,
+      staleLogError: (finding) => withAdvice(staleLogError(finding)) as Error,
+      oldClusterError: () =>
+        new CodedError(
+          'member/old-cluster',
+          `${config.dataDir} was restored from a backup, but other members still run with the data from before. ${recoverAdvice.choose}`,
+        ),
     },
   );
 }

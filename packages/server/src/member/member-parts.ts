@@ -1,5 +1,6 @@
 import { type Autopilot, HistorySize } from '@quorate/autopilot';
 import type { RawNode } from '@quorate/raft';
+import type { Join } from '@quorate/recovery';
 import { DirectoryMonitor } from '@quorate/replica/core';
 import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
@@ -19,6 +20,7 @@ import { MemberReleases } from '../membership/versions/member-releases.ts';
 import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
 import { OldEntries } from '../membership/versions/old-entries.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
+import { finishJoin } from '../recovery/finish-join.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
@@ -58,6 +60,7 @@ export interface MemberParts {
   readonly versions: ClusterVersions;
   readonly autopilot: Autopilot | undefined;
   readonly instanceMonitor: InstanceMonitor;
+  readonly finishJoin: (join: Join) => Promise<void>;
   /** Handles the requests of the other members. */
   readonly peerRequestHandler: PeerRequestHandler;
   readonly services: Omit<ServiceParts, 'member' | 'serving'>;
@@ -203,6 +206,7 @@ export function makeParts(context: PartContext): MemberParts {
     maintenance,
     versions,
     autopilot,
+    finishJoin: (join) => finishJoin(context, { replica, changes }, join),
     peerRequestHandler,
     instanceMonitor: instanceParts.monitor,
     services: {

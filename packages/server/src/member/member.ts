@@ -1,6 +1,7 @@
 import { CleanupStack, type Clock, hasCode, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
+import { recoverAdvice } from '@quorate/recovery';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -137,10 +138,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       const state = await MemberState.open(partDeps, config, storage);
       const instance = new ClusterInstance(
         { ...partDeps, isMember: (id) => storage.cluster.member(id) !== undefined },
-        await openInstance(partDeps, storage, {
-          revision: state.store.currentRevision,
-          isForced: config.forceNewCluster,
-        }),
+        await openInstance(partDeps, storage, state.store.currentRevision),
       );
       member = new Member(partDeps, config, storage, state, instance);
       return member;
@@ -188,8 +186,21 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     for (const part of this.parts.all) part.start?.();
     await this.parts.versions.published;
     await this.instance.whenSaved();
+    if (this.storage.join !== undefined) await this.parts.finishJoin(this.storage.join);
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
+    this.warnIfAlone();
+  }
+
+  /** Members that were each restored or forced alone are as many clusters, and each of them looks healthy. */
+  private warnIfAlone(): void {
+    const others = [...this.config.initialCluster.keys()].filter((name) => name !== this.config.name);
+    if (this.cluster.members.length > 1 || others.length === 0) return;
+    const ownUrls = this.cluster.members.flatMap(({ peerUrls }) => peerUrls);
+    this.logger.warn('this member is alone in its cluster, although --initial-cluster names others', {
+      'missing-members': others,
+      advice: recoverAdvice.addOthers(ownUrls),
+    });
   }
 
   /** Asks the members at these peer URLs whether this member has committed entries that those members do not have. */

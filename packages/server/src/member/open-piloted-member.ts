@@ -1,14 +1,15 @@
 import { type ClusterFlags, type Identity, MemberStart } from '@quorate/autopilot';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
+import { type DirectoryState, hasLog } from '@quorate/recovery';
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
-import { hasMemberData, layoutOf } from '@quorate/storage';
+import { layoutOf } from '@quorate/storage';
+import type { AutopilotConfig } from '../config/autopilot-config.ts';
 import type { MemberConfig } from '../config/config.ts';
+import { checkForceHasData, inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
-import { describeDamage } from '../membership/bootstrap/recovery-advice.ts';
-import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
@@ -25,9 +26,13 @@ export interface PilotedMemberDeps extends MemberDeps {
  * Opens a member like `Member.open`. If the autopilot is on, the autopilot finds the cluster and repairs the files.
  * When such a member fails with the code `member/needs-repair`, the caller must close the member and open it again.
  */
-export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig): Promise<Member> {
-  const { autopilot, name, forceNewCluster } = config;
-  if (autopilot === undefined) return Member.open(deps, config);
+export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberConfig): Promise<Member> {
+  if (given.autopilot === undefined) return Member.open(deps, given);
+  const state = await inspectMemberDirectory(deps, given);
+  checkForceHasData(state, given);
+  const autopilot = withJoin(given.autopilot, state);
+  const config = { ...given, autopilot };
+  const { name, forceNewCluster } = config;
   const layout = layoutOf(config.dataDir, config.walDir);
   const wantsToFound =
     !autopilot.onlyJoins &&
@@ -36,7 +41,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   const describeFounder = () => describeNewCluster(deps, config);
   // A mistake in the flags must not look like a wait for the others.
   let flagsError: unknown;
-  if (!(await hasMemberData(deps, layout))) {
+  if (!hasLog(state)) {
     checkInitialCluster(config);
     if (wantsToFound)
       flagsError = await describeFounder().then(
@@ -46,7 +51,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   }
   const isFounder = wantsToFound && flagsError === undefined;
   const start = new MemberStart(
-    { ...deps, describeDamage, checkDatabaseVersion, advice: makeHistoryAdvice(deps.clock, config) },
+    { ...deps, checkDatabaseVersion },
     {
       ...autopilotOptions(config),
       layout,
@@ -73,7 +78,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
       firstPeers: members.filter(({ id }) => id !== memberId),
     };
   };
-  return start.open(async (identity) => {
+  return start.open(state, async (identity) => {
     let member: Member | undefined;
     let hasFailed = false;
     const onFatal = (error: unknown) => {
@@ -92,6 +97,13 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
     member = await Member.open({ ...deps, onFatal }, config, identity && (await firstStartOf(identity)));
     return member;
   });
+}
+
+/** A recovery leaves the peer URLs of the cluster in the directory. They count like those of `--join`. */
+function withJoin(autopilot: AutopilotConfig, state: DirectoryState): AutopilotConfig {
+  const join = 'join' in state ? state.join : undefined;
+  if (join === undefined) return autopilot;
+  return { ...autopilot, joinUrls: [...autopilot.joinUrls, ...join.peerUrls], onlyJoins: true };
 }
 
 function clusterFlagsOf(deps: MemberDeps, config: MemberConfig): ClusterFlags {

@@ -262,10 +262,10 @@ export class MembershipChanges {
   }
 
   /**
-   * Proposes a change that the leader of `term` has decided and checked. Resolves with true if it is applied within
-   * `timeoutMs`.
+   * Proposes a change that the caller has checked. With `term`, raft gets it only while this member leads in that term.
+   * Resolves with true if it is applied within `timeoutMs`.
    */
-  proposeAsLeader(change: Omit<ConfChange, 'id'>, term: number, timeoutMs: number): Promise<boolean> {
+  proposeOnce(change: Omit<ConfChange, 'id'>, term: number | undefined, timeoutMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       let cancel = () => {};
       const timer = this.deps.clock.setTimer(timeoutMs, () => {

@@ -1,7 +1,8 @@
 import type { Clock, Disk, Logger } from '@quorate/base';
+import { hasLog } from '@quorate/recovery';
 import type { Sha1 } from '@quorate/state-machine';
-import { hasMemberData, layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
+import { inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
 import { discoverByRegistry, discoverBySrv } from '../membership/discovery/discover-cluster.ts';
 import { srvResolver } from './srv-resolver.ts';
 
@@ -12,8 +13,9 @@ interface Platform {
 }
 
 /** Tells whether the data directory already has a member. Only a new member needs discovery. */
-export function isMemberInitialized(platform: Platform, config: MemberConfig): Promise<boolean> {
-  return hasMemberData(platform, layoutOf(config.dataDir, config.walDir));
+export async function isMemberInitialized(platform: Platform, config: MemberConfig): Promise<boolean> {
+  const state = await inspectMemberDirectory(platform, config);
+  return state.kind === 'empty' ? state.join !== undefined : state.kind === 'incomplete' || hasLog(state);
 }
 
 /**

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
+import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { LineQueue } from '@quorate/telemetry/node';
 import { formatDuration, type MemberUrl } from '@quorate/text-formats';
@@ -24,6 +24,8 @@ import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { withContainerLimit } from './container-limit.ts';
+import { sha1, sha256 } from './digests.ts';
+import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard, usesV8 } from './heap-guard.ts';
 import { hostResolver } from './host-resolver.ts';
@@ -44,10 +46,14 @@ export type { RunningMember, StartOptions, StopOptions };
 /** Starts a member in this process. Resolves when the member serves clients. @throws CodedError, UsageError */
 export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const config = withContainerLimit(given);
-  const disk =
-    options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync }));
+  const disk = options.disk ?? (await openDisk(config));
   const start = startOnce.bind(undefined, disk);
   return config.autopilot === undefined ? start(config, options) : superviseMember(start, config, options);
+}
+
+async function openDisk({ inMemory, unsafeNoFsync, dataDir }: MemberConfig): Promise<Disk> {
+  if (inMemory) return new MemoryDisk();
+  return new NodeDisk({ unsafeNoSync: unsafeNoFsync, owner: await ownerOf(layoutOf(dataDir).member) });
 }
 
 async function startOnce(disk: Disk, config: MemberConfig, options: StartOptions): Promise<RunningMember> {
@@ -220,10 +226,6 @@ function clientUrlsOf(config: MemberConfig): readonly MemberUrl[] {
   return [...config.listenClientUrls, ...config.listenClientHttpUrls];
 }
 
-function sha1(bytes: Uint8Array): Uint8Array {
-  return createHash('sha1').update(bytes).digest();
-}
-
 async function openMember(
   platform: Platform,
   peers: PeerServer,
@@ -244,10 +246,7 @@ async function openMember(
       joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
       serveWaiting: (source) => peers.serveWaiting(source),
       sha1,
-      sha256: () => {
-        const hash = createHash('sha256');
-        return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
-      },
+      sha256,
     },
     config,
   );

@@ -48,7 +48,7 @@ export const autopilotModel = [
     why: 'The repair deletes the old files of the damaged member instead of keeping them.',
     edits: [
       edit(
-        'start/repair-journal.js',
+        'directory/repair-journal.js',
         'const copy =',
         'await disk.removeAll(this.layout.snap + ending);\n        const copy =',
       ),

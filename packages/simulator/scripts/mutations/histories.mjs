@@ -5,9 +5,9 @@ import { edit } from './edit.mjs';
 const judge = 'instance/judge-instance.js';
 const recognize = 'start/recognize-cluster.js';
 const prove = 'start/prove-history.js';
-const journal = 'start/repair-journal.js';
+const journal = 'directory/repair-journal.js';
 const startTest = 'autopilot/dist/start/member-start.test.js';
-const journalTest = 'autopilot/dist/start/repair-journal.test.js';
+const journalTest = 'recovery/dist/directory/repair-journal.test.js';
 
 /** @type {import('./edit.mjs').Mutation[]} */
 export const histories = [

@@ -59,7 +59,10 @@ function parseAttributes(text: string): { name: string; clientUrls: string[] } {
   try {
     parsed = JSON.parse(text);
   } catch (cause) {
-    throw new CodedError('apply/bad-entry', `member attributes are not JSON: ${text}`, { cause });
+    throw new CodedError('apply/bad-entry', `member attributes are not JSON: ${text}`, {
+      cause,
+      damage: { kind: 'unusable', place: 'log' },
+    });
   }
   const { name, clientURLs } = (parsed ?? {}) as { name?: unknown; clientURLs?: unknown };
   return {

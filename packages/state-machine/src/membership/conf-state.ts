@@ -23,6 +23,8 @@ export function encodeConfStateJson(state: ConfState): Uint8Array {
 
 export type ConfStateJsonError = CodedError<'membership/bad-conf-state'>;
 
+const damage = { kind: 'unusable', place: 'database' } as const;
+
 /** @throws {ConfStateJsonError} */
 export function decodeConfStateJson(bytes: Uint8Array): ConfState {
   const text = utf8FromBytes(bytes);
@@ -38,9 +40,9 @@ export function decodeConfStateJson(bytes: Uint8Array): ConfState {
       };
     }
   } catch (cause) {
-    throw new CodedError('membership/bad-conf-state', `stored configuration is malformed: ${text}`, { cause });
+    throw new CodedError('membership/bad-conf-state', `stored configuration is malformed: ${text}`, { cause, damage });
   }
-  throw new CodedError('membership/bad-conf-state', `stored configuration is malformed: ${text}`);
+  throw new CodedError('membership/bad-conf-state', `stored configuration is malformed: ${text}`, { damage });
 }
 
 function idsOf(object: GoJsonObject, name: string): bigint[] {

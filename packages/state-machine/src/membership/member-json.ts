@@ -17,7 +17,7 @@ function withErrorCode<Result>(decode: (bytes: Uint8Array) => Result, bytes: Uin
     return decode(bytes);
   } catch (error) {
     throw error instanceof JsonError
-      ? new CodedError('membership/bad-json', error.message, { cause: error.cause })
+      ? new CodedError('membership/bad-json', error.message, { cause: error.cause, damage: { kind: 'unusable' } })
       : error;
   }
 }

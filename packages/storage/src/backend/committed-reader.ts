@@ -183,7 +183,7 @@ function notRevision(): Error {
 }
 
 function corrupt(what: string): Error {
-  return new CodedError<BackendErrorCode>('backend/corrupt', what);
+  return new CodedError<BackendErrorCode>('backend/corrupt', what, { damage: { kind: 'unusable', place: 'database' } });
 }
 
 function isAtOrAfter(key: Uint8Array, bound: Uint8Array): boolean {

@@ -1,5 +1,5 @@
-import { Database } from '@quorate/bbolt';
-import type { BackendDeps, BackendOptions } from './bbolt-backend.ts';
+import { Database, type DatabaseDeps } from '@quorate/bbolt';
+import type { BackendOptions } from './bbolt-backend.ts';
 import { readCommitted } from './committed-reader.ts';
 
 /**
@@ -7,11 +7,12 @@ import { readCommitted } from './committed-reader.ts';
  * @throws CodedError of the database (bbolt/invalid, bbolt/checksum, …) and of the disk
  */
 export async function inspectDatabase(
-  deps: BackendDeps,
+  deps: DatabaseDeps,
   path: string,
   checkContent?: BackendOptions['checkContent'],
+  lockTimeoutMs = Number.POSITIVE_INFINITY,
 ): Promise<{ readonly consistentIndex: number; readonly consistentTerm: number }> {
-  const database = await Database.open(deps, path, { readOnly: true });
+  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs });
   try {
     return readCommitted(database, (content) => {
       checkContent?.(content);

@@ -141,11 +141,20 @@ async function missingParents(disk: Disk, directory: string): Promise<string[]> 
 
 /** @throws CodedError datadir/unfinished-restore */
 export async function checkRestoreFinished(
+  deps: Pick<DataDirectoryDeps, 'disk'>,
+  layout: DataDirectoryLayout,
+): Promise<void> {
+  const error = await findUnfinishedRestore(deps, layout);
+  if (error !== undefined) throw error;
+}
+
+/** Returns the error of {@link checkRestoreFinished} instead of throwing it. */
+export async function findUnfinishedRestore(
   { disk }: Pick<DataDirectoryDeps, 'disk'>,
   { root, database }: DataDirectoryLayout,
-): Promise<void> {
-  if (!(await disk.exists(`${root}/${restoreDirectoryName}`)) || (await disk.exists(database))) return;
-  throw new CodedError(
+): Promise<CodedError | undefined> {
+  if (!(await disk.exists(`${root}/${restoreDirectoryName}`)) || (await disk.exists(database))) return undefined;
+  return new CodedError(
     'datadir/unfinished-restore',
     `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` or \`quorate backup restore\` again`,
   );

@@ -104,7 +104,11 @@ export async function unpairLog(
  * continued without it.
  * @throws CodedError datadir/foreign-log
  */
-export async function checkLogPair(disk: Disk, layout: DataDirectoryLayout): Promise<void> {
+export async function checkLogPair(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  { isReadOnly = false } = {},
+): Promise<void> {
   if (!hasSeparateLog(layout)) return;
   const [own, copy] = [await readInstanceRecord(disk, layout), await readFile(disk, copyPath(layout))];
   if (own?.pairId === '' || (own?.pairId === undefined && copy === undefined)) return;
@@ -114,6 +118,7 @@ export async function checkLogPair(disk: Disk, layout: DataDirectoryLayout): Pro
   const belongs =
     own === undefined ? !(await disk.exists(layout.database)) : isPair || (isSameId && own.instance.id !== undefined);
   if (belongs && copy !== undefined) {
+    if (isReadOnly) return;
     await touchDirectory(disk, layout.member, 'member');
     return writeFile(disk, instancePath(layout), copy);
   }

@@ -45,3 +45,6 @@ export function layoutOfDatabase(path: string): DataDirectoryLayout | undefined 
 export const restoreDirectoryName = 'restore.tmp';
 
 export const instanceFileName = 'quorate.instance';
+
+/** Tells whether a name in a directory is that of files which a recovery has set aside within that directory. */
+export const isInnerCopy = (name: string): boolean => /^aside-\d+$/.test(name);

@@ -72,6 +72,24 @@ export async function verifySnapshotDigest({ disk, sha256 }: SnapshotFileDeps, p
   }
 }
 
+/** Copies a file durably. With `isDatabase`, the copy lacks the digest that a snapshot has at its end. */
+export async function copyFile(disk: Disk, from: string, to: string, { isDatabase = false } = {}): Promise<void> {
+  const source = await disk.open(from);
+  try {
+    const size = source.size() - (isDatabase && hasDigest(source.size()) ? digestBytes : 0);
+    const target = await disk.open(to, { write: true, create: true, mode: 0o600 });
+    try {
+      await target.truncate(0);
+      await readChunks(source, size, (chunk, position) => target.write([chunk], position));
+      await target.sync();
+    } finally {
+      await target.close();
+    }
+  } finally {
+    await source.close();
+  }
+}
+
 /** Tells by its size whether a snapshot ends with a digest. */
 export const hasDigest = (fileBytes: number): boolean => fileBytes % sectorBytes === digestBytes;
 

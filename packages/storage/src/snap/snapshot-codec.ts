@@ -28,6 +28,9 @@ export interface Snapshot {
  */
 export type SnapshotErrorCode = 'snap/empty' | 'snap/crc-mismatch' | 'snap/corrupt';
 
+const snapshotError = (code: SnapshotErrorCode, message: string, cause?: unknown): CodedError<SnapshotErrorCode> =>
+  new CodedError(code, message, { cause, damage: { kind: 'unusable', place: 'snapshot' } });
+
 /**
  * The content of a `.snap` file:
  *
@@ -63,10 +66,10 @@ export function decodeSnapshotFile(bytes: Uint8Array): Snapshot {
       else skipUnknownField(bytes, position - 1, bytes.length);
     }
     if (data.length === 0 || crc === 0) throw emptySnapshot();
-    if (crc32c(0, data) !== crc) throw new CodedError('snap/crc-mismatch', 'snap: crc mismatch');
+    if (crc32c(0, data) !== crc) throw snapshotError('snap/crc-mismatch', 'snap: crc mismatch');
     return decodeSnapshot(data);
   } catch (error) {
-    if (error instanceof DecodeError) throw new CodedError('snap/corrupt', `snap: ${error.message}`, { cause: error });
+    if (error instanceof DecodeError) throw snapshotError('snap/corrupt', `snap: ${error.message}`, error);
     throw error;
   }
 }
@@ -98,5 +101,5 @@ function decodeMetadata(bytes: Uint8Array): Snapshot['metadata'] {
 }
 
 function emptySnapshot(): CodedError<SnapshotErrorCode> {
-  return new CodedError('snap/empty', 'snap: empty snapshot');
+  return snapshotError('snap/empty', 'snap: empty snapshot');
 }

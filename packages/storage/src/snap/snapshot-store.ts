@@ -184,7 +184,9 @@ export class SnapshotStore {
     const path = await this.databasePath(index);
     if (path === undefined) {
       const name = databaseName(index);
-      throw new CodedError('snap/no-database', `snap: snapshot file doesn't exist: ${this.directory}/${name}`);
+      throw new CodedError('snap/no-database', `snap: snapshot file doesn't exist: ${this.directory}/${name}`, {
+        damage: { kind: 'unusable', place: 'snapshot' },
+      });
     }
     return path;
   }

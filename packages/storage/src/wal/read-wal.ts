@@ -1,4 +1,5 @@
-import { assert, CodedError } from '@quorate/base';
+import { assert, findDamage, hasCode, messageOf } from '@quorate/base';
+import { copyFile } from '../snap/backup-file.ts';
 import { decodeEntry, decodeHardState, decodeWalMetadata, decodeWalSnapshot } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type ReadEnd, RecordReader, type RecordView } from './record-reader.ts';
@@ -113,8 +114,8 @@ export async function salvageEntries(
     if (error !== undefined && error.code !== 'wal/unexpected-eof') throw error;
     return { entries };
   } catch (error) {
-    if (!(error instanceof CodedError && /^(wal\/|disk\/not-found)/.test(error.code))) throw error;
-    return { entries, damage: error.message };
+    if (findDamage(error) === undefined && !hasCode(error, 'disk/not-found')) throw error;
+    return { entries, damage: messageOf(error) };
   }
 }
 
@@ -197,7 +198,8 @@ export async function repairWal(deps: ReadDeps, directory: string): Promise<bool
       deps.logger.warn('failed to repair', { path: file.path, error: error.message });
       return false;
     }
-    await copyBrokenSegment(deps, directory, file.path);
+    await copyFile(deps.disk, file.path, `${file.path}.broken`);
+    await deps.disk.syncDirectory(directory);
     await file.truncate(position);
     await file.sync();
     deps.logger.info('repaired', { path: file.path, position });
@@ -205,18 +207,6 @@ export async function repairWal(deps: ReadDeps, directory: string): Promise<bool
   } finally {
     await file.close();
   }
-}
-
-async function copyBrokenSegment({ disk }: ReadDeps, directory: string, path: string): Promise<void> {
-  const copy = await disk.open(`${path}.broken`, { write: true, create: true, mode: 0o600 });
-  try {
-    await copy.truncate(0);
-    await copy.write([await disk.readFile(path)], 0);
-    await copy.sync();
-  } finally {
-    await copy.close();
-  }
-  await disk.syncDirectory(directory);
 }
 
 function throwIfDamaged({ error }: ReadEnd): void {

@@ -1,5 +1,5 @@
 import { type Clock, copyBytes, type Disk, type DiskFile, equalBytes, type OpenOptions } from '@quorate/base';
-import { instanceFileName } from '../datadir/layout.ts';
+import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
 import { decodeEntry, decodeHardState, decodeWalSnapshot } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type ReadEnd, RecordReader, type RecordView } from './record-reader.ts';
@@ -176,7 +176,7 @@ export async function listSegments(
   for (const name of await listOrEmpty(disk, directory)) {
     const segment = parseSegmentName(name);
     if (segment !== undefined) segments.push(segment);
-    else if (name !== instanceFileName && !/\.(tmp|lock)$/.test(name))
+    else if (name !== instanceFileName && !isInnerCopy(name) && !/\.(tmp|lock)$/.test(name))
       logger.warn('ignored file in WAL directory', { path: `${directory}/${name}` });
   }
   if (segments.length === 0) throw walError('wal/not-found', `wal: file not found: ${directory}`);

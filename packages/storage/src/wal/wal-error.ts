@@ -34,10 +34,14 @@ export interface WalErrorData {
 
 export type WalError = CodedError<WalErrorCode, WalErrorData>;
 
+/** With all other codes, the files are damaged. */
+const codesOfUse: readonly WalErrorCode[] = ['wal/locked', 'wal/record-too-large', 'wal/failed', 'wal/closed'];
+
 export function walError(
   code: WalErrorCode,
   message: string,
   options: { data?: WalErrorData; cause?: unknown } = {},
 ): WalError {
-  return new CodedError(code, message, options);
+  const damage = codesOfUse.includes(code) ? undefined : ({ kind: 'unusable', place: 'log' } as const);
+  return new CodedError(code, message, { ...options, damage });
 }

@@ -9,7 +9,7 @@ import {
   messageOf,
   parentOf,
 } from '@quorate/base';
-import { instanceFileName } from '../datadir/layout.ts';
+import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
 import { RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
@@ -140,7 +140,9 @@ export class Wal {
     const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
     const foreign = names.find(
       (name) =>
-        name !== instanceFileName && !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
+        name !== instanceFileName &&
+        !isInnerCopy(name) &&
+        !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
     );
     if (foreign !== undefined) {
       throw new CodedError(
@@ -148,7 +150,9 @@ export class Wal {
         `${directory} contains ${foreign}: the log needs an empty directory of its own`,
       );
     }
-    const temporary = `${directory}.tmp`;
+    // A directory with files that were set aside must stay, and may be a mount point.
+    const stays = names.some(isInnerCopy);
+    const temporary = stays ? `${directory}/new.tmp` : `${directory}.tmp`;
     await disk.removeAll(temporary);
     await disk.makeDirectory(temporary, 0o700);
     const file = await disk.open(`${temporary}/${segmentName(0, 0)}`, {
@@ -170,9 +174,10 @@ export class Wal {
       await file.close();
     }
     await disk.syncDirectory(temporary);
-    await disk.removeAll(directory);
-    await disk.rename(temporary, directory);
-    await disk.syncDirectory(parentOf(disk, directory));
+    if (stays) await disk.rename(file.path, `${directory}/${segmentName(0, 0)}`);
+    await disk.removeAll(stays ? temporary : directory);
+    if (!stays) await disk.rename(temporary, directory);
+    await disk.syncDirectory(stays ? directory : parentOf(disk, directory));
     const { wal } = await Wal.open(deps, options);
     return wal;
   }

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { describeDatabase, describeLog, inspectDirectory } from '@quorate/recovery';
 import { layoutOf, readInstanceRecord, walExists } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
@@ -12,9 +13,7 @@ import { CountingDisk } from '../counting-disk.ts';
 import { lockTimeoutOf, openDatabase } from '../database-file.ts';
 import { failureText, isOperational, withExitCodes } from '../failures.ts';
 import { listBucket } from './bucket-content.ts';
-import { describeDatabase } from './database-overview.ts';
 import { listEntries } from './log-entries.ts';
-import { describeLog } from './log-overview.ts';
 import { hasProblem, type Overview, overviewJson, overviewLines, type Part } from './overview.ts';
 
 /** The files that belong to the path. */
@@ -99,7 +98,8 @@ export async function readOverview(program: Program, path: string, lockTimeoutMs
     log: await partOf(wal, (directory) => describeLog(deps, directory)),
   };
   progress.end();
-  return { ...overview, instance: await instanceOf(path, overview) };
+  const state = database === undefined || wal === undefined ? undefined : await inspectDirectory(deps, layoutOf(path));
+  return { ...overview, state: state?.kind, instance: await instanceOf(path, overview) };
 }
 
 async function instanceOf(path: string, { log }: Overview): Promise<string | undefined> {

@@ -1,8 +1,8 @@
 import { humanBytes } from '@quorate/base';
+import type { DatabaseOverview, DirectoryState, LogOverview } from '@quorate/recovery';
 import { type MemberInfo, memberIdText } from '@quorate/state-machine';
 import { goQuote } from '../../command-line/go-text.ts';
-import type { DatabaseOverview } from './database-overview.ts';
-import type { LogOverview } from './log-overview.ts';
+import { failureText } from '../failures.ts';
 
 /** A file or directory with its content, or the reason why it cannot be read. */
 export type Part<Content> =
@@ -10,6 +10,8 @@ export type Part<Content> =
   | { readonly path: string; readonly problem: string };
 
 export interface Overview {
+  /** It is undefined unless the path is a data directory with a database and a log. */
+  readonly state?: DirectoryState['kind'] | undefined;
   /** Identifies the history of the cluster. Directories of etcd have none. */
   readonly instance?: string | undefined;
   readonly database: Part<DatabaseOverview> | undefined;
@@ -18,7 +20,7 @@ export interface Overview {
 
 /** Tells whether a part cannot be read, or only in part. */
 export function hasProblem({ database, log }: Overview): boolean {
-  const isLogDamaged = log !== undefined && 'content' in log && log.content.problem !== undefined;
+  const isLogDamaged = log !== undefined && 'content' in log && log.content.error !== undefined;
   return isLogDamaged || [database, log].some((part) => part !== undefined && 'problem' in part);
 }
 
@@ -63,7 +65,7 @@ function memberText({ id, name, peerUrls, clientUrls, isLearner }: MemberInfo): 
   return `${memberIdText(id)}, name ${goQuote(name)}${kind}, peers ${peerUrls.join(' ')}${clients}`;
 }
 
-function logRows({ segments, metadata, entries, state, snapshots, problem }: LogOverview): Row[] {
+function logRows({ segments, metadata, entries, state, snapshots, error }: LogOverview): Row[] {
   const range =
     entries === undefined ? 'none' : `${entries.first} to ${entries.last}, the last one of term ${entries.lastTerm}`;
   const vote = state.vote === 0n ? 'none' : memberIdText(state.vote);
@@ -75,13 +77,13 @@ function logRows({ segments, metadata, entries, state, snapshots, problem }: Log
     ['term', `${state.term}, vote ${vote}`],
     ['committed', `entry ${state.commit}`],
     ...snapshots.map(({ index, term }): Row => ['snapshot', entryText(index, term)]),
-    ...(problem === undefined ? [] : [['problem', problem] as const]),
+    ...(error === undefined ? [] : [['problem', failureText(error)] as const]),
   ];
 }
 
 /** Returns the overview for programs. Ids are hexadecimal, as in etcd's log. */
-export function overviewJson({ instance, database, log }: Overview): object {
-  return { instance, database: partJson(database, databaseJson), log: partJson(log, logJson) };
+export function overviewJson({ state, instance, database, log }: Overview): object {
+  return { state, instance, database: partJson(database, databaseJson), log: partJson(log, logJson) };
 }
 
 function partJson<Content>(part: Part<Content> | undefined, json: (content: Content) => object): object | undefined {
@@ -97,7 +99,7 @@ function databaseJson({ members, buckets, ...values }: DatabaseOverview): object
   };
 }
 
-function logJson({ segments, metadata, entries, state, snapshots, problem }: LogOverview): object {
+function logJson({ segments, metadata, entries, state, snapshots, error }: LogOverview): object {
   return {
     memberId: metadata && memberIdText(metadata.nodeId),
     clusterId: metadata && memberIdText(metadata.clusterId),
@@ -107,6 +109,6 @@ function logJson({ segments, metadata, entries, state, snapshots, problem }: Log
     vote: memberIdText(state.vote),
     committedIndex: state.commit,
     snapshots: snapshots.map(({ index, term }) => ({ index, term })),
-    problem,
+    problem: error && failureText(error),
   };
 }

@@ -1,4 +1,5 @@
 import { CodedError } from '@quorate/base';
+import { recoverAdvice } from '@quorate/recovery';
 import { type Bootstrap, type MemberInfo, makeBootstrap, memberIdText } from '@quorate/state-machine';
 import type { MemberConfig } from '../../config/config.ts';
 import { type NewClusterConfig, verifyNewCluster } from '../../config/verify-bootstrap.ts';
@@ -28,8 +29,7 @@ async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Prom
   if (await isBootstrapped(deps, config, first.memberId)) {
     deps.logger.warn('this member has run before, but its data directory has no log', {
       'data-dir': config.dataDir,
-      advice:
-        'If the directory is right and its data is lost, start with --initial-cluster-state=existing and all current members in --initial-cluster, to get the data from the other members.',
+      advice: recoverAdvice.repair,
     });
     throw new CodedError(
       'bootstrap/already-done',

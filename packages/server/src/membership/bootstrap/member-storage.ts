@@ -1,4 +1,5 @@
 import type { ConfState } from '@quorate/raft';
+import type { DirectoryState, Join } from '@quorate/recovery';
 import type { LogStatus, LogStatusFile, PackedStorage } from '@quorate/replica/core';
 import type { Bootstrap, Cluster, Divergence, MemberInfo } from '@quorate/state-machine';
 import type { Backend, DataDirectory, SnapshotStore, Wal } from '@quorate/storage';
@@ -21,8 +22,10 @@ export interface MemberStorage {
   readonly snapshot: { readonly index: number; readonly term: number };
   /** Raft's configuration at the database's index. */
   readonly confState: ConfState;
-  /** Tells whether the data directory was empty. */
-  readonly isFirstStart: boolean;
+  /** What the data directory contained. `--force-new-cluster` makes it `forced`. */
+  readonly found: DirectoryState['kind'];
+  /** A recovery has asked this member to join a cluster. */
+  readonly join: Join | undefined;
   /** The first log entries of a new cluster. */
   readonly bootstrap: Bootstrap | undefined;
   /** The other members at a first start. The transport needs them because the log does not list them yet. */

@@ -1,15 +1,21 @@
+import type { Metrics } from '@quorate/base';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 
+export type DatabaseDeps = Pick<
+  MemberDeps,
+  'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep' | 'shrinkSlackBytes'
+> & { readonly metrics: Metrics };
+
 /**
  * Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller
  * closes `old`.
  */
 export async function replaceDatabase(
-  deps: MemberDeps,
+  deps: DatabaseDeps,
   config: MemberConfig,
   old: Backend | undefined,
   received: string,
@@ -24,7 +30,7 @@ export async function replaceDatabase(
 
 /** Opens a database file with this member's settings. */
 export async function openDatabase(
-  deps: MemberDeps,
+  deps: DatabaseDeps,
   config: MemberConfig,
   path: string,
   file: Pick<BackendOptions, 'mustExist' | 'replacement' | 'checkContent'> = {},

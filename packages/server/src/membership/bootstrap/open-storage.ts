@@ -1,5 +1,7 @@
+import { restartCode } from '@quorate/autopilot';
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
 import { type ConfState, type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
+import { checkDatabase, noDatabaseError, withAdvice } from '@quorate/recovery';
 import {
   findSnapshots,
   type LogStatus,
@@ -23,7 +25,6 @@ import {
   type DataDirectoryLayout,
   decodeWalMetadata,
   encodeWalMetadata,
-  hasMemberData,
   layoutOf,
   SnapshotStore,
   Wal,
@@ -35,17 +36,20 @@ import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
+import { decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
-import type { FirstStart } from './first-start-contract.ts';
+import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { checkDatabaseVersion, checkLogVersion } from './newer-data.ts';
-import { openDatabase, replaceDatabase } from './open-database.ts';
+import { type DatabaseDeps, openDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
-import { staleLogError, withAdvice } from './recovery-advice.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, isNeededForMembership, restoreMembership } from './start-point.ts';
+
+/** The part of a member's environment that its files need. */
+export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'walShape'>;
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
@@ -53,36 +57,49 @@ import { chooseStart, isNeededForMembership, restoreMembership } from './start-p
  * @throws CodedError, UsageError
  */
 export async function openMemberStorage(
-  deps: MemberDeps,
+  deps: StorageDeps,
   config: MemberConfig,
   given?: FirstStart,
 ): Promise<MemberStorage> {
   const layout = layoutOf(config.dataDir, config.walDir);
-  const isRestart = await hasMemberData(deps, layout);
-  // This comes before any write to disk, so that a failed start leaves nothing behind.
-  const first = isRestart ? undefined : (given ?? (await prepareFirstStart(deps, config)));
   // If a later step fails, a program that embeds the member may try again.
   const opened = new CleanupStack();
   try {
+    // This comes before any write to disk, so that a failed start leaves nothing behind.
+    const expected = decideOpening(await inspectMemberDirectory(deps, config), config);
+    const mustAsk = expected.kind === 'create' && expected.join?.seat === undefined && given === undefined;
+    const asked = mustAsk ? await prepareFirstStart(deps, config) : undefined;
     const wait = { clock: deps.clock, timeoutMs: Number.POSITIVE_INFINITY };
-    const directory = opened.add(await DataDirectory.open(deps, layout, { wait }));
-    const snapshots = new SnapshotStore(deps, layout.snap);
-    const files = { directory, snapshots, layout, opened, logStatusFile: new LogStatusFile(deps.disk, layout) };
-    // Another program may have created the log before this one had the lock.
-    const isFirst = first !== undefined && !(await hasMemberData(deps, layout));
-    const storage = isFirst
-      ? await createStorage(deps, config, files, first)
-      : await reopenStorage(deps, config, files);
+    const files = filesIn(deps, opened.add(await DataDirectory.open(deps, layout, { wait })), opened);
+    // Another program may have changed the directory before this one had the lock.
+    const opening = decideOpening(await inspectMemberDirectory(deps, config), config);
+    const storage =
+      opening.kind === 'create'
+        ? await createStorage(deps, config, { ...files, ...opening }, given ?? firstStartOfSeat(opening.join) ?? asked)
+        : await reopenStorage(deps, config, { ...files, ...opening });
     logOpened(deps.logger, storage);
     await defragmentAtStart(deps, storage.backend, config.bootstrapDefragBytes);
     return storage;
   } catch (error) {
     await opened.closeAll((failure) => deps.logger.warn('failed to close a file', { error: String(failure) }));
-    throw withAdvice(error, config);
+    throw withAdvice(error);
   }
 }
 
-interface Files {
+/** Does to the files of a stopped member what a start with `--force-new-cluster` does. The caller has the lock. */
+export async function forceStorage(deps: StorageDeps, config: MemberConfig, directory: DataDirectory): Promise<void> {
+  const opened = new CleanupStack();
+  const files = { ...filesIn(deps, directory, opened), found: 'forced', join: undefined } as const;
+  await reopenStorage(deps, { ...config, forceNewCluster: true }, files).finally(() => opened.close());
+}
+
+function filesIn(deps: StorageDeps, directory: DataDirectory, opened: CleanupStack) {
+  const { layout } = directory;
+  const snapshots = new SnapshotStore(deps, layout.snap);
+  return { directory, snapshots, layout, opened, logStatusFile: new LogStatusFile(deps.disk, layout) };
+}
+
+interface Files extends Pick<MemberStorage, 'found' | 'join'> {
   readonly logStatusFile: LogStatusFile;
   readonly directory: DataDirectory;
   readonly snapshots: SnapshotStore;
@@ -92,7 +109,7 @@ interface Files {
 
 const notNewer = { checkContent: checkDatabaseVersion };
 
-const walOptionsOf = (deps: MemberDeps, config: MemberConfig, { wal }: DataDirectoryLayout) => ({
+const walOptionsOf = (deps: StorageDeps, config: MemberConfig, { wal }: DataDirectoryLayout) => ({
   directory: wal,
   unsafeNoSync: config.unsafeNoFsync,
   // Raft never changes the data of an entry.
@@ -102,12 +119,15 @@ const walOptionsOf = (deps: MemberDeps, config: MemberConfig, { wal }: DataDirec
 
 /** Creates the files of a member at its first start. */
 async function createStorage(
-  deps: MemberDeps,
+  deps: StorageDeps,
   config: MemberConfig,
   files: Files,
-  first: FirstStart,
+  first: FirstStart | undefined,
 ): Promise<MemberStorage> {
   const { layout, opened } = files;
+  if (first === undefined) throw new CodedError(restartCode, `another program has emptied ${layout.root}: start again`);
+  if (config.forceNewCluster)
+    deps.logger.warn('--force-new-cluster finds no data, so the cluster starts empty', { 'data-dir': layout.root });
   const backend = opened.add(await openDatabase(deps, config, layout.database, notNewer));
   // A database with entries belongs to another log, so the configured WAL directory is wrong.
   checkDatabase(layout.database, backend.consistentIndex, 0, 0);
@@ -126,7 +146,6 @@ async function createStorage(
     cluster,
     wal,
     logStatus,
-    isFirstStart: true,
     raftStorage: new PackedStorage(),
     snapshot: zeroSnapshot,
     confState: emptyConfState,
@@ -141,7 +160,7 @@ function rewind(backend: Backend, entries: readonly Entry[], isWholeLog: boolean
   return entriesInDoubt(backend, later);
 }
 
-async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
+async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
   await checkLogPair(deps.disk, layout);
   // etcd and its tools lock only the database, so none of their files is read or changed before it is open.
@@ -178,14 +197,6 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   checkMembership(cluster, memberId);
   const doubtfulEntries = isOfEtcd34 ? rewind(backend, content.entries, base.index === 0) : undefined;
   const logStatus = await files.logStatusFile.load();
-  if (logStatus.kind === 'stale' && !config.forceNewCluster) {
-    throw staleLogError(
-      'an earlier start has found that the log is too short.',
-      config,
-      memberId,
-      files.logStatusFile.path,
-    );
-  }
   const ids = { memberId, clusterId };
   const common = {
     ...files,
@@ -196,11 +207,11 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     snapshot: base,
     confState,
     logStatus,
-    isFirstStart: false,
     doubtfulEntries,
   };
   if (start.index === 0 && isEmptyHardState(content.hardState)) {
-    const first = await repeatFirstStart(deps, config, memberId, clusterId);
+    const seated = firstStartOfSeat(files.join);
+    const first = seated?.memberId === memberId ? seated : await repeatFirstStart(deps, config, memberId, clusterId);
     return { ...common, raftStorage: new PackedStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
   }
   // The configuration is that of the database's index, not that of the start of the log.
@@ -215,11 +226,8 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(metadata, log) };
 }
 
-/** etcd's message when no database matches the log. Operators search for it. */
-const noSnapshotDatabase = "failed to find database snapshot file (snap: snapshot file doesn't exist)";
-
 async function forceSingleMember(
-  deps: MemberDeps,
+  deps: StorageDeps,
   wal: Wal,
   memberId: bigint,
   log: RaftLog,
@@ -239,7 +247,7 @@ async function forceSingleMember(
 
 /** @returns undefined when the file is missing */
 async function openExistingDatabase(
-  deps: MemberDeps,
+  deps: StorageDeps,
   config: MemberConfig,
   { layout, opened }: Files,
 ): Promise<Backend | undefined> {
@@ -256,7 +264,7 @@ async function openExistingDatabase(
  * from the leader after the log had recorded it, this installs its database.
  */
 async function databaseAt(
-  deps: MemberDeps,
+  deps: StorageDeps,
   config: MemberConfig,
   { snapshots, layout: { database: path }, opened }: Files,
   { index }: WalSnapshot,
@@ -275,10 +283,7 @@ async function databaseAt(
   if (existing !== undefined) return existing;
   // A log that has all entries can fill a new database.
   if (index === 0) return opened.add(await openDatabase(deps, config, path));
-  throw new CodedError(
-    'member/no-database',
-    `${noSnapshotDatabase}: database file (${path}) of the backend is missing`,
-  );
+  throw noDatabaseError(path);
 }
 
 /**
@@ -299,7 +304,7 @@ function checkMembership(cluster: Cluster, memberId: bigint): void {
  * that it does not know.
  */
 async function repeatFirstStart(
-  deps: MemberDeps,
+  deps: StorageDeps,
   config: MemberConfig,
   memberId: bigint,
   clusterId: bigint,
@@ -326,26 +331,4 @@ async function repeatFirstStart(
   const what = isNew ? 'bootstrapping' : 'joining';
   deps.logger.warn(`the first start was interrupted; ${what} once more`, { 'local-member-id': memberId });
   return first;
-}
-
-/**
- * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot
- * and this index must still exist.
- * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state; its data
- * is `log` if the log is at fault
- */
-function checkDatabase(path: string, index: number, snapshotIndex: number, lastIndex: number): void {
-  if (index > lastIndex) {
-    throw new CodedError(
-      'member/database-mismatch',
-      `database file (${path} index ${index}) is ahead of the write-ahead log (last index ${lastIndex}): is it the right WAL directory?`,
-      { data: 'log' },
-    );
-  }
-  if (index < snapshotIndex) {
-    throw new CodedError(
-      'member/database-mismatch',
-      `${noSnapshotDatabase}: database file (${path} index ${index}) does not match with snapshot (index ${snapshotIndex})`,
-    );
-  }
 }

@@ -4,10 +4,10 @@ import type { MemberStorage } from './member-storage.ts';
 
 /** Logs in etcd's words what the member has found on disk. */
 export function logOpened(logger: Logger, storage: MemberStorage): void {
-  const { memberId, clusterId, backend, isFirstStart, raftStorage } = storage;
+  const { memberId, clusterId, backend, found, raftStorage } = storage;
   const own = { 'cluster-id': clusterId, 'local-member-id': memberId };
   logger.info('restore consistentIndex', { index: backend.consistentIndex });
-  if (isFirstStart) {
+  if (found === 'empty') {
     logger.info('starting local member', own);
     return;
   }

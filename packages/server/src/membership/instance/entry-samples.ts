@@ -1,9 +1,6 @@
-// Two logs with the same request at the same index and term have the same beginning: a request has a unique id, unlike
-// an empty entry.
-import { crc32c } from '@quorate/base';
 import { EntryType, type MemoryStorage } from '@quorate/raft';
+import { type EntrySample, sampleOf } from '@quorate/recovery';
 
-export type EntrySample = readonly [index: number, term: number, checksum: number];
 export type LogComparison = 'same' | 'different' | 'unknown';
 
 /** The committed entries that a member has in memory. */
@@ -22,7 +19,7 @@ function sampleAt({ raftStorage, appliedIndex }: AppliedLog, index: number) {
   if (index < raftStorage.firstIndex() || index > appliedIndex()) return undefined;
   const [entry] = raftStorage.entries(index, index + 1, Number.POSITIVE_INFINITY);
   const isRequest = entry?.type === EntryType.Normal && entry.data.length > 0;
-  return entry && { isRequest, sample: [index, entry.term, crc32c(0, entry.data)] as const };
+  return entry && { isRequest, sample: sampleOf(entry) };
 }
 
 /** Returns samples of the applied requests, the newest first. */

@@ -58,6 +58,8 @@ export class InstanceHandler implements InstanceSource {
       standing: this.standingOf(request.memberId),
       log: compareEntries(this.deps, request.samples),
       objects: monitor.objectsTo(request.instance),
+      last: this.deps.lastEntry(),
+      isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
     });
   }
 

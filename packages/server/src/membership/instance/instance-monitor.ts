@@ -1,11 +1,12 @@
 import { checkPeerUrls } from '@quorate/api';
 import type { Clock, Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
+import type { EntrySample } from '@quorate/recovery';
 import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine';
 import { areCompatible, type Instance, instanceText } from '@quorate/storage';
 import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
-import { type AppliedLog, type EntrySample, sampleEntries } from './entry-samples.ts';
+import { type AppliedLog, sampleEntries } from './entry-samples.ts';
 import { decodeInstanceReport, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 import { findFork, findOtherHistory } from './judge-instance.ts';
 import type { OtherHistories } from './other-histories.ts';
@@ -19,6 +20,8 @@ export interface InstanceDeps extends AppliedLog {
   readonly raft: { readonly leader: bigint; readonly isLeader: boolean };
   readonly instance: ClusterInstance;
   readonly revision: () => number;
+  /** Returns the last entry of the log. */
+  readonly lastEntry: () => { readonly index: number; readonly term: number };
   /** Resolves with true once this member has applied all that was committed before the call. */
   readonly catchUp: () => Promise<boolean>;
 }

@@ -1,8 +1,9 @@
 /* The request and the response of /quorate/instance, as JSON (docs/spec/peer-protocol.md#instance). */
 import { CodedError } from '@quorate/base';
+import type { EntrySample } from '@quorate/recovery';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
 import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
-import { type EntrySample, type LogComparison, samplesMax } from './entry-samples.ts';
+import { type LogComparison, samplesMax } from './entry-samples.ts';
 
 /** Both sides say who they are. */
 interface Introduction {
@@ -32,6 +33,10 @@ export interface InstanceReport extends Introduction {
   readonly revision: number;
   /** The receiver has found that the sender's instance is not the history of its data. */
   readonly objects: boolean;
+  /** The last entry of the receiver's log. Earlier releases send neither this field nor the next one. */
+  readonly last?: { readonly index: number; readonly term: number } | undefined;
+  /** The receiver's directory had the sender's instance id before it was forced. */
+  readonly isSuccessor?: boolean;
 }
 
 export function encodeInstanceMessage(message: InstanceRequest | InstanceReport): string {
@@ -68,6 +73,7 @@ export function decodeInstanceRequest(text: string): InstanceRequest {
 /** @throws CodedError peer/bad-message */
 export function decodeInstanceReport(text: string): InstanceReport {
   const [introduction, fields] = decode(text);
+  const { index, term } = { ...(fields.last as { index?: unknown; term?: unknown }) };
   return {
     ...introduction,
     standing: standings.find((each) => each === fields.standing) ?? invalid('standing'),
@@ -76,5 +82,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
     appliedIndex: Number(fields.appliedIndex),
     revision: Number(fields.revision),
     objects: fields.objects === true,
+    last: typeof index === 'number' && typeof term === 'number' ? { index, term } : undefined,
+    isSuccessor: fields.isSuccessor === true,
   };
 }

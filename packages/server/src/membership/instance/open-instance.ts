@@ -1,6 +1,6 @@
 import type { Disk, Random } from '@quorate/base';
 import type { MemoryStorage } from '@quorate/raft';
-import { hasServed } from '@quorate/state-machine';
+import { bootstrapTerm } from '@quorate/recovery';
 import {
   type DataDirectoryLayout,
   hasSeparateLog,
@@ -24,8 +24,6 @@ type Ids = Pick<InstanceRecord, 'clusterId' | 'memberId'>;
 
 /** A member that keeps `--force-new-cluster` in its flags gets a new id at each start. */
 const formerIdsMax = 16;
-/** The entries with which a new or a restored cluster begins have this term. No leader has it. */
-const bootstrapTerm = 1;
 
 export const hasLeaderEntries = (log: MemoryStorage): boolean => log.term(log.lastIndex()) > bootstrapTerm;
 
@@ -59,25 +57,19 @@ export async function recordForcedStart({ disk, random }: Deps, layout: DataDire
   });
 }
 
-/**
- * Reads the instance of an open member. It recognizes a restored directory by its log, because etcdutl restores too.
- */
+/** Reads the instance of an open member. */
 export async function openInstance(
   { disk, random }: Deps,
   storage: MemberStorage,
-  { revision, isForced }: { readonly revision: number; readonly isForced: boolean },
+  revision: number,
 ): Promise<ClusterInstanceOptions> {
-  const { raftStorage, cluster, backend, memberId } = storage;
+  const { raftStorage, backend } = storage;
   const { layout } = storage.directory;
   const lastIndex = raftStorage.lastIndex();
   let record = await readOwnRecord(disk, layout, storage);
-  const isRestored =
-    raftStorage.firstIndex() > 1 && !hasLeaderEntries(raftStorage) && !hasServed(cluster.member(memberId));
-  // A founder with a small --snapshot-count has such a log too.
-  const isFounded = record.instance.origin === 'founded' && revision === 1;
   const restored: Instance = { origin: 'restored', revision };
   // A record in a restored directory may be left from the data before.
-  if (isRestored && !isFounded && !isForced && instanceText(record.instance) !== instanceText(restored)) {
+  if (storage.found === 'restored' && instanceText(record.instance) !== instanceText(restored)) {
     record = { ...recordOf(storage, restored), pairId: record.pairId };
     await writeInstanceRecord(disk, layout, record);
   }

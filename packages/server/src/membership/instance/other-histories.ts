@@ -1,6 +1,6 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
+import { recoverAdvice } from '@quorate/recovery';
 import { describeInstance, type Instance, instanceText } from '@quorate/storage';
-import { keepAdvice } from './history-advice.ts';
 import type { InstanceReport } from './instance-protocol.ts';
 
 /** A member with the same cluster id and another history. */
@@ -13,8 +13,6 @@ export interface OtherHistoriesDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Returns the commands that choose between this member's history and the one at these URLs. */
-  readonly adviceFor: (urls: readonly string[]) => string;
 }
 
 const repeatMs = 10_000;
@@ -30,7 +28,7 @@ export class OtherHistories {
   }
 
   update(members: readonly OtherMember[], own: Instance, revision: number): void {
-    const { clock, logger, adviceFor } = this.deps;
+    const { clock, logger } = this.deps;
     const isNew = ({ url }: OtherMember) => !this.members.some((known) => known.url === url);
     const isDue = members.some(isNew) || clock.nowMs() - this.warnedMs >= repeatMs;
     this.export(this.members, 0);
@@ -47,7 +45,7 @@ export class OtherHistories {
         'this-member': `${describeInstance(own)}, now at revision ${revision}`,
         'other-members': `${urls.join(', ')}: ${describeInstance(instance)}, now at revision ${newest}`,
         evidence,
-        advice: newest === 1 && revision > 1 ? `The others have no keys. ${keepAdvice}` : adviceFor(urls),
+        advice: `${newest === 1 && revision > 1 ? 'The others have no keys. ' : ''}${recoverAdvice.choose}`,
       });
     }
   }

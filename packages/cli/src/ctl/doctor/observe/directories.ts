@@ -12,6 +12,7 @@ const overviewBytesMax = 1024 * 1024;
 
 /** The doctor uses these parts of the output of `utl inspect -w json`. */
 interface OverviewJson {
+  readonly state?: string;
   readonly instance?: string;
   readonly database?: {
     readonly problem?: string;
@@ -59,9 +60,10 @@ async function inspected(program: Program, path: string): Promise<string> {
 }
 
 /** @throws TypeError if a field is missing or has another type */
-function directoryOf(path: string, { instance, database, log }: OverviewJson): Directory | UnusableDirectory {
+function directoryOf(path: string, { state, instance, database, log }: OverviewJson): Directory | UnusableDirectory {
   if (log === undefined && database === undefined) throw new TypeError();
   if (log === undefined) return { path, problem: 'it has no log; name the directory of --wal-dir' };
+  if (state === 'damaged' || state === 'incomplete') return { path, problem: `it is ${state}` };
   if (log.problem !== undefined) return { path, problem: `its log cannot be read: ${log.problem}` };
   if (database?.problem?.startsWith(lockedText) === false)
     return { path, problem: `its database cannot be read: ${database.problem}` };

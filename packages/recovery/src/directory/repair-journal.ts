@@ -1,6 +1,12 @@
-import { type Clock, type Disk, type Logger, parentOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { DataDirectory, type DataDirectoryLayout, readInstanceId, writeFileDurably } from '@quorate/storage';
-import type { Damage } from './damage.ts';
+import { type Clock, type Damage, type Disk, type Logger, parentOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import {
+  DataDirectory,
+  type DataDirectoryLayout,
+  isInnerCopy,
+  readInstanceId,
+  writeFileDurably,
+} from '@quorate/storage';
+import { endingOf, unusedTime } from './set-aside.ts';
 
 /** The content of `member/quorate.repairs`, as JSON. There `damage` is only the text, and `damageKind` has the kind. */
 export interface Repairs {
@@ -135,7 +141,10 @@ export class RepairJournal {
     for (const path of this.directories) {
       // A copy goes only when a newer one has taken its place.
       if (older === undefined || older.timeMs === timeMs || !(await disk.exists(path + ending))) continue;
-      await disk.removeAll(path + endingOf(older.timeMs));
+      const olderPath = path + endingOf(older.timeMs);
+      // An operator's recovery may have set files aside within it.
+      if (!(await disk.exists(olderPath)) || (await disk.list(olderPath)).some(isInnerCopy)) continue;
+      await disk.removeAll(olderPath);
       await disk.syncDirectory(parentOf(disk, path));
     }
     const copy = instanceId === undefined ? undefined : { timeMs, instanceId };
@@ -151,11 +160,7 @@ export class RepairJournal {
   private async addTime(timesMs: readonly number[]): Promise<number[]> {
     const { disk, clock } = this.deps;
     const nowMs = Math.floor(clock.wallMs());
-    const isTaken = async (timeMs: number) =>
-      (await Promise.all(this.directories.map((path) => disk.exists(path + endingOf(timeMs))))).includes(true);
-    let nextMs = nowMs;
-    while (await isTaken(nextMs)) nextMs++;
-    return [...pastTimes(timesMs, nowMs, this.startMs), nextMs].slice(-timesMax);
+    return [...pastTimes(timesMs, nowMs, this.startMs), await unusedTime(disk, this.layout, nowMs)].slice(-timesMax);
   }
 
   private save({ damage, ...rest }: Repairs): Promise<void> {
@@ -163,5 +168,3 @@ export class RepairJournal {
     return writeFileDurably(this.deps.disk, this.path, utf8ToBytes(`${text}\n`));
   }
 }
-
-const endingOf = (timeMs: number): string => `.aside-${timeMs}`;

@@ -1,9 +1,16 @@
-import { latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
-import type { NodeClock } from '@quorate/base/node';
+import { type Clock, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
 import { type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
-import { decodeMember, type MemberInfo } from '@quorate/state-machine';
-import { BucketId, bucketNameBytes, CommittedReader, isRevisionKey, MetaKey } from '@quorate/storage';
-import { storageVersion } from '../storage-version.ts';
+import { decodeMember, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
+import {
+  BucketId,
+  bucketNameBytes,
+  CommittedReader,
+  isRevisionKey,
+  MetaKey,
+  tombstoneKeyBytes,
+} from '@quorate/storage';
+import { KeySet } from './key-set.ts';
+import { storageVersion } from './storage-version.ts';
 
 export interface DatabaseOverview {
   readonly sizeBytes: number;
@@ -18,9 +25,15 @@ export interface DatabaseOverview {
   readonly members: readonly MemberInfo[];
   /** The number of keys in each bucket. */
   readonly buckets: readonly (readonly [name: string, keys: number])[];
+  /** The number of keys that exist at the revision, if the caller has asked for it. */
+  readonly liveKeys?: number;
 }
 
-export async function describeDatabase(database: Database, clock: NodeClock): Promise<DatabaseOverview> {
+export async function describeDatabase(
+  database: Database,
+  clock: Clock,
+  { countsLiveKeys = false } = {},
+): Promise<DatabaseOverview> {
   const transaction = database.beginRead();
   try {
     const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
@@ -41,6 +54,7 @@ export async function describeDatabase(database: Database, clock: NodeClock): Pr
       appliedTerm: consistentTerm,
       members: membersOf(transaction),
       buckets: await countKeys(transaction, clock),
+      ...(countsLiveKeys && { liveKeys: await countLiveKeys(transaction, clock) }),
     };
   } finally {
     transaction.close();
@@ -64,7 +78,7 @@ function membersOf(transaction: ReadTransaction): MemberInfo[] {
   return members;
 }
 
-async function countKeys(transaction: ReadTransaction, clock: NodeClock): Promise<[string, number][]> {
+async function countKeys(transaction: ReadTransaction, clock: Clock): Promise<[string, number][]> {
   const counts: [string, number][] = [];
   const slice = new Slice(clock);
   const names = transaction.root().cursor();
@@ -78,4 +92,19 @@ async function countKeys(transaction: ReadTransaction, clock: NodeClock): Promis
     counts.push([utf8FromBytes(names.key), count]);
   }
   return counts;
+}
+
+async function countLiveKeys(transaction: ReadTransaction, clock: Clock): Promise<number> {
+  const [keys, fields, slice] = [new KeySet(), new KeyValueFields(), new Slice(clock)];
+  const cursor = transaction.scan(bucketNameBytes[BucketId.key] as Uint8Array)?.cursor();
+  if (cursor === undefined) return 0;
+  for (let found = cursor.first(); found; found = cursor.next()) {
+    const { keyLength, value = emptyBytes } = cursor;
+    fields.read(value);
+    // A restore marks its new revision with an empty record.
+    if (keyLength === tombstoneKeyBytes) keys.delete(value, fields.keyStart, fields.keyEnd);
+    else if (value.length > 0) keys.add(value, fields.keyStart, fields.keyEnd);
+    if (slice.spent()) await slice.rest();
+  }
+  return keys.size;
 }

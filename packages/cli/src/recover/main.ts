@@ -1,0 +1,63 @@
+import { type CommandTree, lazyModule, type Program } from '../command-line/command.ts';
+import { flag } from '../command-line/flag.ts';
+import { isValueOptional, longFlag } from '../command-line/read-flags.ts';
+import { runCommand } from '../command-line/run-command.ts';
+import { globalFlags } from '../ctl/global-flags.ts';
+
+/** These flags of `quorate ctl` apply when the command asks the cluster to replace the member. */
+export const clientFlags = globalFlags.filter(({ name }) =>
+  ['cacert', 'cert', 'key', 'insecure-skip-tls-verify', 'user', 'password', 'password-file'].includes(name),
+);
+
+const flags = [
+  flag('yes', 'bool', 'carries out the plan without a question', { short: 'y' }),
+  flag('dry-run', 'bool', 'prints the plan, and changes nothing'),
+  flag(
+    'keep',
+    'string',
+    'the data to continue with: the peer URL of a running member, a saved snapshot, or a data directory',
+  ),
+  flag(
+    'compare',
+    'strings',
+    'other data directories to show beside that of the member; here and in --keep, DATA-DIR+WAL-DIR names a separate log',
+  ),
+  flag('unit', 'string', "takes the member's settings from this systemd unit, a name or a file"),
+  flag('environment-file', 'string', "takes the member's variables from this file, such as /etc/default/quorate"),
+  flag('endpoints', 'strings', 'the client addresses of the other members, if their advertised URLs do not work here'),
+  ...clientFlags,
+];
+
+export const tree: CommandTree = {
+  program: 'quorate recover',
+  help: { hidesRootFlags: false },
+  root: {
+    name: 'recover',
+    usage: "[flags] [the member's flags]",
+    summary: 'Brings a stopped member back, after damage, a removal, a lost majority or a start on the wrong data',
+    description: `Brings a stopped member back, after damage, a removal, a lost majority or a start on the wrong data.
+
+Give it the flags, the variables or the configuration file of the member. Without any, it reads the systemd unit
+quorate.service or etcd.service. It shows what the directory and the other members have, proposes one plan, and asks.
+It deletes nothing. Afterwards, start the member with its usual settings.`,
+    examples: `  quorate recover
+  quorate recover --config-file=quorate.yaml --dry-run
+  quorate recover --config-file=quorate.yaml --keep=backup.db`,
+    flags,
+    run: lazyModule(() => import('./recover.ts'))('recover'),
+  },
+};
+
+/** Runs `quorate recover`. Every word that is not one of its flags belongs to the member. @returns the exit code */
+export function runRecover(args: readonly string[], program: Program): Promise<number> {
+  const [own, member]: [string[], string[]] = [[], []];
+  for (let i = 0; i < args.length; i++) {
+    const word = args[i] as string;
+    const [, name = '', value] = /^--([^=]+)(=.*)?$/s.exec(word) ?? [];
+    const known = longFlag(flags, name);
+    const hasNext = known !== undefined && value === undefined && !isValueOptional(known);
+    if (known !== undefined || word === '-y' || word === '-h') own.push(...args.slice(i, hasNext ? ++i + 1 : i + 1));
+    else member.push(word);
+  }
+  return runCommand(tree, [...own, '--', ...member], program);
+}

@@ -1,0 +1,101 @@
+import { existsSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import { CleanupStack, hasCode, silentLogger } from '@quorate/base';
+import { describeFindings, type Findings, type Plan, planRecovery, type Verdict } from '@quorate/recovery';
+import { parseMemberUrl, printable } from '@quorate/text-formats';
+import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
+import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
+import { badArguments } from '../ctl/arguments.ts';
+import { withExitCodes } from '../utl/failures.ts';
+import { readMemberSettings } from './member-settings.ts';
+import { withMembership } from './membership.ts';
+
+/** A member that has just been started needs some seconds until it responds and is a voter. */
+const patienceMs = 15_000;
+const pauseMs = 500;
+
+/** Examines a stopped member, proposes a plan, and carries it out. */
+export async function recover(invocation: Invocation): Promise<void> {
+  const { program, flags } = invocation;
+  const options: MemberRecoveryOptions = {
+    keep: flags.isSet('keep') ? choiceOf(flags.text('keep')) : undefined,
+    compared: flags.list('compare').map(pathsOf),
+    isDryRun: flags.isOn('dry-run'),
+  };
+  const { config, source } = await readMemberSettings(invocation);
+  const say = (...lines: readonly string[]): void =>
+    void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);
+  if (source !== undefined) say(`The settings are from ${source}.`);
+  const cleanup = new CleanupStack();
+  const deps = { logger: silentLogger, withMembership: withMembership(invocation, config) };
+  await withExitCodes(async () => {
+    const recovery = await openRecovery(deps, config, options, cleanup);
+    const [findings, verdict] = await examine(recovery, options.isDryRun === true ? 0 : patienceMs);
+    say(...describeFindings(findings, Date.now()), '');
+    if (verdict.kind === 'needless') return say(`Nothing to recover. ${verdict.reason}`);
+    if (verdict.kind === 'refused') {
+      say(`Nothing was changed. ${verdict.reason}`);
+      throw new SilentExit(exitCodes.failure);
+    }
+    say(...planLines(verdict), '');
+    if (options.isDryRun === true) return say('Nothing was changed, because of --dry-run.');
+    if (!flags.isOn('yes')) await confirm(program, recovery, verdict);
+    const aside = await recovery.carryOut(findings, verdict);
+    say(`Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`, verdict.next);
+  }).finally(() => cleanup.close());
+}
+
+async function examine(recovery: MemberRecovery, waitMs: number): Promise<[Findings, Verdict]> {
+  const endMs = performance.now() + waitMs;
+  for (; ; await setTimeout(pauseMs)) {
+    const findings = await recovery.examine().catch((error: Error) => {
+      if (!hasCode(error, 'datadir/locked') && !hasCode(error, 'bbolt/timeout')) throw error;
+      throw new ExitError(exitCodes.failure, `${error.message}: stop that program first`);
+    });
+    const verdict = planRecovery(findings);
+    if (verdict.kind !== 'refused' || verdict.mayPass !== true || performance.now() > endMs) return [findings, verdict];
+  }
+}
+
+const planLines = ({ summary, losses }: Plan): string[] => [
+  `Plan: ${summary}.`,
+  ...(losses.length === 0 ? ['No write is lost.'] : losses).map((loss) => `  - ${loss}`),
+];
+
+/** Members may start or stop while the person thinks, so the plan must still be the same after the answer. */
+async function confirm({ stdin, stdout }: Program, recovery: MemberRecovery, plan: Plan): Promise<void> {
+  stdout.write('Carry out this plan? [y/N] ');
+  const lines = createInterface({ input: stdin, terminal: false });
+  const { value: answer } = await lines[Symbol.asyncIterator]().next();
+  lines.close();
+  if (stdin.isTTY !== true) stdout.write('\n');
+  if (!/^\s*y(es)?\s*$/i.test(answer ?? ''))
+    throw new ExitError(exitCodes.failure, `nothing was changed${answer === undefined ? '; scripts need --yes' : ''}`);
+  const [, again] = await examine(recovery, 0);
+  if (again.kind !== 'plan' || String(planLines(again)) !== String(planLines(plan)))
+    throw new ExitError(exitCodes.failure, 'the other members have changed meanwhile: run the command again');
+}
+
+function choiceOf(text: string): MemberRecoveryOptions['keep'] {
+  if (/^\w+:\/\//.test(text)) {
+    try {
+      return { kind: 'cluster', text, url: parseMemberUrl(text).href };
+    } catch (error) {
+      throw badArguments(`--keep: ${(error as Error).message}`);
+    }
+  }
+  const { path, walPath } = pathsOf(text);
+  if (!statSync(path).isDirectory()) return { kind: 'snapshot', text: path, path };
+  return { kind: 'directory', text: walPath === undefined ? path : `${path}+${walPath}`, path, walPath };
+}
+
+function pathsOf(text: string): DirectoryPaths {
+  const parts = existsSync(text) ? [text] : text.split('+');
+  const missing = parts.find((part) => !existsSync(part));
+  if (missing !== undefined || parts.length > 2)
+    throw badArguments(`${JSON.stringify(missing ?? text)} does not exist. A peer URL begins with http:// or https://`);
+  const [path, walPath] = parts.map((part) => resolve(part));
+  return { path: path as string, walPath };
+}

@@ -1,0 +1,40 @@
+import { CodedError } from '@quorate/base';
+
+/** etcd's message when no database matches the log. Operators search for it. */
+const noSnapshotDatabase = "failed to find database snapshot file (snap: snapshot file doesn't exist)";
+const inDatabase = { kind: 'unusable', place: 'database' } as const;
+
+export const noDatabaseError = (path: string): CodedError =>
+  new CodedError('member/no-database', `${noSnapshotDatabase}: database file (${path}) of the backend is missing`, {
+    damage: inDatabase,
+  });
+
+/**
+ * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot
+ * and this index must still exist.
+ * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state
+ */
+export function checkDatabase(path: string, index: number, snapshotIndex: number, lastIndex: number): void {
+  if (index > lastIndex) {
+    throw new CodedError(
+      'member/database-mismatch',
+      `database file (${path} index ${index}) is ahead of the write-ahead log (last index ${lastIndex}): is it the right WAL directory?`,
+      { data: 'log', damage: { kind: 'unusable', place: 'log' } },
+    );
+  }
+  if (index < snapshotIndex) {
+    throw new CodedError(
+      'member/database-mismatch',
+      `${noSnapshotDatabase}: database file (${path} index ${index}) does not match with snapshot (index ${snapshotIndex})`,
+      { damage: inDatabase },
+    );
+  }
+}
+
+/** Returns the error with which a member refuses to run on a stale log. */
+export const staleLogError = (finding: string): CodedError =>
+  new CodedError(
+    'member/stale-log',
+    `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image.`,
+    { damage: { kind: 'different' } },
+  );

@@ -1,0 +1,98 @@
+import { decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
+import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { memberIdText } from '@quorate/state-machine';
+import { type DataDirectoryLayout, type Instance, writeFileDurably } from '@quorate/storage';
+
+/** The place that a cluster has given to a member without data. */
+export interface Seat {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly instance?: Instance | undefined;
+  readonly members: readonly MemberInfo[];
+  /** The member is a learner that becomes a voter when it has the data. */
+  readonly promotes: boolean;
+}
+
+/** Tells the next start which cluster to join. Without a seat, the autopilot asks the leader for one. */
+export interface Join {
+  readonly peerUrls: readonly string[];
+  readonly seat?: Seat | undefined;
+}
+
+/** The files that take the place of those in the directory. `own` stands for the files that were set aside. */
+export type Source = DataDirectoryLayout | 'own';
+
+/** What a recovery does to the directory. */
+export type Work =
+  | { readonly kind: 'rejoin'; readonly join: Join }
+  | {
+      readonly kind: 'continue';
+      /** Without it, the files stay where they are. */
+      readonly source?: Source | undefined;
+      /** The member builds a new database from the log. */
+      readonly rebuilds: boolean;
+      /** The member becomes the only one of its cluster. */
+      readonly forces: boolean;
+    }
+  /** A new cluster begins with the database of a directory, or with a saved snapshot. */
+  | { readonly kind: 'restore'; readonly source: Source | { readonly snapshotPath: string } };
+
+/** A recovery that has begun to change the directory. */
+export interface Progress {
+  readonly work: Work;
+  /** The value of `--keep`. */
+  readonly keep?: string | undefined;
+  /** It is in the names of the files that are set aside. */
+  readonly timeMs: number;
+  readonly isSetAside: boolean;
+}
+
+/** `unreadable` stands for a recovery of which nothing is known. */
+export type RecoveryRecord =
+  | ({ readonly kind: 'working' } & Progress)
+  | ({ readonly kind: 'joining' } & Join)
+  | { readonly kind: 'unreadable' };
+
+const idKeys = ['clusterId', 'memberId'];
+
+/** Stores `member/quorate.recovery`: one line of JSON, with hexadecimal ids and etcd's member list in a text. */
+export class RecoveryFile {
+  private readonly disk: Disk;
+  private readonly directory: string;
+  private readonly path: string;
+
+  constructor(disk: Disk, { member }: DataDirectoryLayout) {
+    this.disk = disk;
+    this.directory = member;
+    this.path = `${member}/quorate.recovery`;
+  }
+
+  async load(): Promise<RecoveryRecord | undefined> {
+    if (!(await this.disk.exists(this.path))) return undefined;
+    const text = utf8FromBytes(await this.disk.readFile(this.path));
+    try {
+      const record = JSON.parse(text, (key, value) => {
+        if (key === 'members') return decodeMembers(utf8ToBytes(value));
+        return idKeys.includes(key) ? BigInt(`0x${value}`) : value;
+      });
+      const isJoining = record.kind === 'joining' && Array.isArray(record.peerUrls);
+      const isWorking = record.kind === 'working' && ['rejoin', 'continue', 'restore'].includes(record.work.kind);
+      return isJoining || isWorking ? record : { kind: 'unreadable' };
+    } catch {
+      return { kind: 'unreadable' };
+    }
+  }
+
+  save(record: RecoveryRecord): Promise<void> {
+    const text = JSON.stringify(record, (key, value) => {
+      if (key === 'members') return membersJson(value);
+      return idKeys.includes(key) ? memberIdText(value) : value;
+    });
+    return writeFileDurably(this.disk, this.path, utf8ToBytes(`${text}\n`));
+  }
+
+  async remove(): Promise<void> {
+    await this.disk.removeAll(this.path);
+    await this.disk.syncDirectory(this.directory);
+  }
+}

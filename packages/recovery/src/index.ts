@@ -1,0 +1,21 @@
+export { carryOut, type RecoverySteps } from './command/carry-out.ts';
+export { describeFindings } from './command/describe-findings.ts';
+export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
+export { type Plan, planRecovery, type Verdict } from './command/plan-recovery.ts';
+export { recoverAdvice, withAdvice } from './directory/advice.ts';
+export { checkDatabase, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
+export { type DatabaseOverview, describeDatabase } from './directory/database-overview.ts';
+export {
+  bootstrapTerm,
+  type DirectoryState,
+  hasLog,
+  type InspectionDeps,
+  inspectDirectory,
+} from './directory/inspect-directory.ts';
+export { KeySet } from './directory/key-set.ts';
+export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
+export { type Contents, readContents, readSavedSnapshot } from './directory/read-contents.ts';
+export { type Join, RecoveryFile, type Seat } from './directory/recovery-file.ts';
+export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
+export { findCopy, listCopies, removeFiles } from './directory/set-aside.ts';
+export { storageVersion, storageVersionKey } from './directory/storage-version.ts';

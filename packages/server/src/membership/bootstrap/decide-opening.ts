@@ -1,0 +1,51 @@
+import { CodedError } from '@quorate/base';
+import { type DirectoryState, hasLog, type InspectionDeps, inspectDirectory, type Join } from '@quorate/recovery';
+import { layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../../config/config.ts';
+import type { FirstStart } from './first-start-contract.ts';
+import { otherPeerUrls } from './join-cluster.ts';
+import type { MemberStorage } from './member-storage.ts';
+import { checkDatabaseVersion } from './newer-data.ts';
+
+export const inspectMemberDirectory = (deps: InspectionDeps, config: MemberConfig): Promise<DirectoryState> =>
+  inspectDirectory({ ...deps, checkDatabaseVersion }, layoutOf(config.dataDir, config.walDir));
+
+/** A member creates its files, or opens those that it has. */
+export interface Opening extends Pick<MemberStorage, 'found' | 'join'> {
+  readonly kind: 'create' | 'open';
+}
+
+/** @throws CodedError if no member may start on this directory with these settings */
+export function decideOpening(state: DirectoryState, config: MemberConfig): Opening {
+  checkForceHasData(state, config);
+  if (state.kind === 'incomplete') throw state.error;
+  if (state.kind === 'empty') return { kind: 'create', found: 'empty', join: state.join };
+  if (config.forceNewCluster && hasLog(state)) return { kind: 'open', found: 'forced', join: undefined };
+  // Only the autopilot follows its own marks.
+  if (state.kind === 'damaged' && state.error !== undefined) throw state.error;
+  if (!hasLog(state)) return { kind: 'create', found: 'empty', join: undefined };
+  return { kind: 'open', found: state.kind, join: state.kind === 'complete' ? state.join : undefined };
+}
+
+/** An empty directory beside flags that name other members is most likely the wrong directory. */
+export function checkForceHasData(state: DirectoryState, config: MemberConfig): void {
+  if (!config.forceNewCluster || state.kind !== 'empty') return;
+  if (otherPeerUrls(config).length === 0 && state.join === undefined) return;
+  throw new CodedError(
+    'config/start',
+    `--force-new-cluster needs the data of a member, but ${config.dataDir} has none. Check --data-dir and its mount, or run \`quorate recover\` instead`,
+  );
+}
+
+/** Returns the identity that a recovery has got from the cluster. */
+export function firstStartOfSeat(join: Join | undefined): FirstStart | undefined {
+  if (join?.seat === undefined) return undefined;
+  const { memberId, clusterId, instance, members } = join.seat;
+  return {
+    memberId,
+    clusterId,
+    instance,
+    bootstrap: undefined,
+    firstPeers: members.filter(({ id }) => id !== memberId),
+  };
+}

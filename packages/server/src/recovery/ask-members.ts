@@ -1,0 +1,105 @@
+import {
+  AutopilotClient,
+  catchUpPeer,
+  type JoinToken,
+  type MemberPeer,
+  missingCredentials,
+  objectToReplacement,
+  type Peer,
+  survey,
+} from '@quorate/autopilot';
+import type { PeerClient } from '@quorate/rafthttp';
+import { type Copy, damageOf, type OtherMember } from '@quorate/recovery';
+import { hasServed, memberIdText } from '@quorate/state-machine';
+import type { Instance } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { autopilotOptions } from '../member/make-autopilot.ts';
+import {
+  decodeInstanceReport,
+  encodeInstanceMessage,
+  type InstanceReport,
+} from '../membership/instance/instance-protocol.ts';
+import { findFork, findOtherHistory } from '../membership/instance/judge-instance.ts';
+
+export interface AskDeps {
+  readonly peerClient: PeerClient;
+  readonly joinToken?: JoinToken | undefined;
+  /** Tells whether a process accepts connections at a peer URL. */
+  readonly isListening: (url: string) => Promise<boolean>;
+}
+
+const timeoutMsMin = 2_000;
+/** etcd tells its revision only with a hash, for which it reads all keys. */
+const hashTimeoutMs = 30_000;
+
+/** Asks the members at these peer URLs, and those that they name, what they have in common with the files. */
+export async function askMembers(
+  deps: AskDeps,
+  config: MemberConfig,
+  urls: readonly string[],
+  files: Copy,
+): Promise<OtherMember[]> {
+  const { peerClient, joinToken } = deps;
+  const timeoutMs = Math.max(timeoutMsMin, 2 * config.electionMs);
+  const client = new AutopilotClient(peerClient, joinToken);
+  const mayAsk = config.autopilot !== undefined && missingCredentials(deps, autopilotOptions(config)) === undefined;
+  const describe = async (peer: Peer): Promise<OtherMember> => {
+    const { url } = peer;
+    if (peer.kind === 'silent') {
+      const kind = (await deps.isListening(url)) ? 'unclear' : 'gone';
+      return { kind, url, problem: `does not respond (${peer.problem})` };
+    }
+    if (peer.kind !== 'member') return { kind: 'waiting', url, problem: 'waits for data' };
+    const { clusterId, members, instance, status } = peer;
+    const report = await askInstance(peerClient, url, files, timeoutMs);
+    const confirm = () => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
+    const askRevision = () => peerClient.hashKeys(url, 0, clusterId, hashTimeoutMs).then(({ revision }) => revision);
+    return {
+      kind: 'running',
+      url,
+      clusterId,
+      members,
+      instance,
+      hasMajority: report?.hasCaughtUp ?? (await confirm().catch(() => false)),
+      revision: report?.revision ?? (await askRevision().catch(() => undefined)),
+      last: report?.last,
+      objection: objectionTo(files, peer, report),
+      admits: mayAsk && status !== undefined && status.leader === status.id && status.refusesJoinToken !== true,
+    };
+  };
+  return Promise.all((await survey({ peerClient, client, skippedUrls: [], timeoutMs }, urls)).map(describe));
+}
+
+const instanceOf = ({ state, contents }: Copy): Instance =>
+  state.kind === 'restored' ? { origin: 'restored', revision: contents.database?.revision ?? 1 } : contents.instance;
+
+async function askInstance(
+  peerClient: PeerClient,
+  url: string,
+  files: Copy,
+  timeoutMs: number,
+): Promise<InstanceReport | undefined> {
+  const { ids = { clusterId: 0n, memberId: 0n }, samples } = files.contents;
+  const { clusterId, memberId } = ids;
+  const request = encodeInstanceMessage({ clusterId, memberId, instance: instanceOf(files), catchesUp: true, samples });
+  const text = await peerClient.instance?.(url, request, timeoutMs).catch(() => undefined);
+  return text === undefined ? undefined : decodeInstanceReport(text);
+}
+
+/** Returns why nothing proves that a member continues the history of the files. The rules are those of a start. */
+function objectionTo(files: Copy, peer: MemberPeer, report: InstanceReport | undefined): string | undefined {
+  const { ids, committedIndex: appliedIndex, members, last } = files.contents;
+  const [instance, damage] = [instanceOf(files), damageOf(files)];
+  if (ids !== undefined && ids.clusterId !== peer.clusterId)
+    return `it belongs to the cluster ${memberIdText(peer.clusterId)}`;
+  const hasServedIn = (list: typeof members) => hasServed(list.find(({ id }) => id === ids?.memberId));
+  if (files.state.kind === 'restored' && hasServedIn(peer.members)) return 'it has the data from before the restore';
+  const fork = report && findFork({ appliedIndex }, report);
+  const isForced = report?.instance.origin === 'forced' && report.standing === 'removed';
+  const continues = isForced && (instance.id === undefined || report.isSuccessor === true);
+  if (fork !== undefined || (continues && damage?.kind !== 'ahead')) return fork;
+  const objection = objectToReplacement(ids && { clusterId: ids.clusterId, instance }, damage, [peer]);
+  if (objection !== undefined || report === undefined || ids === undefined) return objection;
+  const view = { instance, appliedIndex, hasServed: hasServedIn(members), hasFollowed: (last?.term ?? 0) > 1 };
+  return findOtherHistory(view, report);
+}

@@ -1,0 +1,9 @@
+import { stat } from 'node:fs/promises';
+import type { NodeDiskOptions } from '@quorate/base/node';
+
+/** Returns the owner of a directory if root works in the directory of another user, who must be able to start later. */
+export async function ownerOf(directory: string): Promise<NodeDiskOptions['owner']> {
+  if (process.geteuid?.() !== 0) return undefined;
+  const { uid, gid } = await stat(directory).catch(() => ({ uid: 0, gid: 0 }));
+  return uid === 0 ? undefined : { uid, gid };
+}

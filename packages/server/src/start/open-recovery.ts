@@ -1,0 +1,69 @@
+import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type CleanupStack, type Logger, noMetrics } from '@quorate/base';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { makePeerClient } from '@quorate/rafthttp';
+import { isListening, NodePeerDialer } from '@quorate/rafthttp/node';
+import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
+import { sha1, sha256 } from './digests.ts';
+import { ownerOf } from './directory-owner.ts';
+import { hostResolver } from './host-resolver.ts';
+import { readJoinToken } from './join-token.ts';
+import { openPeerTls } from './open-tls.ts';
+
+const dialTimeoutMs = 2_000;
+
+/** Prepares the recovery of a member on this machine. Closing `cleanup` releases the directory and the connections. */
+export async function openRecovery(
+  { logger, withMembership }: Pick<MemberRecoveryDeps, 'logger' | 'withMembership'>,
+  config: MemberConfig,
+  options: MemberRecoveryOptions,
+  cleanup: CleanupStack,
+): Promise<MemberRecovery> {
+  const clock = new NodeClock();
+  const { root, member } = layoutOf(config.dataDir);
+  const tls = await openTls(logger, config, cleanup);
+  const dialer = cleanup.add(new NodePeerDialer({ dialTimeoutMs, ...(tls && { tls }) }));
+  const deps: MemberRecoveryDeps = {
+    clock,
+    logger,
+    withMembership,
+    sha1,
+    sha256,
+    modifiedMs,
+    disk: new NodeDisk({ owner: (await ownerOf(member)) ?? (await ownerOf(root)) }),
+    random: new NodeRandom(),
+    metrics: noMetrics,
+    resolver: hostResolver,
+    peerClient: makePeerClient({ clock, dialer }),
+    isListening: (url) => isListening(url, dialTimeoutMs),
+    joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
+    // The call that has failed rejects too.
+    onFatal: () => {},
+  };
+  return cleanup.add(new MemberRecovery(deps, config, options));
+}
+
+/** A self-signed certificate must not change the data directory. */
+async function openTls(logger: Logger, config: MemberConfig, cleanup: CleanupStack) {
+  if (!config.peerTls.autoTls) return openPeerTls(logger, config);
+  const dataDir = cleanup.add(await mkdtemp(join(tmpdir(), 'quorate-')), (path) => rm(path, { recursive: true }));
+  return openPeerTls(logger, { ...config, dataDir });
+}
+
+async function modifiedMs({ database, wal }: DataDirectoryLayout): Promise<number | undefined> {
+  const segments = (await readdir(wal).catch(() => [])).filter((name) => name.endsWith('.wal'));
+  const paths = [database, ...segments.map((name) => join(wal, name))];
+  const found = await Promise.all(
+    paths.map((path) =>
+      stat(path).then(
+        ({ mtimeMs }) => [mtimeMs],
+        () => [],
+      ),
+    ),
+  );
+  return found.flat().sort((a, b) => b - a)[0];
+}
