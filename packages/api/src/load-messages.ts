@@ -1,5 +1,5 @@
 /*
- * The messages of Quorate's own service `quorate.Load` (docs/load.md). They are JSON, also in gRPC.
+ * The messages of Quorate's own service `quorate.Load` (docs/spec/load.md#api). They are JSON, also in gRPC.
  */
 
 /** The load that some requests have caused. All numbers are rates for one second. */

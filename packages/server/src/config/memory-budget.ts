@@ -12,7 +12,7 @@ const grpcExtraBytes = 512 * kibibyte;
 const cachedRecordBytes = 2 * kibibyte;
 const connectionBytes = 16 * kibibyte;
 
-/** The sizes of all that takes memory in a member (docs/memory.md). */
+/** The sizes of all that takes memory in a member (docs/spec/overload.md#under-a-memory-limit). */
 export interface MemoryBudget {
   /** It is Infinity without a limit. */
   readonly limitBytes: number;

@@ -46,7 +46,7 @@ interface Interval {
 }
 
 /**
- * Counts the requests that this member receives (docs/load.md). Requests change only the tables of the current
+ * Counts the requests that this member receives (docs/spec/load.md). Requests change only the tables of the current
  * interval. At its end the counter saves the busiest rows, and drops the others to make space for new ones.
  */
 export class LoadCounter implements MemberPart {

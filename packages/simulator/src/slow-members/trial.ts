@@ -16,7 +16,7 @@ const decisionMs = 5_500;
 /** A leader looks for expired leases twice a second. The rest is for the elections and the clocks. */
 const expiryDelayMsMax = 800;
 
-/** Creates one kind of trouble in a healthy cluster, and checks the times that docs/slow-members.md promises. */
+/** Creates one kind of trouble in a healthy cluster, and checks the times that docs/spec/slow-members.md promises. */
 export class Trial implements TrialContext {
   readonly client: TrialClient;
   readonly cluster: SimulatedCluster;

@@ -12,7 +12,7 @@ export interface Chain {
 }
 
 export interface Exceptions {
-  /** The verdict of Quorate, if it differs from that of etcd. docs/differences.md lists each such shape. */
+  /** The verdict of Quorate, if it differs from that of etcd. docs/spec/certificates.md lists each such shape. */
   readonly quorate?: Accepted;
   /** Clients connect to the server by the name localhost, and not by its address. */
   readonly isByName?: true;
