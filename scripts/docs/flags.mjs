@@ -32,8 +32,8 @@ export function memberFlagsPage() {
       has the name of its flag, unless the table says otherwise. A dot in the table stands for a nested key. The note
       "not in the file" means that the configuration file has no key for the flag.`),
     wrap(`A duration is written like \`500ms\` or \`1m30s\`. Commas separate the items of a list. A \`bool\` flag
-      without a value is true. [Running Quorate](../operations.md) has examples and the flags
-      of older versions of etcd.`),
+      without a value is true. [Running Quorate](../operations.md) has examples, and
+      [Upgrades](../upgrades.md#settings-of-etcd-34-to-36) has the flags of older versions of etcd.`),
     ...flagSubjects().flatMap(({ title, flags }) => [
       `## ${title}`,
       table(['flag and variable', 'type', 'default', 'meaning'], flags.map(rowOf)),

@@ -1,4 +1,4 @@
-// Follows the steps of "Return to etcd" in docs/operations.md.
+// Follows the steps of "Return to etcd" in docs/upgrades.md.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -68,7 +68,7 @@ async function checkUsersAndLeases(member: ClusterMember, names: readonly string
 }
 
 async function moveAndReturn(cluster: Cluster, directory: string): Promise<void> {
-  const page = readFileSync(join(repositoryDir, 'docs', 'operations.md'), 'utf8');
+  const page = readFileSync(join(repositoryDir, 'docs', 'upgrades.md'), 'utf8');
   const onPage = (text: string): string => (page.includes(text) ? text : assert.fail(`the page lacks ${text}`));
   const first = cluster.members[0] as ClusterMember;
   const etcdctl = asRoot(first);
