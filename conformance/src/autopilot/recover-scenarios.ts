@@ -50,7 +50,8 @@ const filesOf = (machine: Machine): string[] =>
 
 function giveToService(machine: Machine): void {
   if (machine.hasConfigFile && serviceUser !== undefined)
-    execFileSync('chown', ['-R', String(serviceUser), ...directoriesOf(machine)]);
+    for (const path of directoriesOf(machine).filter((each) => existsSync(each)))
+      execFileSync('chown', ['-R', String(serviceUser), path]);
 }
 
 async function found(site: Site, { hasAutopilot, isService }: Setup, count = 3): Promise<Three> {
@@ -62,7 +63,6 @@ async function found(site: Site, { hasAutopilot, isService }: Setup, count = 3):
   }
   await startAll(machines);
   await putEverywhere(machines, 'real');
-  for (const machine of machines) giveToService(machine);
   return machines as Three;
 }
 
@@ -83,6 +83,7 @@ function putAway(machine: Machine, ending: string, { back = false } = {}): void 
 async function recoverAndStart(machine: Machine, ...flags: readonly string[]): Promise<string> {
   const dataFiles = () => filesOf(machine).filter((path) => /\.wal$|\/db$/.test(path) && lstatSync(path).isFile());
   await machine.kill();
+  giveToService(machine);
   const inodes = dataFiles().map((path) => lstatSync(path).ino);
   const owner = existsSync(machine.dataDir) ? lstatSync(machine.dataDir).uid : undefined;
   const output = await machine.recover(...flags);

@@ -9,7 +9,7 @@ import type { AutopilotClient } from '../protocol.ts';
 import { decideStart, newestOf, type StartDecision, type StartView } from './decide-start.ts';
 import type { Diagnosis, DiagnosisDeps, DiagnosisOptions } from './diagnosis.ts';
 import { findOwnUrls } from './own-urls.ts';
-import { membersOfOwnHistory } from './prove-history.ts';
+import { membersOfOwnHistory, type Provenance } from './prove-history.ts';
 import type { ClusterFlags } from './recognize-cluster.ts';
 import { type Peer, runningOf } from './survey.ts';
 import { WaitingPeer } from './waiting-peer.ts';
@@ -33,6 +33,8 @@ export interface PlaceSearchOptions extends DiagnosisOptions {
   readonly flags: ClusterFlags;
   readonly hasPeerPort: boolean;
   readonly isFounder: boolean;
+  /** The cluster that an operator has chosen with `quorate recover`. It counts like the directory's own. */
+  readonly chosen?: Provenance | undefined;
   /**
    * Tells why the flags cannot found a cluster although they ask for that. They still do for a member that a cluster
    * knows.
@@ -127,7 +129,7 @@ export class PlaceSearch {
     const peers = all.filter((peer) => !isSelf(peer) && !(peer.kind === 'silent' && configured.includes(peer.url)));
     const answered = all.filter(isSelf).map(({ url }) => url);
     const initial = initialUrls.filter((url) => !peers.some((peer) => peer.url === url));
-    const own = await readInstanceRecord(deps.disk, layout);
+    const own = (await readInstanceRecord(deps.disk, layout)) ?? options.chosen;
     const listed = newestOf(membersOfOwnHistory(own, runningOf(peers)))?.members ?? [];
     const ownUrls = findOwnUrls(flags.name, { answered, advertised, initial, requested }, listed);
     // A repair that a crash has interrupted may leave no other sign of the cluster.

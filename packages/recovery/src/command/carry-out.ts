@@ -97,8 +97,7 @@ async function takeSeat(steps: RecoverySteps, replacement: Replacement, ownUrls:
     });
   }
   assert(member !== undefined, 'the cluster has added the member');
-  const instance = cluster.instance?.id === undefined ? undefined : cluster.instance;
-  return { clusterId: cluster.clusterId, memberId: member.id, instance, members: [...rest, member], promotes };
+  return { memberId: member.id, members: [...rest, member], promotes };
 }
 
 /** Everything else was set aside, so these files are from an interrupted copy, whose source still exists. */

@@ -168,7 +168,8 @@ function rejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
       `The cluster has a member ${name} at ${namesake.peerUrls}. Correct the flags, or run "quorate ctl member remove ${memberIdText(namesake.id)}".`,
     );
   }
-  const join = { peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };
+  const instance = group.find((one) => one.instance?.id !== undefined)?.instance;
+  const join = { clusterId: cluster.clusterId, instance, peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };
   const base = { kind: 'plan', work: { kind: 'rejoin', join }, losses: lossesOfRejoin(own, group) } as const;
   const aside = own.state.kind === 'empty' ? '' : 'set the files of this member aside, and ';
   const where = `the cluster at ${cluster.url}`;

@@ -5,9 +5,7 @@ import { type DataDirectoryLayout, type Instance, writeFileDurably } from '@quor
 
 /** The place that a cluster has given to a member without data. */
 export interface Seat {
-  readonly clusterId: bigint;
   readonly memberId: bigint;
-  readonly instance?: Instance | undefined;
   readonly members: readonly MemberInfo[];
   /** The member is a learner that becomes a voter when it has the data. */
   readonly promotes: boolean;
@@ -15,6 +13,9 @@ export interface Seat {
 
 /** Tells the next start which cluster to join. Without a seat, the autopilot asks the leader for one. */
 export interface Join {
+  readonly clusterId: bigint;
+  /** It is undefined if the cluster has no instance id. */
+  readonly instance?: Instance | undefined;
   readonly peerUrls: readonly string[];
   readonly seat?: Seat | undefined;
 }

@@ -1,6 +1,6 @@
 import { type ClusterFlags, type Identity, MemberStart } from '@quorate/autopilot';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { type DirectoryState, hasLog } from '@quorate/recovery';
+import { hasLog, type Join } from '@quorate/recovery';
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
 import type { AutopilotConfig } from '../config/autopilot-config.ts';
@@ -30,7 +30,8 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
   if (given.autopilot === undefined) return Member.open(deps, given);
   const state = await inspectMemberDirectory(deps, given);
   checkForceHasData(state, given);
-  const autopilot = withJoin(given.autopilot, state);
+  const join = 'join' in state ? state.join : undefined;
+  const autopilot = withJoin(given.autopilot, join);
   const config = { ...given, autopilot };
   const { name, forceNewCluster } = config;
   const layout = layoutOf(config.dataDir, config.walDir);
@@ -56,6 +57,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
       ...autopilotOptions(config),
       layout,
       isFounder,
+      chosen: join?.instance && { clusterId: join.clusterId, instance: join.instance },
       flagsError,
       forceNewCluster,
       flags: clusterFlagsOf(deps, config),
@@ -100,8 +102,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
 }
 
 /** A recovery leaves the peer URLs of the cluster in the directory. They count like those of `--join`. */
-function withJoin(autopilot: AutopilotConfig, state: DirectoryState): AutopilotConfig {
-  const join = 'join' in state ? state.join : undefined;
+function withJoin(autopilot: AutopilotConfig, join: Join | undefined): AutopilotConfig {
   if (join === undefined) return autopilot;
   return { ...autopilot, joinUrls: [...autopilot.joinUrls, ...join.peerUrls], onlyJoins: true };
 }

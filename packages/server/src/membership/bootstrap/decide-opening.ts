@@ -40,7 +40,8 @@ export function checkForceHasData(state: DirectoryState, config: MemberConfig): 
 /** Returns the identity that a recovery has got from the cluster. */
 export function firstStartOfSeat(join: Join | undefined): FirstStart | undefined {
   if (join?.seat === undefined) return undefined;
-  const { memberId, clusterId, instance, members } = join.seat;
+  const { clusterId, instance } = join;
+  const { memberId, members } = join.seat;
   return {
     memberId,
     clusterId,

@@ -82,7 +82,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
     appliedIndex: Number(fields.appliedIndex),
     revision: Number(fields.revision),
     objects: fields.objects === true,
-    last: typeof index === 'number' && typeof term === 'number' ? { index, term } : undefined,
-    isSuccessor: fields.isSuccessor === true,
+    ...(typeof index === 'number' && typeof term === 'number' && { last: { index, term } }),
+    ...(fields.isSuccessor === true && { isSuccessor: true }),
   };
 }
