@@ -26,6 +26,7 @@ const longTests = [
   'playground/model/functions',
   'raft/testing/cluster/cluster-',
   'replica/node/simulate-machine',
+  'server/recovery/member-recovery',
   'simulator/autopilot-model/',
   'simulator/checkers/check-history',
   'simulator/crash-points',

@@ -149,6 +149,7 @@ async function loseMember(
   assert.notEqual(await idOf(first), formerId);
   await first.stop();
   assert.match(await first.recover(), /Nothing to recover/);
+  assert.match(await first.recover('--replace', '--dry-run'), /Plan: set the files of this member aside/);
   await startAll(machines);
 }
 

@@ -22,6 +22,7 @@ const flags = [
     'strings',
     'other data directories to show beside that of the member; here and in --keep, DATA-DIR+WAL-DIR names a separate log',
   ),
+  flag('replace', 'bool', 'lets the member rejoin its cluster although its files seem usable'),
   flag('unit', 'string', "takes the member's settings from this systemd unit, a name or a file"),
   flag('environment-file', 'string', "takes the member's variables from this file, such as /etc/default/quorate"),
   flag('endpoints', 'strings', 'the client addresses of the other members, if their advertised URLs do not work here'),

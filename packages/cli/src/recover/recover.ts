@@ -22,8 +22,11 @@ export async function recover(invocation: Invocation): Promise<void> {
   const options: MemberRecoveryOptions = {
     keep: flags.isSet('keep') ? choiceOf(flags.text('keep')) : undefined,
     compared: flags.list('compare').map(pathsOf),
+    replaces: flags.isOn('replace'),
     isDryRun: flags.isOn('dry-run'),
   };
+  if (options.replaces === true && options.keep !== undefined && options.keep.kind !== 'cluster')
+    throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');
   const { config, source } = await readMemberSettings(invocation);
   const say = (...lines: readonly string[]): void =>
     void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);

@@ -65,6 +65,8 @@ export interface Findings {
   /** The directories with files that were set aside earlier. */
   readonly earlierCopies: readonly string[];
   readonly choice: Choice | undefined;
+  /** The member rejoins even if its files seem usable. */
+  readonly replaces: boolean;
   readonly others: readonly OtherMember[];
 }
 

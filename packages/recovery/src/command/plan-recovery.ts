@@ -67,7 +67,7 @@ export function planRecovery(findings: Findings): Verdict {
   const group = withData(others).filter((one) => isSameCluster(one, named));
   if (!isAlive(group))
     return refused(`The cluster at ${choice.url} has no majority. Recover its newest member first, and start it.`);
-  return isMemberOf(own, group)
+  return isMemberOf(findings, group)
     ? needless(`This member belongs to that cluster. ${startText}`)
     : rejoin(findings, group);
 }
@@ -85,9 +85,10 @@ function planWithoutChoice(findings: Findings): Verdict {
   if (isDivided || (related.length < running.length && !isAlive(related)))
     return askForChoice(findings, 'There may be two histories, and only you know which one is right.');
   if (isAlive(related)) {
-    if (!isMemberOf(own, related)) return rejoin(findings, related);
+    if (!isMemberOf(findings, related)) return rejoin(findings, related);
     return needless(`The cluster has a majority, and this member belongs to it. ${startText}`);
   }
+  if (findings.replaces) return refused('--replace needs a cluster with a majority, and none responds.');
   if (state.kind === 'empty') {
     return refused(
       `${own.layout.root} has no data, and no cluster with a majority responds. Check the flags and the mount of the directory. ` +
@@ -109,7 +110,7 @@ function askForChoice({ own, compared, others }: Findings, reason: string): Verd
   const clusters = withData(others).filter((one, i, all) => all.findIndex((each) => isSameCluster(one, each)) === i);
   const choices = [
     ...copies.map(({ layout }) => `${keepFlag(layout.root)} continues with that directory`),
-    ...clusters.map(({ url }) => `${keepFlag(url)} joins that cluster`),
+    ...clusters.map(({ url, revision }) => `${keepFlag(url)} joins that cluster${revision === 1 ? ', which has no keys' : ''}`),
     '--keep=FILE restores a saved snapshot',
   ];
   return refused([`${reason} Repeat the command with one of these flags:`, ...choices].join('\n  '));
@@ -144,8 +145,9 @@ const ownMemberOf = ({ contents }: Copy): MemberInfo | undefined =>
 const isListed = (copy: Copy): boolean => copy.contents.members.length === 0 || ownMemberOf(copy) !== undefined;
 
 /** Tells whether the member only has to start to be part of this cluster. */
-function isMemberOf(own: Copy, group: readonly RunningMember[]): boolean {
+function isMemberOf({ own, replaces }: Findings, group: readonly RunningMember[]): boolean {
   const { state, contents } = own;
+  if (replaces) return false;
   if (state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
   if (group.some(({ objection }) => objection !== undefined)) return false;
   const id = state.kind === 'empty' ? state.join?.seat?.memberId : contents.ids?.memberId;
@@ -170,11 +172,12 @@ function rejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
   }
   const instance = group.find((one) => one.instance?.id !== undefined)?.instance;
   const join = { clusterId: cluster.clusterId, instance, peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };
-  const base = { kind: 'plan', work: { kind: 'rejoin', join }, losses: lossesOfRejoin(own, group) } as const;
+  const base = { kind: 'plan', work: { kind: 'rejoin', join }, losses: lossesOfRejoin(findings, group) } as const;
   const aside = own.state.kind === 'empty' ? '' : 'set the files of this member aside, and ';
   const where = `the cluster at ${cluster.url}`;
   const wasLearner = (former ?? ownMemberOf(own))?.isLearner === true;
-  if (group.some(({ admits }) => admits))
+  // The autopilot would promote a learner.
+  if (!wasLearner && group.some(({ admits }) => admits))
     return { ...base, summary: `${aside}let the autopilot join ${where} at the next start`, next: startText };
   const added = former === undefined || isStarted(former) ? undefined : former;
   const learners = rest.filter(({ isLearner }) => isLearner);
@@ -210,15 +213,16 @@ function rejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
   return { ...base, summary: `${aside}${how} ${where}${role}`, next: startText, replacement };
 }
 
-function lossesOfRejoin(own: Copy, group: readonly RunningMember[]): string[] {
+function lossesOfRejoin({ own, replaces }: Findings, group: readonly RunningMember[]): string[] {
   if (own.state.kind === 'empty')
     return [
       'The files of this member become useless if they are only elsewhere, such as on a volume that is not mounted.',
     ];
   const isKnown = group.every(({ objection }) => objection === undefined);
   const isFormer = newestOf(group)?.members.some(({ id }) => id === own.contents.ids?.memberId) !== true;
-  if (isKnown && !isFormer) return [];
-  return ['The cluster does not get keys that only this directory has. They stay in the files that are set aside.'];
+  if (isKnown && !isFormer && !replaces) return [];
+  const emptiness = newestOf(group)?.revision === 1 ? ['That cluster has no keys.'] : [];
+  return [...emptiness, 'The cluster does not get keys that only this directory has. They stay in the files that are set aside.'];
 }
 
 /** Plans to continue with the files of a directory, as much of them as is usable. */

@@ -54,6 +54,8 @@ export interface MemberRecoveryOptions {
       ))
     | undefined;
   readonly compared?: readonly DirectoryPaths[];
+  /** The member rejoins even if its files seem usable. */
+  readonly replaces?: boolean;
   readonly isDryRun?: boolean;
 }
 
@@ -107,7 +109,7 @@ export class MemberRecovery {
     const names = new Map(
       [...initialCluster].flatMap(([each, peerUrls]) => peerUrls.map((url) => [url, each] as const)),
     );
-    return { ...this.files, name, ownUrls, advertisedUrls: advertised, names, learnersMax, others };
+    return { ...this.files, name, ownUrls, advertisedUrls: advertised, names, learnersMax, others, replaces: this.options.replaces === true };
   }
 
   /** @returns the directory with the files that were set aside, if there is one */

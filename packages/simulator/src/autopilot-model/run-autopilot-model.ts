@@ -10,7 +10,7 @@ import { DataFaults, marker } from './data-faults.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
 import { SecondClusters } from './second-clusters.ts';
 
-const limitMs = 240_000;
+const limitMs = 320_000;
 const operationCount = 3;
 const votersMax = 5;
 
@@ -102,6 +102,7 @@ class AutopilotModel {
     if (piloted.members.length >= 3) await faults.takeImage(pick(random, piloted.members));
     await piloted.settle();
     for (let i = 0; i < operationCount; i++) await this.operate();
+    if (chance(random, 0.4)) await this.recover();
     piloted.isCalm = true;
     await writing;
     for (const { disk } of piloted.members) disk.plannedFaults.length = 0;
@@ -131,6 +132,16 @@ class AutopilotModel {
     piloted.cluster.trace.add('operator', name);
     await run();
     piloted.check(name, true, '');
+  }
+
+  /** It comes last, because a restored cluster no longer has the ids of the flags. */
+  private async recover(): Promise<void> {
+    const { piloted, others } = this;
+    const kind = pick(piloted.random, ['member', 'snapshot', ...(piloted.members.length < 3 ? [] : ['one' as const])] as const);
+    this.operation = `recover ${kind}`;
+    piloted.cluster.trace.add('operator', this.operation);
+    await (kind === 'one' ? others.recoverOne() : others.recoverAll(kind));
+    piloted.check(this.operation, true, '');
   }
 
   private secondOperations(): Record<string, () => Promise<void>> {

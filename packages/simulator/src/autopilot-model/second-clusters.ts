@@ -1,11 +1,12 @@
 import { concatBytes, nextBelow } from '@quorate/base';
 import { between, chance, pick, SimulatedClock, type SimulatedDisk, sourceOf } from '@quorate/simulated-io';
-import { instancePath, layoutOf, readInstanceRecord, writeInstanceRecord } from '@quorate/storage';
+import { instancePath, layoutOf, readInstanceRecord, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';
 import { rotHeader } from './data-faults.ts';
 import { History } from './history.ts';
 import { electionMs, type PilotedCluster } from './piloted-cluster.ts';
+import { runRecover } from './run-recover.ts';
 
 const layoutOfNode = ({ name }: SimulatedNode) => layoutOf(`${name}.etcd`);
 /** A member that would act in another cluster does so within this time. */
@@ -94,6 +95,46 @@ export class SecondClusters {
     }
     await this.settle();
     for (const node of volumes.keys()) node.flags = node.flags.slice(0, -1);
+  }
+
+  /** The cluster continues from one member, or from a snapshot, with one `quorate recover` on each machine. */
+  async recoverAll(from: 'member' | 'snapshot'): Promise<void> {
+    const { piloted } = this;
+    const { cluster, members, random } = piloted;
+    const [restored, bytes] = from === 'snapshot' ? await this.saveSnapshot() : [];
+    const [saved, source] = await this.catchUpOne();
+    for (const node of members) piloted.stop(node);
+    const history = restored ?? new History('the recovered cluster', [], saved);
+    if (bytes !== undefined) await writeFileDurably(source.disk.disk, 'saved.db', bytes);
+    await runRecover(piloted, source, { keep: bytes && { kind: 'snapshot', text: 'saved.db', path: 'saved.db' } });
+    piloted.assign(source, history);
+    piloted.continueWith(history, piloted.founders);
+    cluster.startNode(source);
+    for (const node of members.filter((other) => other !== source)) {
+      if (chance(random, 0.3)) piloted.replaceVolume(node, history);
+      else if (chance(random, 0.3)) rotHeader(node);
+      await runRecover(piloted, node, { keep: { kind: 'cluster', text: source.url, url: source.url } });
+      piloted.assign(node, history);
+      if (chance(random, 0.3)) piloted.crashAtDisk(node, 80);
+      cluster.startNode(node);
+      await piloted.until(() => node.isServing);
+    }
+    await this.settle();
+  }
+
+  /** The operator replaces a damaged member of a working cluster before its autopilot can. */
+  async recoverOne(): Promise<void> {
+    const { piloted } = this;
+    const node = pick(piloted.random, piloted.members);
+    piloted.stop(node);
+    rotHeader(node);
+    void piloted.disturb();
+    // The flags of the first member of a grown cluster name no other member.
+    const { url } = pick(piloted.random, piloted.members.filter((other) => other !== node));
+    await runRecover(piloted, node, { keep: { kind: 'cluster', text: url, url } });
+    if (chance(piloted.random, 0.3)) piloted.crashAtDisk(node, 80);
+    piloted.cluster.startNode(node);
+    await this.settle();
   }
 
   /**

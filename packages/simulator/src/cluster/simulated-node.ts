@@ -136,6 +136,10 @@ export class SimulatedNode implements ProcessScheduler {
     return `http://localhost:${12_000 + this.index}`;
   }
 
+  get clientUrl(): string {
+    return `http://localhost:${13_000 + this.index}`;
+  }
+
   get isAlive(): boolean {
     return this.isUp;
   }
@@ -208,39 +212,54 @@ export class SimulatedNode implements ProcessScheduler {
 
   /** Starts a process with the member whose data is on the disk, or with a new one. */
   start(): void {
-    if (this.isUp) return;
+    if (!this.isUp) this.beginProcess((processNumber) => this.runMember(processNumber));
+  }
+
+  /** Runs another program on the stopped node. Resolves when its process has ended, perhaps by a crash. */
+  runTool(tool: (deps: MemberDeps, config: MemberConfig) => Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      this.onDown(resolve);
+      this.beginProcess(async (processNumber) => {
+        await tool(this.depsOf(processNumber), this.config());
+        if (this.isCurrentProcess(processNumber))
+          this.endProcess({ kind: 'stopped', text: 'the tool has ended', isExpected: true });
+      });
+    });
+  }
+
+  private beginProcess(run: (processNumber: number) => Promise<void>): void {
     this.startCount++;
     this.isUp = true;
     this.isExpected = false;
     this.upSinceMs = this.scheduler.nowMs;
     this.deps.trace.add(this.name, `start ${this.startCount}`);
     const { processNumber } = this;
-    this.runMember(processNumber).catch((error: unknown) => this.memberFailed(processNumber, error));
+    run(processNumber).catch((error: unknown) => this.memberFailed(processNumber, error));
+  }
+
+  private depsOf(processNumber: number): MemberDeps {
+    const clock = new SimulatedClock(this, this.skew);
+    const random = sourceOf(this.deps.seed, `member ${this.name} ${processNumber}`);
+    return {
+      ...this.deps.memberDepsOf(this, clock, random),
+      clock,
+      random,
+      logger: this.loggerOf(processNumber),
+      metrics: new MetricsRegistry(),
+      disk: this.disk.disk,
+      joinToken: this.joinToken,
+      onFatal: (error) => this.memberFailed(processNumber, error),
+    };
   }
 
   private async runMember(processNumber: number): Promise<void> {
-    const { trace, seed, memberDepsOf } = this.deps;
-    const clock = new SimulatedClock(this, this.skew);
-    const random = sourceOf(seed, `member ${this.name} ${processNumber}`);
-    const logger = this.loggerOf(processNumber);
-    const metrics = new MetricsRegistry();
-    const member = await openPilotedMember(
-      {
-        ...memberDepsOf(this, clock, random),
-        clock,
-        random,
-        logger,
-        metrics,
-        disk: this.disk.disk,
-        joinToken: this.joinToken,
-        serveWaiting: (source) => {
-          if (this.isCurrentProcess(processNumber)) this.waiting = source;
-        },
-        checkWanted: () => {},
-        onFatal: (error) => this.memberFailed(processNumber, error),
-      },
-      this.config(),
-    );
+    const { trace } = this.deps;
+    const deps = this.depsOf(processNumber);
+    const { clock, logger, metrics } = deps;
+    const serveWaiting = (source: WaitingPeerSource) => {
+      if (this.isCurrentProcess(processNumber)) this.waiting = source;
+    };
+    const member = await openPilotedMember({ ...deps, serveWaiting, checkWanted: () => {} }, this.config());
     if (!this.isCurrentProcess(processNumber)) return;
     const grpc = createGrpcServer({ clock, logger }, { streamHighWaterBytes });
     member.serveOn(grpc);
@@ -261,7 +280,7 @@ export class SimulatedNode implements ProcessScheduler {
       parseArguments([
         `--name=${this.name}`,
         `--initial-advertise-peer-urls=${this.url}`,
-        `--advertise-client-urls=http://localhost:${13_000 + this.index}`,
+        `--advertise-client-urls=${this.clientUrl}`,
         ...this.flags,
       ]),
     );

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { recoverAdvice } from '@quorate/recovery';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { OtherHistories, type OtherHistoriesDeps, type OtherMember } from './other-histories.ts';
@@ -13,14 +14,13 @@ function adviceAt(ownRevision: number, revision: number): unknown {
     clock: new ManualClock(),
     logger: { ...silentLogger, warn },
     metrics: noMetrics,
-    adviceFor: () => 'choose',
   };
   const instance = { id: 'a' } as OtherMember['instance'];
   new OtherHistories(deps).update([{ url: 'u', instance, revision } as OtherMember], instance, ownRevision);
   return advice;
 }
 
-test('the only member with keys is never advised to give them up', () => {
-  assert.match(String(adviceAt(4, 1)), /^The others have no keys\. To continue with the history of this member/);
-  assert.deepEqual([adviceAt(1, 4), adviceAt(4, 2)], ['choose', 'choose']);
+test('the only member with keys is told that the others have none', () => {
+  assert.match(String(adviceAt(4, 1)), /^The others have no keys\. /);
+  assert.deepEqual([adviceAt(1, 4), adviceAt(4, 2)], [recoverAdvice.choose, recoverAdvice.choose]);
 });

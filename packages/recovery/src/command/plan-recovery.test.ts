@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MemberInfo } from '@quorate/api';
+import { layoutOf } from '@quorate/storage';
+import type { DatabaseOverview } from '../directory/database-overview.ts';
+import type { Contents } from '../directory/read-contents.ts';
+import type { Copy, Findings, OtherMember, RunningMember } from './findings.ts';
+import { planRecovery } from './plan-recovery.ts';
+
+const urlOf = (id: number): string => `http://m${id}:2380`;
+const member = (id: number, more: Partial<MemberInfo> = {}): MemberInfo => ({
+  id: BigInt(id),
+  name: `m${id}`,
+  peerUrls: [urlOf(id)],
+  clientUrls: [`c${id}`],
+  isLearner: false,
+  ...more,
+});
+const listOf = (count: number) => Array.from({ length: count }, (_, i) => member(i + 1));
+
+function copy(contents: Partial<Contents> = {}, state: Copy['state'] = { kind: 'complete' }): Copy {
+  const usual: Contents = {
+    ids: { clusterId: 7n, memberId: 1n },
+    instance: { origin: 'founded', id: 'a' },
+    database: { revision: 5, appliedTerm: 2 } as DatabaseOverview,
+    last: { index: 10, term: 2 },
+    committedIndex: 10,
+    samples: [],
+    hasWrites: true,
+    hasWholeLog: false,
+    mayLackEntries: false,
+    members: listOf(5),
+    peerUrls: [],
+  };
+  return { layout: layoutOf('/data'), state, contents: { ...usual, ...contents } };
+}
+
+const running = (id: number, more: Partial<RunningMember> = {}): RunningMember => ({
+  kind: 'running',
+  url: urlOf(id),
+  clusterId: 7n,
+  members: listOf(5),
+  hasMajority: false,
+  admits: false,
+  ...more,
+});
+const gone = (id: number): OtherMember => ({ kind: 'gone', url: urlOf(id), problem: '' });
+const damaged = copy({ damage: { kind: 'unusable', place: 'database', text: 'bad' }, database: undefined, members: [] });
+
+function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {
+  const ownUrls = [urlOf(1)];
+  const flags = { name: 'm1', ownUrls, advertisedUrls: ownUrls, names: new Map(), learnersMax: 1, replaces: false };
+  const verdict = planRecovery({ ...flags, own, others, compared: [], earlierCopies: [], choice: undefined, ...more });
+  const text = verdict.kind === 'plan' ? [verdict.summary, ...verdict.losses].join('\n') : verdict.reason;
+  return { ...verdict, text: `${verdict.kind}: ${text}` };
+}
+
+test('a member continues alone only if no log that responds is newer, by the rule of elections', () => {
+  const beside = (other: Partial<RunningMember>) => plan(copy(), [running(2, other), gone(3)]).text;
+  for (const other of [{ last: { index: 11, term: 2 } }, { last: { index: 9, term: 3 } }, { revision: 6 }])
+    assert.match(beside(other), /^refused: m2 has newer data/);
+  for (const other of [{ last: { index: 10, term: 2 } }, { last: { index: 12, term: 1 } }, { revision: 5 }])
+    assert.match(beside(other), /^plan: continue with the data in \/data.*only m3 has/s);
+});
+
+test('a majority counts if it is confirmed or responds, but not with members that have no data', () => {
+  assert.match(plan(copy(), [running(2, { hasMajority: true })]).text, /^needless/);
+  assert.match(plan(copy(), [running(2), running(3)]).text, /^needless/);
+  assert.match(plan(copy(), [running(2), running(3, { members: [] })]).text, /^plan: continue/);
+  assert.match(plan(damaged, [running(2), running(3)]).text, /^refused: This member cannot start/);
+  assert.match(plan(damaged, [running(2), running(3), running(4)]).text, /^plan: .*replace its id 1/);
+});
+
+test('--replace never makes a cluster of its own', () => {
+  assert.match(plan(copy(), [gone(2)], { replaces: true }).text, /^refused/);
+  assert.match(plan(copy(), [running(2, { hasMajority: true })], { replaces: true }).text, /replace its id 1/);
+});
+
+test('a learner stays a learner, and a voter joins as a voter only where the others keep their majority', () => {
+  const replacementIn = (...members: MemberInfo[]) => {
+    const verdict = plan(damaged, [running(2, { hasMajority: true, members })]);
+    return verdict.kind === 'plan' ? [verdict.replacement?.isLearner, verdict.replacement?.promotes] : verdict.kind;
+  };
+  const learner = member(9, { isLearner: true });
+  assert.deepEqual(replacementIn(member(1), member(2), member(3)), [true, true]);
+  assert.deepEqual(replacementIn(member(1, { isLearner: true }), member(2)), [true, false]);
+  assert.deepEqual(replacementIn(member(1), member(2), member(3), learner), [false, false]);
+  assert.equal(replacementIn(member(2), learner), 'refused');
+});
+
+test('files give way to another history only by choice, and the plan says if that history has no keys', () => {
+  const others = [running(2, { hasMajority: true, revision: 1, objection: 'another instance' })];
+  assert.match(plan(copy(), others).text, /^refused: There may be two histories.*joins that cluster, which has no keys/s);
+  const choice = { kind: 'cluster', text: urlOf(2), url: urlOf(2) } as const;
+  assert.match(plan(copy(), others, { choice }).text, /^plan: set the files.*That cluster has no keys/s);
+});
+
+test('an old copy does not take the place of a member whose cluster lives', () => {
+  const choice = { kind: 'directory', text: '/old', copy: { ...copy(), layout: layoutOf('/old') } } as const;
+  assert.match(plan(copy(), [running(2, { hasMajority: true })], { choice }).text, /^refused: The cluster of that/);
+});
+
+test('the flags of another member, or a running member, stop the command', () => {
+  assert.match(plan(copy({ ids: { clusterId: 7n, memberId: 2n } }), [gone(2)]).text, /has the data of m2/);
+  assert.match(plan(copy(), [running(1)]).text, /^refused: This member still runs/);
+});
