@@ -1,7 +1,8 @@
-export { carryOut, type RecoverySteps } from './command/carry-out.ts';
+export { canResume, carryOut, type RecoverySteps } from './command/carry-out.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
-export { type Plan, planRecovery, type Verdict } from './command/plan-recovery.ts';
+export { planRecovery } from './command/plan-recovery.ts';
+export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkDatabase, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
 export { type DatabaseOverview, describeDatabase } from './directory/database-overview.ts';

@@ -27,7 +27,14 @@ export async function recover(invocation: Invocation): Promise<void> {
   };
   if (options.replaces === true && options.keep !== undefined && options.keep.kind !== 'cluster')
     throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');
+  // A unit may change the working directory.
+  for (const name of ['cacert', 'cert', 'key', 'password-file'])
+    if (flags.text(name) !== '') flags.set(name, resolve(flags.text(name)));
   const { config, source } = await readMemberSettings(invocation);
+  if (config.forceNewCluster)
+    throw badArguments(
+      "remove force-new-cluster from the member's settings: each start with it removes the other members",
+    );
   const say = (...lines: readonly string[]): void =>
     void program.stdout.write(`${lines.flatMap((line) => line.split('\n').map(printable)).join('\n')}\n`);
   if (source !== undefined) say(`The settings are from ${source}.`);
@@ -89,8 +96,12 @@ function choiceOf(text: string): MemberRecoveryOptions['keep'] {
       throw badArguments(`--keep: ${(error as Error).message}`);
     }
   }
+  const found = statSync(text, { throwIfNoEntry: false });
+  if (found === undefined && /:\d+$/.test(text))
+    throw badArguments('a peer URL in --keep begins with http:// or https://');
+  if (found?.isDirectory() === false || (found === undefined && !text.includes('+')))
+    return { kind: 'snapshot', text: resolve(text), path: resolve(text) };
   const { path, walPath } = pathsOf(text);
-  if (!statSync(path).isDirectory()) return { kind: 'snapshot', text: path, path };
   return { kind: 'directory', text: walPath === undefined ? path : `${path}+${walPath}`, path, walPath };
 }
 
@@ -98,7 +109,7 @@ function pathsOf(text: string): DirectoryPaths {
   const parts = existsSync(text) ? [text] : text.split('+');
   const missing = parts.find((part) => !existsSync(part));
   if (missing !== undefined || parts.length > 2)
-    throw badArguments(`${JSON.stringify(missing ?? text)} does not exist. A peer URL begins with http:// or https://`);
+    throw badArguments(`${JSON.stringify(missing ?? text)} does not exist`);
   const [path, walPath] = parts.map((part) => resolve(part));
   return { path: path as string, walPath };
 }

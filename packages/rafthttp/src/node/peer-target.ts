@@ -25,6 +25,9 @@ export function peerTarget(url: string): PeerTarget {
   return { isSecure: protocol === 'https:', address: port === '' ? { host } : { host, port }, authority };
 }
 
+const portOf = ({ port }: { readonly port?: string }, isSecure: boolean): number =>
+  Number(port ?? (isSecure ? 443 : 80));
+
 /** Sets the options of a new socket, and calls `fail` if it does not connect in time. */
 export function prepareSocket(
   socket: Socket,
@@ -74,7 +77,7 @@ function openSocket({ isSecure, address }: PeerTarget, onread: OnReadOpts, tls: 
     return isSecure ? connectSecurely({ ...where, ...secureOptions(tls) }) : connect(where);
   }
   const { host } = address;
-  const where = { host, port: Number(address.port ?? (isSecure ? 443 : 80)), onread };
+  const where = { host, port: portOf(address, isSecure), onread };
   if (!isSecure) return connect(where);
   // A name goes into the handshake, an address does not (RFC 6066).
   const name = isIP(host) === 0 ? { servername: host } : {};
@@ -94,17 +97,17 @@ export function requestHead({ authority }: PeerTarget, { method, path, headers, 
   return `${head}\r\n`;
 }
 
-/** Tells whether a process accepts connections at a peer URL. */
-export function isListening(url: string, timeoutMs: number): Promise<boolean> {
+/** Tells what happens to a new connection to a peer URL. It makes no TLS handshake. */
+export function probePeer(url: string, timeoutMs: number): Promise<'accepted' | 'refused' | 'failed'> {
   return new Promise((resolve) => {
-    const { address } = peerTarget(url);
+    const { address, isSecure } = peerTarget(url);
     const socket =
-      'socketPath' in address ? connect(address.socketPath) : connect(Number(address.port ?? 0), address.host);
+      'socketPath' in address ? connect(address.socketPath) : connect(portOf(address, isSecure), address.host);
     prepareSocket(socket, false, timeoutMs, (error) => socket.destroy(error));
-    socket.on('error', () => resolve(false));
+    socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED' ? 'refused' : 'failed'));
     socket.on('connect', () => {
       socket.destroy();
-      resolve(true);
+      resolve('accepted');
     });
   });
 }

@@ -1,13 +1,12 @@
 import type { MemberInfo } from '@quorate/api';
 import { assert, type Disk } from '@quorate/base';
-import { LogStatusFile } from '@quorate/replica/core';
 import { copyFile, type DataDirectoryLayout, instanceFileName, touchDirectory } from '@quorate/storage';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
-import { type Progress, RecoveryFile, type Seat, type Source, type Work } from '../directory/recovery-file.ts';
+import { type Progress, RecoveryFile, type Seat, type Work } from '../directory/recovery-file.ts';
 import { RepairJournal } from '../directory/repair-journal.ts';
-import { layoutOfCopy, recordNames, removeFiles, setAside, unusedTime } from '../directory/set-aside.ts';
+import { hasFiles, layoutAfterMove, layoutOfCopy, setAside, unusedTime } from '../directory/set-aside.ts';
 import type { Findings } from './findings.ts';
-import type { Plan, Replacement } from './plan-recovery.ts';
+import type { Plan, Replacement } from './verdict.ts';
 
 /** Changes the members of a running cluster, as a client. */
 interface Membership {
@@ -22,10 +21,10 @@ export interface RecoverySteps {
     cluster: { readonly clusterId: bigint; readonly clientUrls: readonly string[] },
     use: (membership: Membership) => Promise<void>,
   ) => Promise<void>;
-  /** Removes all other members from the files in the directory. */
-  force(): Promise<void>;
+  /** Removes all other members from the files in the directory. With `peerUrls`, the member gets these URLs. */
+  force(peerUrls: readonly string[] | undefined): Promise<void>;
   /** Makes the database in the directory that of a new cluster of this member, and writes its log. */
-  beginCluster(): Promise<void>;
+  beginCluster(revisionBump: number): Promise<void>;
 }
 
 /**
@@ -45,45 +44,45 @@ export async function carryOut(
   const seat = plan.replacement && (await takeSeat(deps, plan.replacement, findings.advertisedUrls));
   const work: Work =
     plan.work.kind === 'rejoin' && seat ? { ...plan.work, join: { ...plan.work.join, seat } } : plan.work;
-  const progress: Progress = plan.progress ?? {
-    work,
-    keep: findings.choice?.text,
-    timeMs: await unusedTime(disk, layout, clock.wallMs()),
-    isSetAside: false,
-  };
+  const newTime = () => unusedTime(disk, layout, clock.wallMs());
+  const progress = plan.progress ?? { work, keep: findings.choice?.text, timeMs: await newTime(), isSetAside: false };
   await file.save({ ...progress, kind: 'working' });
-  if (!progress.isSetAside && (work.kind === 'rejoin' || work.source !== undefined)) {
-    await setAside(disk, layout, progress.timeMs);
+  if (work.kind === 'rejoin' || work.source !== undefined) {
+    if (!progress.isSetAside) await setAside(disk, layout, progress.timeMs);
     await file.save({ ...progress, kind: 'working', isSetAside: true });
+    // These files are usually an unfinished copy, but somebody may have put others there since.
+    if (await hasFiles(disk, layout)) await setAside(disk, layout, await newTime());
+  }
+  if (work.kind === 'rejoin') await file.save({ kind: 'joining', ...work.join });
+  else {
+    await install(
+      deps,
+      layout,
+      work,
+      work.source && (await layoutAfterMove(disk, layout, progress.timeMs, work.source)),
+    );
+    await file.remove();
   }
   const aside = await layoutOfCopy(disk, layout, progress.timeMs);
-  const filesOf = (source: Source) => (source === 'own' ? aside : source);
-  switch (work.kind) {
-    case 'rejoin':
-      await file.save({ kind: 'joining', ...work.join });
-      break;
-    case 'continue':
-      if (work.source !== undefined) await copyMember(disk, filesOf(work.source), layout, work.rebuilds);
-      await removeMarks(deps, layout);
-      if (work.forces) await deps.force();
-      await file.remove();
-      break;
-    case 'restore': {
-      const { source } = work;
-      await removeUnfinishedCopy(disk, layout);
-      const isSaved = source !== 'own' && 'snapshotPath' in source;
-      await copyFile(disk, isSaved ? source.snapshotPath : filesOf(source).database, layout.database, {
-        isDatabase: true,
-      });
-      await disk.syncDirectory(layout.snap);
-      await deps.beginCluster();
-      await file.remove();
-      break;
-    }
-    default:
-      work satisfies never;
-  }
   return (await disk.exists(aside.root)) ? aside.root : undefined;
+}
+
+/** Tells whether the files that an interrupted recovery copies still exist. */
+export async function canResume(disk: Disk, layout: DataDirectoryLayout, progress: Progress): Promise<boolean> {
+  const { work, timeMs, isSetAside } = progress;
+  if (work.kind === 'rejoin' || work.source === undefined) return true;
+  const moved = await layoutAfterMove(disk, layout, timeMs, work.source);
+  const needed =
+    work.kind === 'restore'
+      ? (['database'] as const)
+      : work.rebuilds
+        ? (['wal'] as const)
+        : (['database', 'wal'] as const);
+  for (const part of needed) {
+    const isLeft = (await disk.exists(moved[part])) || (!isSetAside && (await disk.exists(work.source[part])));
+    if (!isLeft) return false;
+  }
+  return true;
 }
 
 async function takeSeat(steps: RecoverySteps, replacement: Replacement, ownUrls: readonly string[]): Promise<Seat> {
@@ -100,36 +99,48 @@ async function takeSeat(steps: RecoverySteps, replacement: Replacement, ownUrls:
   return { memberId: member.id, members: [...rest, member], promotes };
 }
 
-/** Everything else was set aside, so these files are from an interrupted copy, whose source still exists. */
-async function removeUnfinishedCopy(disk: Disk, layout: DataDirectoryLayout): Promise<void> {
+async function install(
+  deps: InspectionDeps & RecoverySteps,
+  layout: DataDirectoryLayout,
+  work: Exclude<Work, { kind: 'rejoin' }>,
+  source: DataDirectoryLayout | undefined,
+): Promise<void> {
+  const { disk } = deps;
   await touchDirectory(disk, layout.snap, 'member');
-  for (const directory of [layout.snap, layout.wal]) await removeFiles(disk, directory);
-  for (const name of recordNames) await disk.removeAll(`${layout.member}/${name}`);
-  await disk.syncDirectory(layout.member);
+  if (work.kind === 'restore') {
+    await copyWhole(disk, (source as DataDirectoryLayout).database, layout.snap, 'db');
+    return deps.beginCluster(work.revisionBump);
+  }
+  if (source !== undefined) await copyMember(disk, source, layout, work.rebuilds);
+  // The operator has chosen these files, so earlier findings against them no longer count.
+  const journal = new RepairJournal(deps, layout);
+  const { damage, isMoving } = await journal.load();
+  if (damage !== undefined || isMoving === true) await journal.update({ damage: undefined, isMoving: undefined });
+  if (work.forces) await deps.force(work.peerUrls);
 }
 
+/** The first segment and the database come last, so that an unfinished copy never looks like a usable directory. */
 async function copyMember(
   disk: Disk,
   from: DataDirectoryLayout,
   to: DataDirectoryLayout,
   skipsDatabase: boolean,
 ): Promise<void> {
-  await removeUnfinishedCopy(disk, to);
   await touchDirectory(disk, to.wal, 'member');
   const copyAll = async (source: string, target: string, isWanted: (name: string) => boolean) => {
-    for (const name of (await disk.list(source)).filter(isWanted))
-      await copyFile(disk, `${source}/${name}`, `${target}/${name}`);
-    await disk.syncDirectory(target);
+    for (const name of (await disk.list(source)).filter(isWanted).reverse())
+      await copyWhole(disk, `${source}/${name}`, target, name);
   };
-  if (!skipsDatabase) await copyAll(from.snap, to.snap, (name) => /^db$|\.snap(\.db)?$/.test(name));
-  await copyAll(from.wal, to.wal, (name) => name.endsWith('.wal') || name === instanceFileName);
   await copyAll(from.member, to.member, (name) => name === instanceFileName);
+  await copyAll(from.wal, to.wal, (name) => name === instanceFileName || name.endsWith('.wal'));
+  if (skipsDatabase) return;
+  await copyAll(from.snap, to.snap, (name) => name.endsWith('.snap') || name.endsWith('.snap.db'));
+  await copyAll(from.snap, to.snap, (name) => name === 'db');
 }
 
-/** The operator has chosen these files, so earlier findings against them no longer count. */
-async function removeMarks(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<void> {
-  const journal = new RepairJournal(deps, layout);
-  if ((await journal.load()).damage !== undefined) await journal.update({ damage: undefined });
-  const status = new LogStatusFile(deps.disk, layout);
-  if ((await status.load()).kind === 'stale') await status.save({ kind: 'complete' });
+/** The copy gets its name when it is complete. */
+async function copyWhole(disk: Disk, path: string, directory: string, name: string): Promise<void> {
+  await copyFile(disk, path, `${directory}/copy.tmp`, { isDatabase: name === 'db' });
+  await disk.rename(`${directory}/copy.tmp`, `${directory}/${name}`);
+  await disk.syncDirectory(directory);
 }

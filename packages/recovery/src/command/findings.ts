@@ -1,5 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
-import type { Damage } from '@quorate/base';
+import { type Damage, quorumOf } from '@quorate/base';
 import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { DataDirectoryLayout, Instance } from '@quorate/storage';
 import type { DirectoryState } from '../directory/inspect-directory.ts';
@@ -32,12 +32,15 @@ export interface RunningMember {
   readonly admits: boolean;
 }
 
-/**
- * A peer URL at which no member runs. A process is `waiting` if its autopilot says that it has no usable files, and
- * `unclear` if it accepts connections but gives no answer.
- */
-export interface Listener {
-  readonly kind: 'waiting' | 'unclear' | 'gone';
+/** A peer URL at which no member responds. */
+interface Listener {
+  /**
+   * - `waiting`: the autopilot of a process says that it has no usable files
+   * - `unclear`: a process accepts connections, but gives no answer
+   * - `gone`: the machine refuses connections
+   * - `unreachable`: not even the machine responds
+   */
+  readonly kind: 'waiting' | 'unclear' | 'gone' | 'unreachable';
   readonly url: string;
   readonly problem: string;
 }
@@ -67,6 +70,7 @@ export interface Findings {
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
   readonly replaces: boolean;
+  /** It has one of the own URLs only if a member responds there. */
   readonly others: readonly OtherMember[];
 }
 
@@ -90,3 +94,34 @@ export function nameAt({ own, others, names }: Findings, url: string): string {
   const lists = [...withData(others).map(({ members }) => members), own.contents.members];
   return lists.map((members) => memberAt(members, [url])?.name).find(Boolean) ?? names.get(url) ?? url;
 }
+
+/** A member without an instance id, such as etcd, fits every cluster with its cluster id. */
+export function isSameCluster(one: RunningMember, other: RunningMember): boolean {
+  const ids = [one.instance?.id, other.instance?.id];
+  return one.clusterId === other.clusterId && (ids.includes(undefined) || ids[0] === ids[1]);
+}
+
+/** Returns the member with the newest list. */
+export const newestOf = (group: readonly RunningMember[]): RunningMember | undefined =>
+  group.find(({ hasMajority }) => hasMajority) ?? group.toSorted((a, b) => (b.revision ?? 0) - (a.revision ?? 0))[0];
+
+export const urlsOf = (group: readonly OtherMember[]): string[] => group.map(({ url }) => url);
+export const isAt = (member: MemberInfo, urls: readonly string[]): boolean => memberAt([member], urls) !== undefined;
+
+/** Tells whether the members at these URLs are a majority of a list. */
+export function areMajority(members: readonly MemberInfo[], urls: readonly string[]): boolean {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.filter((voter) => isAt(voter, urls)).length >= quorumOf(voters.length);
+}
+
+/** etcd 3.4 cannot confirm a majority, and neither can a cluster during an election. */
+export const isAlive = (group: readonly RunningMember[]): boolean =>
+  group.some(({ hasMajority }) => hasMajority) || areMajority(newestOf(group)?.members ?? [], urlsOf(group));
+
+/** Returns the member whose files these are, as their own list has it. */
+export const ownerOf = ({ contents }: Copy): MemberInfo | undefined =>
+  contents.members.find(({ id }) => id === contents.ids?.memberId);
+
+/** Tells whether the settings describe this member. Either its name or its address may have changed. */
+export const isDescribed = ({ name, ownUrls }: Findings, member: MemberInfo): boolean =>
+  member.name === name || isAt(member, ownUrls);

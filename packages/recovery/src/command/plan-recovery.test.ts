@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberInfo } from '@quorate/api';
+import { CodedError } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
 import type { DatabaseOverview } from '../directory/database-overview.ts';
 import type { Contents } from '../directory/read-contents.ts';
@@ -45,7 +46,11 @@ const running = (id: number, more: Partial<RunningMember> = {}): RunningMember =
   ...more,
 });
 const gone = (id: number): OtherMember => ({ kind: 'gone', url: urlOf(id), problem: '' });
-const damaged = copy({ damage: { kind: 'unusable', place: 'database', text: 'bad' }, database: undefined, members: [] });
+const damaged = copy({
+  damage: { kind: 'unusable', place: 'database', text: 'bad' },
+  database: undefined,
+  members: [],
+});
 
 function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {
   const ownUrls = [urlOf(1)];
@@ -68,12 +73,12 @@ test('a majority counts if it is confirmed or responds, but not with members tha
   assert.match(plan(copy(), [running(2), running(3)]).text, /^needless/);
   assert.match(plan(copy(), [running(2), running(3, { members: [] })]).text, /^plan: continue/);
   assert.match(plan(damaged, [running(2), running(3)]).text, /^refused: This member cannot start/);
-  assert.match(plan(damaged, [running(2), running(3), running(4)]).text, /^plan: .*replace its id 1/);
+  assert.match(plan(damaged, [running(2), running(3), running(4)]).text, /^plan: .*in place of member 1/);
 });
 
 test('--replace never makes a cluster of its own', () => {
   assert.match(plan(copy(), [gone(2)], { replaces: true }).text, /^refused/);
-  assert.match(plan(copy(), [running(2, { hasMajority: true })], { replaces: true }).text, /replace its id 1/);
+  assert.match(plan(copy(), [running(2, { hasMajority: true })], { replaces: true }).text, /in place of member 1/);
 });
 
 test('a learner stays a learner, and a voter joins as a voter only where the others keep their majority', () => {
@@ -90,7 +95,10 @@ test('a learner stays a learner, and a voter joins as a voter only where the oth
 
 test('files give way to another history only by choice, and the plan says if that history has no keys', () => {
   const others = [running(2, { hasMajority: true, revision: 1, objection: 'another instance' })];
-  assert.match(plan(copy(), others).text, /^refused: There may be two histories.*joins that cluster, which has no keys/s);
+  assert.match(
+    plan(copy(), others).text,
+    /^refused: There may be two histories.*joins that cluster, which has no keys/s,
+  );
   const choice = { kind: 'cluster', text: urlOf(2), url: urlOf(2) } as const;
   assert.match(plan(copy(), others, { choice }).text, /^plan: set the files.*That cluster has no keys/s);
 });
@@ -103,4 +111,39 @@ test('an old copy does not take the place of a member whose cluster lives', () =
 test('the flags of another member, or a running member, stop the command', () => {
   assert.match(plan(copy({ ids: { clusterId: 7n, memberId: 2n } }), [gone(2)]).text, /has the data of m2/);
   assert.match(plan(copy(), [running(1)]).text, /^refused: This member still runs/);
+});
+
+test('every member whose log was not compared is named among the losses', () => {
+  const waiting: OtherMember = { kind: 'waiting', url: urlOf(2), problem: '' };
+  const cutOff: OtherMember = { kind: 'unreachable', url: urlOf(4), problem: '' };
+  const { text } = plan(copy(), [waiting, running(3, { members: [] }), cutOff]);
+  assert.match(text, /only m2, m3 and m4 have are lost.*m4 may only be cut off/s);
+});
+
+test('a log that lacks acknowledged entries completes no majority', () => {
+  const damage = { kind: 'different', text: 'stale' } as const;
+  const own = copy({ mayLackEntries: true, members: listOf(3) }, { kind: 'damaged', damage, hasLog: true });
+  const choice = { kind: 'directory', text: '/data', copy: own } as const;
+  assert.match(plan(own, [running(2, { members: listOf(3) }), gone(3)], { choice }).text, /only one.*may lack writes/s);
+});
+
+test("a copy of another member's directory neither starts nor removes that member", () => {
+  const own = copy({ ids: { clusterId: 7n, memberId: 2n } });
+  const others = [running(2, { hasMajority: true, members: listOf(3).slice(1) })];
+  assert.match(plan(own, others).text, /^refused: .*has the data of m2/);
+  const verdict = plan(own, others, { choice: { kind: 'cluster', text: '', url: urlOf(2) } });
+  assert.deepEqual(verdict.kind === 'plan' && [verdict.replacement?.removedId], [undefined]);
+});
+
+test('a restore raises the revision above all that are known', () => {
+  const own = copy({ database: { revision: 1_000_000_900 } as DatabaseOverview });
+  assert.match(plan(own, [], { choice: { kind: 'snapshot', text: '', copy: copy() } }).text, /jumps to 2000000900/);
+});
+
+test('an interrupted recovery is not finished beside a cluster that has come back', () => {
+  const work = { kind: 'continue', rebuilds: false, forces: true } as const;
+  const progress = { work, keep: '/old', timeMs: 1, isSetAside: true };
+  const own = copy({}, { kind: 'incomplete', program: 'recover', error: new CodedError('', ''), progress });
+  assert.match(plan(own, [gone(2)]).text, /^plan: finish the interrupted recovery with --keep=\/old/);
+  assert.match(plan(own, [running(2, { hasMajority: true })]).text, /^refused: .*has a majority now/);
 });

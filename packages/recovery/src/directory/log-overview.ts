@@ -1,4 +1,5 @@
 import { CodedError, crc32c } from '@quorate/base';
+import { EntryType } from '@quorate/raft';
 import { mayChangeMembership } from '@quorate/state-machine';
 import {
   type Entry,
@@ -32,6 +33,7 @@ export interface LogOverview {
   readonly snapshots: readonly WalSnapshot[];
   /** The last entry. A log may end with a snapshot, after a restore or after the leader has sent one. */
   readonly last: { readonly index: number; readonly term: number };
+  readonly confChanges: readonly Entry[];
   readonly lastRequests: readonly EntrySample[];
   /** The index of the last request that is not about the members. */
   readonly lastWriteIndex: number;
@@ -45,7 +47,7 @@ export async function describeLog(
   directory: string,
   fromIndex = 0,
 ): Promise<LogOverview> {
-  const requests: Entry[] = [];
+  const [requests, confChanges]: [Entry[], Entry[]] = [[], []];
   let lastWriteIndex = 0;
   let metadata: WalMetadata | undefined;
   let entries: LogOverview['entries'];
@@ -60,8 +62,9 @@ export async function describeLog(
         const { index, term, type, data } = record.entry;
         // An entry replaces those after it, which a new leader did not have.
         entries = { first: Math.min(entries?.first ?? index, index), last: index, lastTerm: term };
-        while ((requests.at(-1)?.index ?? 0) >= index) requests.pop();
-        if (type !== 0 || data.length === 0) break;
+        for (const list of [requests, confChanges]) while ((list.at(-1)?.index ?? 0) >= index) list.pop();
+        if (type === EntryType.ConfChange) confChanges.push(record.entry);
+        if (type !== EntryType.Normal || data.length === 0) break;
         if (requests.push(record.entry) > lastRequestsMax) requests.shift();
         if (!mayChangeMembership(data)) lastWriteIndex = index;
         break;
@@ -88,5 +91,16 @@ export async function describeLog(
   const ends = [{ index: entries?.last ?? 0, term: entries?.lastTerm ?? 0 }, ...snapshots];
   const { index, term } = ends.reduce((newest, one) => (one.index > newest.index ? one : newest));
   const lastRequests = requests.map(sampleOf);
-  return { segments, metadata, entries, state, snapshots, last: { index, term }, lastRequests, lastWriteIndex, error };
+  return {
+    segments,
+    metadata,
+    entries,
+    state,
+    snapshots,
+    last: { index, term },
+    confChanges,
+    lastRequests,
+    lastWriteIndex,
+    error,
+  };
 }

@@ -1,7 +1,9 @@
 import { DecodeError, type MemberInfo } from '@quorate/api';
 import { CodedError, type Damage, findDamage, hasCode, messageOf } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
+import { ConfChangeType, decodeConfChange, type Entry } from '@quorate/raft';
 import { LogStatusFile } from '@quorate/replica/core';
+import { decodeMember } from '@quorate/state-machine';
 import {
   checkLogPair,
   type DataDirectoryLayout,
@@ -17,6 +19,7 @@ import { type DatabaseOverview, describeDatabase } from './database-overview.ts'
 import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
 import { RepairJournal } from './repair-journal.ts';
+import { namesIn } from './set-aside.ts';
 
 /** What the files of a member contain, as far as they can be read. */
 export interface Contents {
@@ -32,7 +35,7 @@ export interface Contents {
   readonly hasWrites: boolean;
   /** The member can build its database from the log alone. */
   readonly hasWholeLog: boolean;
-  /** The member has lost its log before, and has not received all entries again. */
+  /** The log lacks entries that the member has acknowledged, or has not received all of them again. */
   readonly mayLackEntries: boolean;
   readonly members: readonly MemberInfo[];
   /** The peer URLs that the members or the autopilot's record name. */
@@ -68,7 +71,7 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
   const isInstalling = await disk.exists(`${layout.snap}/${databaseName(snapshotIndex)}`);
   if (damages.length === 0 && !isInstalling) {
     await attempt(() => {
-      if (!hasDatabase && snapshotIndex > 0) throw noDatabaseError(layout.database);
+      if (!hasDatabase && (snapshotIndex > 0 || (log?.entries?.first ?? 1) > 1)) throw noDatabaseError(layout.database);
       checkDatabase(layout.database, appliedIndex, snapshotIndex, log?.last.index ?? 0);
     });
   }
@@ -76,7 +79,8 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
   const ids = log?.metadata ? { clusterId: log.metadata.clusterId, memberId: log.metadata.nodeId } : record;
   const isLogUsable = intactLog !== undefined && !damages.some(({ place }) => place === 'log');
   const committedIndex = Math.max(appliedIndex, log?.state.commit ?? 0);
-  const members = database?.members ?? [];
+  const later = (log?.confChanges ?? []).filter(({ index }) => index > appliedIndex);
+  const members = later.reduce((list, entry) => membersAfter(list, entry, committedIndex), database?.members ?? []);
   const { kind: status } = await new LogStatusFile(disk, layout).load();
   const repairs = await new RepairJournal(deps, layout).load();
   return {
@@ -91,8 +95,8 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
     committedIndex,
     samples: (log?.lastRequests ?? []).filter(([index]) => index <= committedIndex),
     hasWrites: (database?.revision ?? 1) > 1 || (log?.lastWriteIndex ?? 0) > appliedIndex,
-    hasWholeLog: isLogUsable && snapshotIndex === 0,
-    mayLackEntries: status === 'lost' || status === 'recovering',
+    hasWholeLog: isLogUsable && snapshotIndex === 0 && log?.entries?.first === 1,
+    mayLackEntries: status === 'lost' || status === 'recovering' || status === 'stale',
     members,
     peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls],
     damage: damages.find(({ kind }) => kind !== 'unusable') ?? damages[0],
@@ -111,6 +115,20 @@ export async function readSavedSnapshot(deps: InspectionDeps, path: string): Pro
     mayLackEntries: false,
   };
   return { ...nothing, instance: unknownInstance, database, hasWrites: true };
+}
+
+/** The database may lack the members that the log adds, or be lost. A removal counts only if it is committed. */
+function membersAfter(members: readonly MemberInfo[], entry: Entry, committedIndex: number): readonly MemberInfo[] {
+  const { type, nodeId, context } = decodeConfChange(entry.data);
+  const others = members.filter(({ id }) => id !== nodeId);
+  if (type === ConfChangeType.RemoveNode) return entry.index <= committedIndex ? others : members;
+  const [known, { peerUrls, ...given }] = [members.find(({ id }) => id === nodeId), decodeMember(context)];
+  const isLearner =
+    type === ConfChangeType.UpdateNode ? known?.isLearner === true : type === ConfChangeType.AddLearnerNode;
+  return [
+    ...others,
+    { ...given, ...known, isLearner, peerUrls: peerUrls.length > 0 ? peerUrls : (known?.peerUrls ?? []) },
+  ];
 }
 
 /** Throws the error unless it shows damage. */
@@ -149,7 +167,8 @@ function checkLog(log: LogOverview): LogOverview {
 
 /** A start reads no segment before its snapshot, so damage there does not count. */
 async function newestSnapshotIndex({ disk }: InspectionDeps, { snap }: DataDirectoryLayout): Promise<number> {
-  const names = (await disk.exists(snap)) ? await disk.list(snap) : [];
-  const indexes = names.map((name) => Number.parseInt(/^\w{16}-(\w{16})\.snap$/.exec(name)?.[1] ?? '0', 16));
+  const indexes = (await namesIn(disk, snap)).map((name) =>
+    Number.parseInt(/^\w{16}-(\w{16})\.snap$/.exec(name)?.[1] ?? '0', 16),
+  );
   return Math.max(0, ...indexes);
 }

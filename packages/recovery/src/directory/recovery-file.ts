@@ -20,23 +20,22 @@ export interface Join {
   readonly seat?: Seat | undefined;
 }
 
-/** The files that take the place of those in the directory. `own` stands for the files that were set aside. */
-export type Source = DataDirectoryLayout | 'own';
-
-/** What a recovery does to the directory. */
+/** What a recovery does to the directory. A `source` has the paths from before the own files were set aside. */
 export type Work =
   | { readonly kind: 'rejoin'; readonly join: Join }
   | {
       readonly kind: 'continue';
       /** Without it, the files stay where they are. */
-      readonly source?: Source | undefined;
+      readonly source?: DataDirectoryLayout | undefined;
       /** The member builds a new database from the log. */
       readonly rebuilds: boolean;
       /** The member becomes the only one of its cluster. */
       readonly forces: boolean;
+      /** The member has moved to these URLs. */
+      readonly peerUrls?: readonly string[];
     }
   /** A new cluster begins with the database of a directory, or with a saved snapshot. */
-  | { readonly kind: 'restore'; readonly source: Source | { readonly snapshotPath: string } };
+  | { readonly kind: 'restore'; readonly source: DataDirectoryLayout; readonly revisionBump: number };
 
 /** A recovery that has begun to change the directory. */
 export interface Progress {

@@ -103,7 +103,7 @@ export class RepairJournal {
   }
 
   /** Changes some fields. The caller has the lock of the directory. */
-  async update(change: Partial<Pick<Repairs, 'damage' | 'peerUrls' | 'ownUrls'>>): Promise<void> {
+  async update(change: Partial<Pick<Repairs, 'damage' | 'isMoving' | 'peerUrls' | 'ownUrls'>>): Promise<void> {
     await this.save({ ...(await this.load()), ...change });
   }
 

@@ -2,16 +2,19 @@ import { type Disk, hasCode, parentOf } from '@quorate/base';
 import {
   type DataDirectoryLayout,
   hasSeparateLog,
+  instanceFileName,
   isInnerCopy,
   layoutOf,
   restoreDirectoryName,
 } from '@quorate/storage';
 
 /** These files in `member` describe the database and the log, so they go wherever those go. */
-export const recordNames = ['quorate.instance', 'quorate.log-status', 'quorate.repairs'] as const;
+const recordNames = ['quorate.instance', 'quorate.log-status', 'quorate.repairs'] as const;
 
 export const endingOf = (timeMs: number): string => `.aside-${timeMs}`;
 const insideOf = (path: string, timeMs: number): string => `${path}/aside-${timeMs}`;
+export const namesIn = async (disk: Disk, path: string): Promise<string[]> =>
+  (await disk.exists(path)) ? disk.list(path) : [];
 const isMovable = (name: string): boolean => !isInnerCopy(name) && name !== 'lost+found';
 
 /** Returns the time, or the next one that no copy has in its name. */
@@ -73,13 +76,48 @@ export async function layoutOfCopy(
   const find = async (path: string) =>
     (await disk.exists(insideOf(path, timeMs))) ? insideOf(path, timeMs) : path + endingOf(timeMs);
   const [snap, wal] = [await find(layout.snap), await find(layout.wal)];
-  return { root: snap, member: snap, snap, wal, database: `${snap}/db`, lock: `${snap}/quorate.lock` };
+  // The autopilot leaves the instance file behind, but a separate log has a copy of it.
+  const isInLog =
+    !(await disk.exists(`${snap}/${instanceFileName}`)) && (await disk.exists(`${wal}/${instanceFileName}`));
+  return { root: snap, member: isInLog ? wal : snap, snap, wal, database: `${snap}/db`, lock: `${snap}/quorate.lock` };
+}
+
+/** Returns where the files of a source are once the member's own files are set aside, which may include them. */
+export async function layoutAfterMove(
+  disk: Disk,
+  own: DataDirectoryLayout,
+  timeMs: number,
+  source: DataDirectoryLayout,
+): Promise<DataDirectoryLayout> {
+  const aside = await layoutOfCopy(disk, own, timeMs);
+  const moved = async (path: string): Promise<string> => {
+    const part = (['snap', 'wal'] as const).find((name) => `${path}/`.startsWith(`${own[name]}/`));
+    if (part === undefined) return path;
+    const rest = path.slice(own[part].length);
+    // An earlier copy within a directory moves only with the whole directory.
+    const stays = isInnerCopy(rest.split('/')[1] ?? '') && (await disk.exists(path));
+    return stays ? path : aside[part] + rest;
+  };
+  const [snap, wal, database] = [await moved(source.snap), await moved(source.wal), await moved(source.database)];
+  return {
+    ...source,
+    member: source.member === own.member ? aside.member : await moved(source.member),
+    snap,
+    wal,
+    database,
+  };
+}
+
+/** Tells whether {@link setAside} would move anything. */
+export async function hasFiles(disk: Disk, { member, snap, wal }: DataDirectoryLayout): Promise<boolean> {
+  const records: readonly string[] = recordNames;
+  const files = [...(await namesIn(disk, snap)), ...(await namesIn(disk, wal))];
+  return files.some(isMovable) || (await namesIn(disk, member)).some((name) => records.includes(name));
 }
 
 /** Returns the copies of a directory that have a database, the oldest first. */
 export async function listCopies(disk: Disk, layout: DataDirectoryLayout): Promise<DataDirectoryLayout[]> {
-  const list = async (path: string) => ((await disk.exists(path)) ? disk.list(path) : []);
-  const names = [...(await list(layout.member)), ...(await list(layout.snap))];
+  const names = [...(await namesIn(disk, layout.member)), ...(await namesIn(disk, layout.snap))];
   const times = names.flatMap((name) => /^(?:snap\.)?aside-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   const copies: DataDirectoryLayout[] = [];
   for (const timeMs of times.sort((a, b) => a - b)) {
@@ -97,7 +135,6 @@ export async function findCopy(
   walPath?: string,
 ): Promise<DataDirectoryLayout> {
   const layout = layoutOf(path, walPath);
-  if (walPath === undefined && [own.root, own.member].includes(layout.root)) return own;
   const [, root, time] = /^(.*)\/member\/snap[./]aside-(\d+)$/.exec(layout.root) ?? [];
   if (root !== undefined) {
     const copy = await layoutOfCopy(disk, root === own.root ? own : layoutOf(root), Number(time));

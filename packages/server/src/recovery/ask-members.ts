@@ -24,10 +24,16 @@ import { findFork, findOtherHistory } from '../membership/instance/judge-instanc
 export interface AskDeps {
   readonly peerClient: PeerClient;
   readonly joinToken?: JoinToken | undefined;
-  /** Tells whether a process accepts connections at a peer URL. */
-  readonly isListening: (url: string) => Promise<boolean>;
+  /** Tells what happens to a new connection to a peer URL. */
+  readonly probe: (url: string) => Promise<'accepted' | 'refused' | 'failed'>;
 }
 
+const silences = { accepted: 'unclear', refused: 'gone', failed: 'unreachable' } as const;
+const conditions = {
+  empty: 'waits with an empty directory',
+  damaged: 'waits with damaged files',
+  starting: 'is starting',
+};
 const timeoutMsMin = 2_000;
 /** etcd tells its revision only with a hash, for which it reads all keys. */
 const hashTimeoutMs = 30_000;
@@ -46,24 +52,29 @@ export async function askMembers(
   const describe = async (peer: Peer): Promise<OtherMember> => {
     const { url } = peer;
     if (peer.kind === 'silent') {
-      const kind = (await deps.isListening(url)) ? 'unclear' : 'gone';
+      const kind = silences[await deps.probe(url)];
       return { kind, url, problem: `does not respond (${peer.problem})` };
     }
-    if (peer.kind !== 'member') return { kind: 'waiting', url, problem: 'waits for data' };
+    if (peer.kind !== 'member') return { kind: 'waiting', url, problem: conditions[peer.kind] };
     const { clusterId, members, instance, status } = peer;
     const report = await askInstance(peerClient, url, files, timeoutMs);
     const confirm = () => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
     const askRevision = () => peerClient.hashKeys(url, 0, clusterId, hashTimeoutMs).then(({ revision }) => revision);
+    const hasMajority = report?.hasCaughtUp ?? (await confirm().catch(() => false));
+    const revision = report?.revision ?? (await askRevision().catch(() => undefined));
+    // Only its revision shows that a cluster of etcd has another history.
+    const isBehind = hasMajority && (revision ?? Infinity) < (files.contents.database?.revision ?? 0);
     return {
       kind: 'running',
       url,
       clusterId,
       members,
       instance,
-      hasMajority: report?.hasCaughtUp ?? (await confirm().catch(() => false)),
-      revision: report?.revision ?? (await askRevision().catch(() => undefined)),
+      hasMajority,
+      revision,
       last: report?.last,
-      objection: objectionTo(files, peer, report),
+      objection:
+        objectionTo(files, peer, report) ?? (isBehind ? 'it has fewer revisions than this directory' : undefined),
       admits: mayAsk && status !== undefined && status.leader === status.id && status.refusesJoinToken !== true,
     };
   };

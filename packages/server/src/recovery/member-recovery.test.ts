@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { emptyBytes, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import { emptyBytes, type Logger, MemoryDisk, SeededRandom, silentLogger, utf8FromBytes } from '@quorate/base';
 import { describeFindings, planRecovery } from '@quorate/recovery';
 import { ConfChangeKind, encodeMember } from '@quorate/state-machine';
 import { copyFile, layoutOf } from '@quorate/storage';
@@ -48,7 +48,13 @@ class Machine {
 
   /** Returns the verdict, after it has carried out a plan. */
   async recover(options: MemberRecoveryOptions = {}): Promise<string> {
-    const deps = { ...memberDeps(this.disk), walShape, isListening: async () => false, withMembership: assert.fail };
+    const deps = {
+      ...memberDeps(this.disk),
+      walShape,
+      onFatal() {},
+      probe: async () => 'refused',
+      withMembership: assert.fail,
+    };
     const recovery = new MemberRecovery(deps as never, makeConfig(parseArguments(this.flags)), options);
     try {
       const findings = await recovery.examine();
@@ -103,6 +109,9 @@ const cases: Record<string, (machine: Machine, wal: string) => Promise<MemberRec
     await disk.removeAll('/data/member/snap/db');
     return { keep: { kind: 'directory', text: '/volume', path: '/volume', walPath: '/volume-wal' } };
   },
+  'a database within the directory': async () => ({
+    keep: { kind: 'snapshot', text: 'db', path: '/data/member/snap/db' },
+  }),
   'a saved database': async ({ disk }) => {
     await copyFile(disk, '/data/member/snap/db', '/saved.db');
     return { keep: { kind: 'snapshot', text: '/saved.db', path: '/saved.db' } };
@@ -128,6 +137,52 @@ for (const [name, prepare] of Object.entries(cases)) {
     });
   }
 }
+
+test('a founder whose flags and database name no other member finds its cluster in the log', async () => {
+  const machine = new Machine();
+  await machine.loseMajority();
+  await machine.disk.removeAll('/data/member/snap/db');
+  assert.match(await machine.recover(), /localhost:2381 does not respond.*make this member the only one/s);
+});
+
+test('files that were moved back after an interrupted recovery are not deleted', async () => {
+  const start = new Machine();
+  await start.loseMajority();
+  await copyFile(start.disk, '/data/member/snap/db', '/saved.db');
+  const options = { keep: { kind: 'snapshot', text: '/saved.db', path: '/saved.db' } } as const;
+  for (let step = 0; step < 500; step++) {
+    const machine = await start.clone();
+    const { disk } = machine;
+    machine.operationsLeft = step;
+    await machine.recover(options).catch(() => {});
+    machine.operationsLeft = Number.POSITIVE_INFINITY;
+    disk.crash(new SeededRandom(step), 'synced');
+    const record = await disk.readFile('/data/member/quorate.recovery').catch(() => emptyBytes);
+    if (!utf8FromBytes(record).includes('"isSetAside":true')) continue;
+    await disk.remove('/saved.db');
+    for (const name of await disk.list('/data/member'))
+      if (name.includes('.aside')) await disk.rename(`/data/member/${name}`, `/data/member/${name.split('.')[0]}`);
+    assert.match(await machine.recover(), /cannot finish it.*--keep=\/data continues/s);
+    await machine.recover(own);
+    return machine.expectKey();
+  }
+  assert.fail('the recovery never sets the files aside');
+});
+
+test('a member that continues at another address tells the cluster that address', async () => {
+  const start = new Machine();
+  await start.loseMajority();
+  const machine = new Machine('--initial-advertise-peer-urls=http://localhost:2390');
+  await copyTree(start.disk, machine.disk, '', '');
+  await machine.recover();
+  const member = await machine.open();
+  await member.start();
+  await member.stop();
+  assert.deepEqual(
+    member.cluster.members.map(({ peerUrls }) => peerUrls),
+    [['http://localhost:2390']],
+  );
+});
 
 test('no member starts on a directory whose recovery is unfinished', async () => {
   const machine = new Machine();

@@ -1,7 +1,8 @@
-import { CleanupStack, CodedError, nextUint64 } from '@quorate/base';
+import { CleanupStack, CodedError, nextUint64, parentOf } from '@quorate/base';
 import {
   type Choice,
   type Copy,
+  canResume,
   carryOut,
   type Findings,
   findCopy,
@@ -33,6 +34,8 @@ export type MemberRecoveryDeps = StorageDeps &
   AskDeps &
   SnapshotFileDeps &
   Pick<RecoverySteps, 'withMembership'> & {
+    /** Tells whether two paths lead to the same existing directory. */
+    readonly isSameFile?: (path: string, other: string) => Promise<boolean>;
     /** Returns the time of the last change of the files. */
     readonly modifiedMs?: (layout: DataDirectoryLayout) => Promise<number | undefined>;
   };
@@ -58,9 +61,6 @@ export interface MemberRecoveryOptions {
   readonly replaces?: boolean;
   readonly isDryRun?: boolean;
 }
-
-/** Clients may have seen revisions that a restored database lacks. This is the amount that etcd's manual suggests. */
-const revisionBump = 1_000_000_000;
 
 /** Does the work of `quorate recover` on the directory of a stopped member. No member starts there until `close`. */
 export class MemberRecovery {
@@ -109,7 +109,16 @@ export class MemberRecovery {
     const names = new Map(
       [...initialCluster].flatMap(([each, peerUrls]) => peerUrls.map((url) => [url, each] as const)),
     );
-    return { ...this.files, name, ownUrls, advertisedUrls: advertised, names, learnersMax, others, replaces: this.options.replaces === true };
+    return {
+      ...this.files,
+      name,
+      ownUrls,
+      advertisedUrls: advertised,
+      names,
+      learnersMax,
+      others,
+      replaces: this.options.replaces === true,
+    };
   }
 
   /** @returns the directory with the files that were set aside, if there is one */
@@ -121,8 +130,9 @@ export class MemberRecovery {
       if ((await inspectDirectory(deps, layout)).kind !== findings.own.state.kind)
         throw new CodedError('datadir/locked', `another program has changed ${layout.root}`);
     }
-    const force = () => forceStorage(deps, config, this.directory as DataDirectory);
-    return carryOut({ ...deps, force, beginCluster: () => this.beginCluster() }, findings, plan);
+    const force: RecoverySteps['force'] = (peerUrls) =>
+      forceStorage(deps, config, this.directory as DataDirectory, peerUrls);
+    return carryOut({ ...deps, force, beginCluster: (bump) => this.beginCluster(bump) }, findings, plan);
   }
 
   close(): Promise<void> {
@@ -137,20 +147,41 @@ export class MemberRecovery {
   private async readFiles(): Promise<NonNullable<MemberRecovery['files']>> {
     const { deps, layout, options } = this;
     if (await deps.disk.exists(layout.member)) await this.lock();
-    const own = await this.read(layout);
+    const own = await this.readOwn();
     const readAt = async ({ path, walPath }: DirectoryPaths) => {
       const found = await findCopy(deps.disk, layout, path, walPath);
-      return found === layout ? own : this.read(found);
+      const [member, snap] = [await this.ownPath(found.member), await this.ownPath(found.snap)];
+      const wal = await this.ownPath(found.wal);
+      if ((member === layout.member || snap === layout.snap) && (walPath === undefined || wal === layout.wal))
+        return own;
+      return this.read({ ...found, member, snap, wal, database: `${snap}/db` });
     };
     const compared: Copy[] = [];
     for (const paths of options.compared ?? []) compared.push(await readAt(paths));
     const { keep } = options;
+    // The interrupted recovery may have set the snapshot aside, and knows where.
+    const isRepeated = own.state.kind === 'incomplete' && own.state.progress?.keep === keep?.text;
     let choice: Choice | undefined;
     if (keep?.kind === 'directory') choice = { ...keep, copy: await readAt(keep) };
-    else if (keep?.kind === 'snapshot') choice = { ...keep, copy: await this.readSnapshot(keep.path) };
+    else if (keep?.kind === 'snapshot')
+      choice = { ...keep, copy: isRepeated ? own : await this.readSnapshot(keep.path) };
     else choice = keep;
     const earlierCopies = (await listCopies(deps.disk, layout)).map(({ root }) => root);
     return { own, compared, choice, earlierCopies };
+  }
+
+  /** A link or a mount may give one of the member's directories another path. */
+  private async ownPath(path: string): Promise<string> {
+    const { member, snap, wal } = this.layout;
+    for (const own of [member, snap, wal]) if (await this.deps.isSameFile?.(path, own)) return own;
+    return path;
+  }
+
+  private async readOwn(): Promise<Copy> {
+    const own = await this.read(this.layout);
+    if (own.state.kind !== 'incomplete' || own.state.progress === undefined) return own;
+    const { progress, ...state } = own.state;
+    return (await canResume(this.deps.disk, this.layout, progress)) ? own : { ...own, state };
   }
 
   private async read(layout: DataDirectoryLayout): Promise<Copy> {
@@ -162,13 +193,15 @@ export class MemberRecovery {
   private async readSnapshot(path: string): Promise<Copy> {
     const { deps } = this;
     await verifySnapshotDigest(deps, path);
-    const layout = { ...layoutOf(path), database: path };
+    const parent = parentOf(deps.disk, path);
+    const ownParent = await this.ownPath(parent);
+    const layout = { ...layoutOf(path), database: ownParent === parent ? path : ownParent + path.slice(parent.length) };
     const contents = await readSavedSnapshot(deps, path);
     return { layout, state: { kind: 'complete' }, contents, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 
   /** The random token gives the cluster new ids, so that not even etcd takes it for the former one. */
-  private async beginCluster(): Promise<void> {
+  private async beginCluster(revisionBump: number): Promise<void> {
     const { deps, config, layout } = this;
     const initialCluster = new Map([[config.name, config.advertisePeerUrls.map(({ href }) => href)]]);
     const initialClusterToken = nextUint64(deps.random).toString(16);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { type CleanupStack, type Logger, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { makePeerClient } from '@quorate/rafthttp';
-import { isListening, NodePeerDialer } from '@quorate/rafthttp/node';
+import { NodePeerDialer, probePeer } from '@quorate/rafthttp/node';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
@@ -34,12 +34,13 @@ export async function openRecovery(
     sha1,
     sha256,
     modifiedMs,
+    isSameFile,
     disk: new NodeDisk({ owner: (await ownerOf(member)) ?? (await ownerOf(root)) }),
     random: new NodeRandom(),
     metrics: noMetrics,
     resolver: hostResolver,
     peerClient: makePeerClient({ clock, dialer }),
-    isListening: (url) => isListening(url, dialTimeoutMs),
+    probe: (url) => probePeer(url, dialTimeoutMs),
     joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
     // The call that has failed rejects too.
     onFatal: () => {},
@@ -52,6 +53,13 @@ async function openTls(logger: Logger, config: MemberConfig, cleanup: CleanupSta
   if (!config.peerTls.autoTls) return openPeerTls(logger, config);
   const dataDir = cleanup.add(await mkdtemp(join(tmpdir(), 'quorate-')), (path) => rm(path, { recursive: true }));
   return openPeerTls(logger, { ...config, dataDir });
+}
+
+async function isSameFile(path: string, other: string): Promise<boolean> {
+  const [one, two] = await Promise.all(
+    [path, other].map((each) => stat(each, { bigint: true }).catch(() => undefined)),
+  );
+  return one !== undefined && one.dev === two?.dev && one.ino === two.ino;
 }
 
 async function modifiedMs({ database, wal }: DataDirectoryLayout): Promise<number | undefined> {

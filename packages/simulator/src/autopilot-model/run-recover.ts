@@ -17,13 +17,14 @@ export async function runRecover(
   options: MemberRecoveryOptions = {},
 ): Promise<void> {
   const { cluster, random } = piloted;
-  const isListening = async (url: string) => cluster.nodes.some((one) => one.url === url && one !== node && one.isAlive);
+  const probe: MemberRecoveryDeps['probe'] = async (url) =>
+    cluster.nodes.some((one) => one.url === url && one !== node && one.isAlive) ? 'accepted' : 'refused';
   const withMembership: MemberRecoveryDeps['withMembership'] = (target, use) => use(membershipOf(piloted, target));
   for (let isDone = false; !isDone; await cluster.scheduler.delay(200)) {
     node.disk.plannedFaults.length = 0;
     if (chance(random, 0.5)) piloted.crashAtDisk(node, 60, 'quorate.recovery.tmp');
     await node.runTool(async (deps, config) => {
-      const recovery = new MemberRecovery({ ...deps, isListening, withMembership }, config, options);
+      const recovery = new MemberRecovery({ ...deps, probe, withMembership }, config, options);
       const findings = await recovery.examine();
       const verdict = planRecovery(findings);
       cluster.trace.add(node.name, `recover: ${verdict.kind === 'plan' ? verdict.summary : verdict.reason}`);

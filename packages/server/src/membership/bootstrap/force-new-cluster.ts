@@ -16,6 +16,14 @@ import { changeConfState, simpleChangeOf } from './replay-membership.ts';
 /** The peer URL of this member when the log does not contain it. */
 const defaultPeerUrl = 'http://localhost:2380';
 
+export interface ForceOptions {
+  readonly consistentIndex: number;
+  /** The configuration at the database's index. */
+  readonly confState: ConfState;
+  /** The member gets these URLs instead of those that it has. */
+  readonly peerUrls?: readonly string[] | undefined;
+}
+
 export interface ForcedLog {
   /** Its commit index covers all entries below. */
   readonly hardState: HardState;
@@ -29,12 +37,11 @@ export interface ForcedLog {
  * Changes a log so that this member is the only one (`--force-new-cluster`). All its entries count as committed,
  * because the stored commit index may be lower than the last acknowledged write. New entries remove all other members.
  * @param log the entries after the snapshot at the start of the log.
- * @param database the configuration at the database's index.
  */
 export function forceNewCluster(
   self: bigint,
   log: { readonly hardState: HardState; readonly entries: readonly Entry[] },
-  database: { readonly consistentIndex: number; readonly confState: ConfState },
+  database: ForceOptions,
 ): ForcedLog {
   // A new commit index alone is not synced, so the database may contain later entries.
   const known = Math.max(log.hardState.commit, database.consistentIndex);
@@ -53,7 +60,7 @@ export function forceNewCluster(
     confState = changeConfState(confState, simpleChangeOf(entry));
   }
   const term = Math.max(log.hardState.term, last?.term ?? 0);
-  const added = changesToSingleMember(self, confState).map((change, i) =>
+  const added = changesToSingleMember(self, confState, database.peerUrls).map((change, i) =>
     createEntry(term, commit + 1 + i, EntryType.ConfChange, encodeConfChange(change)),
   );
   return {
@@ -70,7 +77,11 @@ function isRemovalOf(id: bigint, entry: Entry): boolean {
 }
 
 /** This member becomes a voter first, because a configuration without voters is invalid. */
-function changesToSingleMember(self: bigint, { voters, learners }: ConfState): ConfChange[] {
+function changesToSingleMember(
+  self: bigint,
+  { voters, learners }: ConfState,
+  peerUrls?: readonly string[],
+): ConfChange[] {
   const changes: ConfChange[] = [];
   const add = (context: Uint8Array) =>
     changes.push(createConfChange({ type: ConfChangeType.AddNode, nodeId: self, context }));
@@ -80,6 +91,10 @@ function changesToSingleMember(self: bigint, { voters, learners }: ConfState): C
   }
   for (const nodeId of [...voters, ...learners].sort(compareIds)) {
     if (nodeId !== self) changes.push(createConfChange({ type: ConfChangeType.RemoveNode, nodeId }));
+  }
+  if (peerUrls !== undefined) {
+    const context = encodeMember({ id: self, name: '', peerUrls, clientUrls: [], isLearner: false });
+    changes.push(createConfChange({ type: ConfChangeType.UpdateNode, nodeId: self, context }));
   }
   return changes;
 }

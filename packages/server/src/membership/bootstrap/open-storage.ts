@@ -1,6 +1,6 @@
 import { restartCode } from '@quorate/autopilot';
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
-import { type ConfState, type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
+import { type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
 import { checkDatabase, noDatabaseError, withAdvice } from '@quorate/recovery';
 import {
   findSnapshots,
@@ -39,7 +39,7 @@ import { checkClusterVersion } from './cluster-version-check.ts';
 import { decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
 import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
-import { forceNewCluster } from './force-new-cluster.ts';
+import { type ForceOptions, forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { checkDatabaseVersion, checkLogVersion } from './newer-data.ts';
@@ -87,9 +87,14 @@ export async function openMemberStorage(
 }
 
 /** Does to the files of a stopped member what a start with `--force-new-cluster` does. The caller has the lock. */
-export async function forceStorage(deps: StorageDeps, config: MemberConfig, directory: DataDirectory): Promise<void> {
+export async function forceStorage(
+  deps: StorageDeps,
+  config: MemberConfig,
+  directory: DataDirectory,
+  peerUrls?: readonly string[],
+): Promise<void> {
   const opened = new CleanupStack();
-  const files = { ...filesIn(deps, directory, opened), found: 'forced', join: undefined } as const;
+  const files = { ...filesIn(deps, directory, opened), found: 'forced', join: undefined, peerUrls } as const;
   await reopenStorage(deps, { ...config, forceNewCluster: true }, files).finally(() => opened.close());
 }
 
@@ -100,6 +105,8 @@ function filesIn(deps: StorageDeps, directory: DataDirectory, opened: CleanupSta
 }
 
 interface Files extends Pick<MemberStorage, 'found' | 'join'> {
+  /** A forced member gets these URLs. */
+  readonly peerUrls?: readonly string[] | undefined;
   readonly logStatusFile: LogStatusFile;
   readonly directory: DataDirectory;
   readonly snapshots: SnapshotStore;
@@ -221,7 +228,11 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   if (logStatus.kind !== 'complete')
     deps.logger.warn('forcing a new cluster from a log that may lack acknowledged writes');
   await recordForcedStart(deps, layout, ids);
-  const log = await forceSingleMember(deps, wal, memberId, content, backend.consistentIndex, confState);
+  const log = await forceSingleMember(deps, wal, memberId, content, {
+    consistentIndex: backend.consistentIndex,
+    confState,
+    peerUrls: files.peerUrls,
+  });
   await files.logStatusFile.save({ kind: 'complete' });
   return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(metadata, log) };
 }
@@ -231,10 +242,9 @@ async function forceSingleMember(
   wal: Wal,
   memberId: bigint,
   log: RaftLog,
-  consistentIndex: number,
-  confState: ConfState,
+  database: ForceOptions,
 ): Promise<RaftLog> {
-  const forced = forceNewCluster(memberId, log, { consistentIndex, confState });
+  const forced = forceNewCluster(memberId, log, database);
   wal.append(forced.hardState, forced.added);
   await wal.sync();
   deps.logger.info('forcing restart member', {

@@ -1,0 +1,166 @@
+import { listed } from '@quorate/text-formats';
+import { bootstrapTerm } from '../directory/inspect-directory.ts';
+import {
+  areMajority,
+  type Copy,
+  type Findings,
+  isAlive,
+  isAt,
+  isDescribed,
+  nameAt,
+  newestOf,
+  type OtherMember,
+  ownerOf,
+  type RunningMember,
+  urlsOf,
+  withData,
+} from './findings.ts';
+import {
+  askForChoice,
+  backupText,
+  keepFlag,
+  needless,
+  type Plan,
+  refused,
+  startText,
+  type Verdict,
+} from './verdict.ts';
+
+/** Clients may have seen revisions that no copy has. etcd's manual suggests this distance. */
+const revisionGap = 1_000_000_000;
+
+/** Plans to continue with the files of a directory, as much of them as is usable. */
+export function planContinuation(findings: Findings, copy: Copy): Verdict {
+  const { own, choice, others, ownUrls, advertisedUrls } = findings;
+  const { state, contents, layout } = copy;
+  if (state.kind === 'incomplete' && copy !== own) return askForChoice(findings, `${layout.root} is incomplete.`);
+  const related = withData(others).filter(({ objection }) => objection === undefined);
+  const self = ownerOf(copy);
+  const isOwnMember = self === undefined ? contents.members.length === 0 : isDescribed(findings, self);
+  const isIntact = contents.damage === undefined && contents.last !== undefined && isOwnMember;
+  const isMoved = self !== undefined && !isAt(self, ownUrls);
+  const members = contents.members.length > 0 ? contents.members : (newestOf(related)?.members ?? []);
+  // A log that lacks acknowledged entries could elect a leader that lacks them too.
+  const mayVote = copy === own && isIntact && !contents.mayLackEntries && !isMoved;
+  if (mayVote && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
+    if (state.kind !== 'damaged' && state.kind !== 'incomplete')
+      return needless('The files are usable, and this member completes a majority.');
+    const work = { kind: 'continue', rebuilds: false, forces: false } as const;
+    const losses = related.length === 0 ? [] : ['If the running members have the wrong data, stop them first.'];
+    return { kind: 'plan', summary: 'let this member use its files again', losses, next: startText, work };
+  }
+  const obstacle = findObstacle(findings, copy, related);
+  if (obstacle !== undefined) return refused(obstacle);
+  const rebuilds = contents.damage?.place === 'database' && contents.hasWholeLog && isOwnMember;
+  if (!isIntact && !rebuilds) {
+    if (contents.database !== undefined && contents.damage?.place !== 'database') return planRestore(findings, copy);
+    return refused(`The database in ${layout.root} is lost, and the log cannot rebuild it. ${backupText}`);
+  }
+  const source = copy === own && !rebuilds ? undefined : layout;
+  const work = {
+    kind: 'continue',
+    source,
+    rebuilds,
+    forces: true,
+    ...(isMoved && { peerUrls: advertisedUrls }),
+  } as const;
+  const files = rebuilds ? `a database that is rebuilt from the log in ${layout.wal}` : `the data in ${layout.root}`;
+  const isBehind = choice !== undefined && highestRevision(findings) > (contents.database?.revision ?? Infinity);
+  const losses = [
+    ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
+    ...(isBehind ? ['The revision goes back, so restart the clients that keep watches, such as Kubernetes.'] : []),
+    ...(isMoved ? [`The peer URL of this member changes from ${self.peerUrls} to ${advertisedUrls}.`] : []),
+  ];
+  return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work });
+}
+
+/** Returns why these files must not become a cluster of their own. The operator's choice overrides a doubt. */
+function findObstacle(findings: Findings, copy: Copy, related: readonly RunningMember[]): string | undefined {
+  const { others, choice } = findings;
+  const { contents, layout } = copy;
+  const living = isAlive(related) ? newestOf(related) : undefined;
+  if (living !== undefined)
+    return `The cluster of that directory runs with a majority, and has its writes. Add ${keepFlag(living.url)} to join it. To go back to the directory, stop all members first.`;
+  const hasLed = (contents.last?.term ?? contents.database?.appliedTerm ?? 0) > bootstrapTerm;
+  if (!contents.hasWrites && !(hasLed && choice !== undefined))
+    return `${layout.root} has no keys, so the cluster would be empty. Check the flags and the mounts. ${backupText}`;
+  if (choice !== undefined) return undefined;
+  const anyway = `To continue with this member anyway, add ${keepFlag(layout.root)}.`;
+  const unclear = others.find(({ kind }) => kind === 'unclear');
+  if (unclear !== undefined)
+    return `${nameAt(findings, unclear.url)} may still run: it accepts connections at ${unclear.url}. Wait for it, stop it, or correct the peer certificates. ${anyway}`;
+  const newer = related.find((other) => isNewer(other, copy));
+  return (
+    newer && `${nameAt(findings, newer.url)} has newer data. Stop that member, and run this command there. ${anyway}`
+  );
+}
+
+/** Logs compare as in an election. etcd tells only its revision. */
+function isNewer({ last, revision }: RunningMember, { contents }: Copy): boolean {
+  if (last === undefined || contents.last === undefined) return (revision ?? 0) > (contents.database?.revision ?? 0);
+  return (last.term - contents.last.term || last.index - contents.last.index) > 0;
+}
+
+const highestRevision = ({ own, compared, others }: Findings): number =>
+  Math.max(
+    ...[own, ...compared].map(({ contents }) => contents.database?.revision ?? 0),
+    ...withData(others).map(({ revision }) => revision ?? 0),
+  );
+
+/** Plans a new cluster with only the database of a copy. */
+export function planRestore(findings: Findings, copy: Copy): Verdict {
+  const { layout, contents } = copy;
+  const { damage, database } = contents;
+  if (database === undefined)
+    return refused(`${layout.database} is no usable database: ${damage?.text ?? 'it is empty'}`);
+  const revisionBump = revisionGap + Math.max(0, highestRevision(findings) - database.revision);
+  const losses = [
+    `Writes after revision ${database.revision} are lost.`,
+    ...(damage?.place === 'log' ? ['If the log is only elsewhere, correct --wal-dir or its mount instead.'] : []),
+    `The revision jumps to ${database.revision + revisionBump}, so that clients read all keys again.`,
+  ];
+  const summary = `start a new cluster with the keys in ${layout.database}`;
+  return asOnlyMember(findings, copy, { summary, losses, work: { kind: 'restore', source: layout, revisionBump } });
+}
+
+/** Completes a plan after which this member is the only one. */
+export function asOnlyMember(findings: Findings, copy: Copy, plan: Pick<Plan, 'summary' | 'losses' | 'work'>): Plan {
+  const { own, others, advertisedUrls } = findings;
+  const about = (members: readonly OtherMember[], text: (names: string, has: string) => string): string[] => {
+    const names = [...new Set(members.map(({ url }) => nameAt(findings, url)))];
+    return names.length === 0 ? [] : [text(listed(names), names.length === 1 ? 'has' : 'have')];
+  };
+  const running: readonly OtherMember[] = withData(others);
+  const losses = [
+    ...plan.losses,
+    ...(copy === own || own.state.kind === 'empty' ? [] : [`The present files in ${own.layout.root} are set aside.`]),
+    ...about(
+      withData(others).filter((one) => one.objection !== undefined || isNewer(one, copy)),
+      (names, has) => `Writes that only ${names} ${has} are lost.`,
+    ),
+    ...about(
+      others.filter((one) => !running.includes(one)),
+      (names, has) =>
+        `Writes that only ${names} ${has} are lost. If that data still exists, or if you have just recovered a member there, start it instead.`,
+    ),
+    ...about(
+      withData(others).filter(({ hasMajority }) => hasMajority),
+      (names) => `Clients of ${names} use the other data until you stop those members.`,
+    ),
+    ...about(
+      others.filter(({ kind }) => kind === 'unreachable' || kind === 'unclear'),
+      (names) =>
+        `${names} may only be cut off from this machine. Make sure that no member runs there, or two clusters will serve.`,
+    ),
+  ];
+  if (others.length === 0) return { ...plan, kind: 'plan', losses, next: startText };
+  const follow = `run "quorate recover ${keepFlag(advertisedUrls[0] as string)}" with its usual flags`;
+  const next = `${startText} Then, on one other machine after the other, stop the member, ${follow}, and start it.`;
+  return {
+    ...plan,
+    kind: 'plan',
+    summary: `${plan.summary}, and make this member the only one of the cluster`,
+    losses,
+    next,
+  };
+}

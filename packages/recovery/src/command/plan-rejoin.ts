@@ -1,0 +1,96 @@
+import { isStarted, memberIdText } from '@quorate/state-machine';
+import { listed } from '@quorate/text-formats';
+import {
+  damageOf,
+  type Findings,
+  isAt,
+  isDescribed,
+  memberAt,
+  nameOfMember,
+  newestOf,
+  ownerOf,
+  type RunningMember,
+  urlsOf,
+} from './findings.ts';
+import { askForChoice, needless, refused, startText, type Verdict } from './verdict.ts';
+
+/** Plans to give up the files for the data of these members, which have a majority. */
+export function planRejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
+  const { own, ownUrls, advertisedUrls, name, choice, learnersMax } = findings;
+  const cluster = newestOf(group) as RunningMember;
+  if (isMemberOf(findings, group)) return needless('The cluster has a majority, and this member belongs to it.');
+  // After a change of the address, only the id shows the former self. A member that responds is never that.
+  const moved = cluster.members.find(
+    (member) => member.id === own.contents.ids?.memberId && member.name === name && !isAt(member, urlsOf(group)),
+  );
+  const former = memberAt(cluster.members, ownUrls) ?? (cluster.objection === undefined ? moved : undefined);
+  if (former !== undefined && isStarted(former) && former.name !== name && choice === undefined)
+    return askForChoice(findings, `The cluster knows this member as ${former.name}, but the flags name it ${name}.`);
+  const rest = cluster.members.filter((member) => member !== former);
+  const namesake = rest.find((member) => member.name === name && name !== 'default');
+  if (namesake !== undefined) {
+    return refused(
+      `The cluster has a member ${name} at ${namesake.peerUrls}. Correct the flags, or run "quorate ctl member remove ${memberIdText(namesake.id)}".`,
+    );
+  }
+  const instance = group.find((one) => one.instance?.id !== undefined)?.instance;
+  const join = { clusterId: cluster.clusterId, instance, peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };
+  const base = {
+    kind: 'plan',
+    work: { kind: 'rejoin', join },
+    losses: lossesOf(findings, group),
+    next: startText,
+  } as const;
+  const aside = own.state.kind === 'empty' ? '' : 'set the files of this member aside, and ';
+  const joining = `${aside}join the cluster at ${cluster.url} as ${name} (${advertisedUrls})`;
+  const wasLearner = (former ?? ownerOf(own))?.isLearner === true;
+  // The autopilot would promote a learner.
+  if (!wasLearner && former === memberAt(cluster.members, ownUrls) && group.some(({ admits }) => admits))
+    return { ...base, summary: `${joining}. The autopilot does that at the next start` };
+  const added = former === undefined || isStarted(former) ? undefined : former;
+  const learners = rest.filter(({ isLearner }) => isLearner);
+  const hasRoom = learners.length < learnersMax;
+  // A new voter counts for the majority before it runs.
+  if (added === undefined && !hasRoom && rest.length - learners.length < 2) {
+    const names = listed(learners.map(nameOfMember));
+    const reason = `The cluster has no room for another learner. Start ${names}, and repeat the command when that is a voter.`;
+    return refused(reason, true);
+  }
+  const isLearner = added?.isLearner ?? (hasRoom || wasLearner);
+  // A learner that has never started may be the seat from an interrupted recovery.
+  const promotes = isLearner && (added === undefined ? !wasLearner : ownerOf(own)?.isLearner !== true);
+  const removed = added === undefined ? former : undefined;
+  const place = removed && `, in place of member ${memberIdText(removed.id)} (${removed.name}, ${removed.peerUrls})`;
+  const role = promotes ? '. The member is a learner until it has the data' : '';
+  const voters = rest.filter((member) => !member.isLearner && isAt(member, urlsOf(group)));
+  const clientUrls = voters.flatMap((member) => member.clientUrls);
+  const replacement = { cluster, clientUrls, removedId: removed?.id, added, isLearner, promotes };
+  return { ...base, summary: `${joining}${place ?? ''}${role}`, replacement };
+}
+
+/** Tells whether the member only has to start to be part of this cluster. */
+function isMemberOf(findings: Findings, group: readonly RunningMember[]): boolean {
+  const { own, replaces } = findings;
+  const { state, contents } = own;
+  if (replaces || state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
+  if (group.some(({ objection }) => objection !== undefined)) return false;
+  const id = state.kind === 'empty' ? state.join?.seat?.memberId : contents.ids?.memberId;
+  return newestOf(group)?.members.some((member) => member.id === id && isDescribed(findings, member)) === true;
+}
+
+function lossesOf({ own, replaces }: Findings, group: readonly RunningMember[]): string[] {
+  const cluster = newestOf(group) as RunningMember;
+  const emptiness = cluster.revision === 1 ? ['That cluster has no keys.'] : [];
+  if (own.state.kind === 'empty')
+    return [
+      ...emptiness,
+      'If the files of this member are only elsewhere, such as on a volume that is not mounted, they become useless.',
+    ];
+  const isKnown = group.every(({ objection }) => objection === undefined);
+  const isListed = cluster.members.some(({ id }) => id === own.contents.ids?.memberId);
+  if (isKnown && isListed && !replaces) return emptiness;
+  return [
+    ...emptiness,
+    'The cluster does not get keys that only this directory has. They stay in the files that are set aside.',
+  ];
+}

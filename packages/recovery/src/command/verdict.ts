@@ -1,0 +1,54 @@
+import type { MemberInfo } from '@quorate/api';
+import { shellWord } from '@quorate/text-formats';
+import type { Progress, Work } from '../directory/recovery-file.ts';
+import { type Findings, isSameCluster, type RunningMember, withData } from './findings.ts';
+
+/** The change of the members with which a cluster gives this member a seat. */
+export interface Replacement {
+  readonly cluster: RunningMember;
+  /** The client URLs of the voters that have responded as members of this cluster. */
+  readonly clientUrls: readonly string[];
+  readonly removedId: bigint | undefined;
+  /** The cluster already lists a member that has never started, which this member can become. */
+  readonly added: MemberInfo | undefined;
+  readonly isLearner: boolean;
+  readonly promotes: boolean;
+}
+
+export interface Plan {
+  readonly kind: 'plan';
+  readonly summary: string;
+  readonly losses: readonly string[];
+  /** Tells the operator what to do afterwards. */
+  readonly next: string;
+  readonly work: Work;
+  readonly replacement?: Replacement | undefined;
+  /** The plan finishes this earlier one. */
+  readonly progress?: Progress | undefined;
+}
+
+export type Verdict =
+  | Plan
+  | { readonly kind: 'needless'; readonly reason: string }
+  /** `mayPass` means that the reason normally ends within seconds. */
+  | { readonly kind: 'refused'; readonly reason: string; readonly mayPass: boolean };
+
+export const refused = (reason: string, mayPass = false): Verdict => ({ kind: 'refused', reason, mayPass });
+export const keepFlag = (value: string): string => `--keep=${shellWord(value)}`;
+export const startText = 'Start this member as usual.';
+export const backupText = 'To restore a saved snapshot, add --keep=FILE.';
+export const needless = (reason: string): Verdict => ({ kind: 'needless', reason: `${reason} ${startText}` });
+
+export function askForChoice({ own, compared, earlierCopies, others }: Findings, reason: string): Verdict {
+  const copies = [own, ...compared].filter(({ contents }) => contents.database !== undefined || contents.hasWholeLog);
+  const paths = [...copies.map(({ layout }) => layout.root), ...(own.state.kind === 'incomplete' ? earlierCopies : [])];
+  const clusters = withData(others).filter((one, i, all) => all.findIndex((each) => isSameCluster(one, each)) === i);
+  const choices = [
+    ...paths.map((path) => `${keepFlag(path)} continues with that directory`),
+    ...clusters.map(
+      ({ url, revision }) => `${keepFlag(url)} joins that cluster${revision === 1 ? ', which has no keys' : ''}`,
+    ),
+    '--keep=FILE restores a saved snapshot',
+  ];
+  return refused([`${reason} Repeat the command with one of these flags:`, ...choices].join('\n  '));
+}
