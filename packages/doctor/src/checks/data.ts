@@ -8,7 +8,6 @@ import {
   type Hash,
   hasAutopilot,
   isFailure,
-  type ListedMember,
   metricsOf,
   type Responder,
   statusOf,
@@ -17,7 +16,7 @@ import { type Context, skippedFor } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { comparisonOf, differingKeysStep, keyEvidence, keyResults } from './keys.ts';
 import { isLagging } from './lag.ts';
-import { addedText, joinCommand, joinFlag, replaceStep, sourcesWithout, wipeText, withRestart } from './replacement.ts';
+import { followSteps, recoverCommand, replaceStep } from './replacement.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
@@ -166,33 +165,18 @@ export function decisionSteps(context: Context, ids: readonly bigint[]): Step[] 
     step('Stop the writes of your clients, and save the data of each side:', ...snapshotCommands(context, ids)),
     ...(isIncomplete ? [step('Bring back the missing voters, and run the doctor again. They may decide.')] : []),
     ...(view.isDown ? [] : [step('List the keys that differ:', ...diffs)]),
-    ...(hasOtherHistory(context) ? [step(decideFirstText)] : restoreSteps(context, ids)),
+    ...(hasOtherHistory(context) ? [step(decideFirstText)] : restoreSteps(context)),
   ];
 }
 
-/**
- * `--force-new-cluster` would keep the log, from which new members would compute other data than the chosen database
- * has.
- */
-function restoreSteps(context: Context, ids: readonly bigint[]): Step[] {
-  const { view } = context;
-  const sources = view.members.filter(({ id }) => ids.includes(id));
-  const restoring = step(
-    'Decide which side is right, and stop all members. Each command below restores one side. Move the data directory and any --wal-dir of its member aside, run the command there with the --initial-cluster-token and the --wal-dir of that member, and start the member:',
-    ...sources.map(restoreCommand),
+/** A directory would keep its log, from which new members would compute other data than the chosen database has. */
+function restoreSteps(context: Context): Step[] {
+  const restore = step(
+    'Decide which side is right, and stop all members. Bring the saved file of that side to the machine of its member, run this command there, and start the member as usual:',
+    recoverCommand('--keep=FILE'),
   );
-  const restore = { ...restoring, details: [lossText, ...(mayDifferByRelease(context) ? releaseTexts : [])] };
-  const manual = `Add the others one at a time with "member add NAME --peer-urls=URLS", and a learner with --learner. After adding one, ${addedText}.`;
-  if (!view.hasAutopilot) return [restore, withRestart(context, step(manual))];
-  const automatic =
-    'Move the data directory and any --wal-dir of each other voter aside, and start it with this flag, which it can keep:';
-  const details = sources.map((member) => `To keep the data of ${view.nameOf(member.id)}: ${joinFlag([member])}`);
-  const learners = `When all voters are back, add each learner that runs without --autopilot with "member add NAME --learner --peer-urls=URLS". Then ${addedText}.`;
-  return [
-    restore,
-    { ...step(automatic, joinCommand([])), details },
-    ...(view.learners.length > 0 ? [withRestart(context, step(learners))] : []),
-  ];
+  const details = [lossText, ...(mayDifferByRelease(context) ? releaseTexts : [])];
+  return [{ ...restore, details }, ...followSteps(context, context.view.members)];
 }
 
 const lossText =
@@ -203,18 +187,10 @@ const releaseTexts = [
   'Start all members with the program and the release of the member that you restore.',
 ];
 
-const snapshotFileOf = (id: bigint): string => `member-${id.toString(16)}.db`;
-
-function restoreCommand({ id, name, peerUrls }: ListedMember): string {
-  const cluster = peerUrls.map((url) => `${shellWord(name)}=${shellWord(url)}`);
-  const flags = `--name=${shellWord(name)} --initial-cluster=${cluster} --initial-advertise-peer-urls=${shellWord(peerUrls.join(','))}`;
-  return `quorate utl snapshot restore ${snapshotFileOf(id)} ${flags} --data-dir=<its data directory>`;
-}
-
 function snapshotCommands({ view, command }: Context, ids: readonly bigint[]): string[] {
   return ids
     .flatMap((id) => view.responderOf(id) ?? [])
-    .map(({ endpoint, now }) => command([endpoint], `snapshot save ${snapshotFileOf(now.id)}`));
+    .map(({ endpoint, now }) => command([endpoint], `snapshot save member-${now.id.toString(16)}.db`));
 }
 
 function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
@@ -239,9 +215,7 @@ function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
     const name = view.nameOf(id);
     const automatic = `The autopilot of ${name} repairs it after its next comparison, usually within a minute, and keeps the old files.`;
     steps.push(
-      isPiloted(id)
-        ? step(`${automatic} If this lasts, ${wipeText}:`, joinCommand(sourcesWithout(context, ids)))
-        : replaceStep(context, `Replace ${name} with`, id, ids),
+      replaceStep(context, isPiloted(id) ? `${automatic} If this lasts, replace it.` : `Replace ${name}.`, id, ids),
     );
   }
   return steps;
@@ -271,7 +245,12 @@ function corruptAlarm(context: Context, hasDifference: boolean): Finding[] {
       steps: [
         ...repairSteps(context, replaced),
         ...unrepaired.map((id) =>
-          step(`The autopilot replaces ${view.nameOf(id)} only if its keys differ. To replace it anyway, ${wipeText}.`),
+          replaceStep(
+            context,
+            `The autopilot replaces ${view.nameOf(id)} only if its keys differ, but you can replace it anyway.`,
+            id,
+            unrepaired,
+          ),
         ),
         step(ending, disarm),
       ],

@@ -4,7 +4,8 @@ import { all, codes, directory, examine, piloted, responder, textOf } from '../t
 
 const [a, b] = ['a'.repeat(16), 'b'.repeat(16)];
 const own = { ...piloted, instance: a, connected: [1n, 2n] };
-const discards = /member remove|its usual flags|recover from/;
+/** These commands would discard data before the operator has chosen a history. */
+const discards = /member remove \d|--keep=http|recover from/;
 
 test('members with one instance or without any are healthy', () => {
   assert.deepEqual(codes(examine([...all({ instance: a }, [1n, 2n]), responder(3n)])), []);
@@ -15,7 +16,10 @@ test('a responder with another instance is not examined as a member', () => {
   const diagnosis = examine([other, ...all(own, [1n, 2n])]);
   assert.deepEqual(codes(diagnosis), ['critical history-mismatch 3', 'warning no-failure-tolerated 3']);
   assert.match(textOf(diagnosis), /instance a{16} at m1 and m2; instance b{16} at m3\. The autopilot changes nothing/);
-  assert.match(textOf(diagnosis), /To keep instance a{16}: --join=http:\/\/p1:1,http:\/\/p2:1\n/);
+  assert.match(
+    textOf(diagnosis),
+    /URLs of instance a{16}: http:\/\/p1:1, http:\/\/p2:1\n.*recover --keep=<its data directory>.*recover --keep=PEER-URL/s,
+  );
   assert.doesNotMatch(textOf(diagnosis), discards);
 });
 

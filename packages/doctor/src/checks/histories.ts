@@ -3,7 +3,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import { type Finding, groupsOf, step } from '../finding.ts';
 import { type Directory, instanceOf, isFailure, type ListedMember, metricsOf } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
-import { joinFlag } from './replacement.ts';
+import { followSteps, keepDirectoryFlag, recoverCommand, recoverText } from './replacement.ts';
 
 /** A process or a data directory with the data of one history. */
 interface Holder {
@@ -71,12 +71,15 @@ export function checkHistories(context: Context): Finding[] {
   const sides = histories.map(
     (holders) => `${titleOf(holders)} at ${listed([...new Set(holders.map(({ name }) => name))].sort())}`,
   );
-  const flags = histories.flatMap((holders) => {
-    const members = [...new Map(holders.flatMap(({ member }) => (member ? [[member.id, member]] : []))).values()];
-    return members.length === 0 ? [] : `To keep ${titleOf(holders)}: ${joinFlag(members)}`;
+  const details = histories.flatMap((holders) => {
+    const urls = [...new Set(holders.flatMap(({ member }) => member?.peerUrls ?? []))].sort();
+    return urls.length === 0 ? [] : `The peer URLs of ${titleOf(holders)}: ${urls.join(', ')}`;
   });
-  const rejoin =
-    'Give each of them its right directories, and start it. If it has none, move its data directory and any --wal-dir aside, and start it with --join and the peer URLs of the right history. Without --autopilot, remove and add it instead.';
+  const decide =
+    'Decide which history is right. Often volumes were not mounted at a start. If a restore is half done, finish it instead.';
+  const stop =
+    'Stop ALL members of the other history. Start those that you can give their right directories, and skip the other steps for them.';
+  const force = `Only if the right history has no majority left, continue with its newest member, which the doctor names when it sees only this history. Stop it, ${recoverText}`;
   return [
     {
       code: 'history-mismatch',
@@ -84,14 +87,10 @@ export function checkHistories(context: Context): Finding[] {
       summary: `The members have different histories, and refuse each other: ${sides.join('; ')}. The autopilot changes nothing.`,
       members: membersOfOtherHistories(context),
       steps: [
-        step(
-          'Decide which history is right. Often volumes were not mounted at a start. If a restore is half done, finish it instead.',
-        ),
-        step('Stop ALL members of the other history.'),
-        { ...step(rejoin), details: flags },
-        step(
-          'Only if the right history has no majority left, start its newest member once with --force-new-cluster. The doctor names that member when it sees only this history.',
-        ),
+        { ...step(decide), details },
+        step(stop),
+        step(force, recoverCommand(keepDirectoryFlag)),
+        ...followSteps(context, context.view.members),
       ],
     },
   ];

@@ -1,12 +1,12 @@
 import { shellWord } from '@quorate/text-formats';
 import { isSameAddress, type ViewedMember } from '../cluster-view.ts';
 import { type Finding, type Step, step } from '../finding.ts';
-import { metricsOf } from '../observations.ts';
+import { type ListedMember, metricsOf } from '../observations.ts';
 import type { Context } from './context.ts';
 import { disputedMembers } from './data.ts';
 import { decideFirstText, hasOtherHistory, membersOfOtherHistories } from './histories.ts';
 import { isLagging } from './lag.ts';
-import { joinCommand, removeWords, replaceStep, sourcesWithout, wipeText } from './replacement.ts';
+import { removeWords, replaceStep } from './replacement.ts';
 
 /** The autopilot serves no clients on a learner that it is going to promote. */
 const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: ViewedMember): boolean =>
@@ -19,19 +19,14 @@ function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] 
   const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
   if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
   if (hasOtherHistory(context)) return [step(decideFirstText)];
-  if (!view.hasAutopilot) return [replaceStep(context, 'Only if its data is lost, replace it with', id)];
-  const join = joinCommand(sourcesWithout(context, [id]));
-  // The flags of a member that is down are unknown, and a learner may run without the autopilot on purpose.
-  const lost = isLearner
-    ? [
-        step(`Only if its data is lost and it runs with --autopilot, ${wipeText}:`, join),
-        replaceStep(context, 'Only if its data is lost and it runs without --autopilot, replace it with', id),
-      ]
-    : [step(`Only if its data is lost, ${wipeText}. With --autopilot it gets the data again by itself:`, join)];
+  const lost = replaceStep(context, 'Only if its data is lost, replace it.', id);
   const blocks = isLearner ? ', because it keeps other members from joining' : '';
   const remove = command(view.endpointsWithout(id), removeWords(id));
-  return [...lost, step(`Only if its machine is gone for good, remove it${blocks}:`, remove)];
+  return [lost, step(`Only if its machine is gone for good, remove it${blocks}:`, remove)];
 }
+
+export const joinFlag = (members: readonly ListedMember[]): string =>
+  `--join=${shellWord(members.flatMap(({ peerUrls }) => peerUrls).join(','))}`;
 
 /** Returns the steps for a member that was added. With only its usual flags it might found a cluster of its own. */
 function firstStart(context: Context, { id, isLearner }: ViewedMember): Step[] {
@@ -42,7 +37,7 @@ function firstStart(context: Context, { id, isLearner }: ViewedMember): Step[] {
   });
   const isEtcd = view.responders.some(({ now }) => metricsOf(now)?.isQuorate === false);
   const manual = `${isEtcd ? 'etcd' : 'quorate'} <its usual flags> --initial-cluster-state=existing --initial-cluster=${entries}`;
-  const start = view.hasAutopilot ? `${joinCommand(sourcesWithout(context, [id]))} --autopilot` : manual;
+  const start = view.hasAutopilot ? `quorate <its usual flags> ${joinFlag(view.running)} --autopilot` : manual;
   return [
     step('Start it:', start),
     ...(view.hasAutopilot && isLearner

@@ -162,7 +162,7 @@ test('beside Quorate the user chooses the side, and learns what is lost', () => 
   assert.deepEqual(codes(diagnosis), ['critical key-mismatch 3']);
   const text = textOf(diagnosis);
   assert.match(text, /"a\\x1b\[2J": missing at m1 and m2.*save member-1.db.*save member-3.db.*You lose the keys/s);
-  assert.doesNotMatch(text, /member remove/);
+  assert.doesNotMatch(text, /member remove \d|--replace/);
   assert.match(textOf(examine(all(), compared(all(), split))), /member remove 3/);
 });
 

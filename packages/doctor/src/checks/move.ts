@@ -53,7 +53,7 @@ function checkLearners(context: Context): Finding[] {
     severity: 'warning',
     summary: `${view.nameOf(id)} is listed as a voter, but it is a learner and does not vote. Old releases of etcd list a learner like that after "member update". The cluster may lose its majority while you replace another member.`,
     members: [id],
-    steps: [replaceStep(context, `The cluster refuses to promote ${view.nameOf(id)}, so replace it with`, id)],
+    steps: [replaceStep(context, `The cluster refuses to promote ${view.nameOf(id)}, so replace it.`, id, [id])],
   }));
 }
 

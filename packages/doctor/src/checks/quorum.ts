@@ -3,9 +3,8 @@ import { type ClusterView, idsOf, isSameAddress, isWorking } from '../cluster-vi
 import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import type { Context } from './context.ts';
-import { absence, learner } from './members.ts';
+import { absence, joinFlag, learner } from './members.ts';
 import { recovery, startText } from './recovery.ts';
-import { joinFlag } from './replacement.ts';
 
 export function checkQuorum(context: Context): Result[] {
   const { view } = context;

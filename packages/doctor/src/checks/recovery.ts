@@ -1,17 +1,15 @@
-import { listed, shellWord, shownName } from '@quorate/text-formats';
+import { listed, shownName } from '@quorate/text-formats';
 import { type Finding, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
-import { addedText, addWords, joinCommand, promoteText, withRestart } from './replacement.ts';
+import { followSteps, keepDirectoryFlag, recoverCommand, recoverText } from './replacement.ts';
 
 type Situation = Context & Comparison;
 
 export const startText =
   'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.';
-const restoreText = 'its member/snap/db with "quorate utl snapshot restore --skip-hash-check"';
-const droppedEntriesText = `etcd 3.4 may drop entries that it has applied. If new members then have other data, restore the cluster from ${restoreText}.`;
 const condition = 'Only if a majority is lost for good';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
@@ -22,18 +20,14 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
   const source = situation.candidates.find(({ obstacle }) => obstacle === undefined);
   if (source === undefined) return { steps: stepsWithoutSource(situation) };
   const name = nameOf(situation, source.id);
+  // Without the flag, the command would refer to the newer member that the doctor has ruled out.
+  const flags = source === situation.candidates[0] ? [] : [keepDirectoryFlag];
   const steps = [
     ...unsyncedWrites(situation, source),
     ...intactMajority(situation),
     { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
     ...comparison(situation, source),
-    {
-      ...step(
-        `Stop all members and copy the data directory of ${name}. Then start only ${name} with this flag, and leave it out at later starts:`,
-        forceCommand(situation, source),
-      ),
-      details: situation.program === 'quorate' ? [] : [droppedEntriesText],
-    },
+    step(`Stop ${name}, ${recoverText}`, recoverCommand(...flags)),
     ...rejoin(situation, source),
   ];
   return { steps, recoverFrom: source.id };
@@ -57,7 +51,7 @@ function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
   const details = [
     'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
     'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
-    `Stop all clients. Before you use --force-new-cluster, run "quorate utl inspect" on the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
+    `Stop all clients. Before you recover, run "quorate utl inspect" on the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
     `If its log ends before entry ${last}, run "quorate ctl import --original-leases keys.json" with the --endpoints and the user of the new cluster. Start the clients only after the import.`,
     'The new cluster may have a lower revision than clients have seen, so clients must not reuse stored revisions.',
     'The import restores only values. Deleted keys may return. Changes of leases, users and roles may be lost, so a key may expire early or never.',
@@ -77,15 +71,19 @@ function intactMajority(situation: Situation): Step[] {
 }
 
 function stepsWithoutSource(situation: Situation): Step[] {
-  const { candidates, remarks, command } = situation;
+  const { candidates, remarks } = situation;
   const reasons = candidates.map(({ id, obstacle }) => `${nameOf(situation, id)} is no source, because ${obstacle}.`);
   const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
-  const learner = candidates.find(({ responder }) => responder?.now.isLearner === true)?.responder;
-  const restore = `If the data of all voters is lost, restore a new cluster from a snapshot of the learner, or for etcd 3.4 from ${restoreText}:`;
+  const learner = candidates.find(({ responder }) => responder?.now.isLearner === true);
+  const last = ({ id }: Candidate) =>
+    step(
+      `Only if the data of all voters is lost, stop the learner ${nameOf(situation, id)}, ${recoverText}`,
+      recoverCommand(keepDirectoryFlag),
+    );
   return [
     { ...step(verdict), details: [...reasons, ...remarks] },
     ...comparison(situation, undefined),
-    ...(learner === undefined ? [] : [step(restore, command([learner.endpoint], 'snapshot save learner.db'))]),
+    ...(learner === undefined ? [] : [last(learner)]),
   ];
 }
 
@@ -130,10 +128,6 @@ function caveats(situation: Situation, source: Candidate): string[] {
     sentences.push(
       `The database of ${nameOf(situation, source.id)} was not read. Unless the member has --wal-dir, stop the member, and inspect its data directory again.`,
     );
-  if (program !== 'quorate' && (directory?.last.index ?? 0) > committedIndex)
-    sentences.push(
-      'Unlike Quorate, etcd drops the entries after the committed ones, so there the highest committed entry decides.',
-    );
   if (unseen.length > 0)
     sentences.push(
       `The doctor has not seen the data of ${listed(unseen.sort())}, which may be newer, and may still be served behind a partition.`,
@@ -156,37 +150,11 @@ function comparison(situation: Situation, source: Candidate | undefined): Step[]
   ];
 }
 
-/**
- * No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by
- * accident.
- */
-function forceCommand({ members, program }: Situation, { id, isLearner }: Candidate): string {
-  const name = members.find((member) => member.id === id)?.name;
-  return `${isLearner ? 'quorate' : (program ?? '<quorate or etcd>')} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
-}
-
 function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
-  const { view, members, command } = situation;
-  const source = members.filter((member) => member.id === id);
-  const endpoints = responder === undefined ? (source[0]?.clientUrls ?? []) : [responder.endpoint];
-  const others = endpoints.length === 0 ? [] : members.filter((member) => member.id !== id && member.name !== '');
-  const isUnknown = view.responders.length === 0;
-  const adding = (text: string, added: readonly ListedMember[]): Step =>
-    withRestart(
-      situation,
-      step(`${text}${added.length > 0 ? ':' : '.'}`, ...added.map((member) => command(endpoints, addWords(member)))),
-      isUnknown,
-    );
-  const voters = others.filter(({ isLearner }) => !isLearner);
-  const learners = others.filter(({ isLearner }) => isLearner);
-  const automatic =
-    'For each other member that has --autopilot, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep. It joins by itself:';
-  const manual = `the other voters one at a time. After adding one, ${addedText}. ${promoteText}`;
-  // A learner that stays one takes the room that each voter needs to join.
-  const last = `When all voters are back, add each learner that runs without --autopilot. Then ${addedText}`;
-  return [
-    ...(view.hasAutopilot || isUnknown ? [step(automatic, joinCommand(source))] : []),
-    ...(view.hasAutopilot ? [] : [adding(`${isUnknown ? 'Without --autopilot, add' : 'Add'} ${manual}`, voters)]),
-    ...(learners.length === 0 ? [] : [adding(last, learners)]),
-  ];
+  const { members } = situation;
+  const member = members.find((one) => one.id === id);
+  const others = members.filter((one) => one !== member && one.name !== '');
+  if (members.length > 0 && others.length === 0) return [];
+  const endpoints = responder === undefined ? (member?.clientUrls ?? []) : [responder.endpoint];
+  return followSteps(situation, others, { member, endpoints });
 }

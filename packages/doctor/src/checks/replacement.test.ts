@@ -16,6 +16,7 @@ import {
 } from '../testing/examples.ts';
 
 const members = [...three, listed(4n, { isLearner: true })];
+const quorate = { isQuorate: true };
 const five = [...three, listed(4n), listed(5n)];
 const learner = (connected: bigint[]) => responder(4n, { members, isLearner: true, isQuorate: true, connected });
 
@@ -34,15 +35,24 @@ test('a cluster with a permanent learner needs room for another learner before i
   assert.match(text, /--max-learners=2 or more. Then start another member with --autopilot --join=http:\/\/p1:1 /);
 });
 
-test('a wiped voter beside a permanent learner is left to its autopilot', () => {
+test('a Quorate member that has lost its data gets one command, with and without the autopilot', () => {
   const connected = [2n, 3n, 4n];
-  assert.deepEqual(commands(examine([...all({ ...piloted, members, connected }, [2n, 3n]), learner(connected)])), [
-    'quorate <its usual flags> --join=http://p2:1,http://p3:1',
-    'c2:1,c3:1 member remove 1',
-  ]);
+  for (const program of [piloted, quorate]) {
+    assert.deepEqual(commands(examine([...all({ ...program, members, connected }, [2n, 3n]), learner(connected)])), [
+      'quorate recover --keep=http://p2:1 <its usual flags>',
+      'c2:1,c3:1 member remove 1',
+    ]);
+  }
 });
 
-test('a removed member is added as a learner only if there is room for one', () => {
+test('a Quorate member with other data is replaced by the data of a member that does not differ', () => {
+  const responders = all({ ...quorate, members: five, leader: 3n }, [1n, 2n, 3n, 4n, 5n]);
+  const replace = 'quorate recover --keep=http://p3:1 --replace <its usual flags>';
+  const diagnosis = examine(responders, hashes({ hash: 2 }, { hash: 2 }, {}, {}, {}));
+  assert.deepEqual(commands(diagnosis)?.slice(-2), [replace, replace]);
+});
+
+test('a removed etcd member is added as a learner only if there is room for one', () => {
   const added = (diagnosis: ReturnType<typeof examine>) => textOf(diagnosis).match(/member add .*m\d/g);
   assert.deepEqual(added(examine(all({ members, connected: [2n, 3n, 4n] }, [2n, 3n]))), [
     'member add --peer-urls=http://p1:1 m1',
@@ -56,18 +66,34 @@ test('a removed member is added as a learner only if there is room for one', () 
   assert.match(textOf(down), /First bring back or remove m5.*member remove 4/s);
 });
 
-test('members that start without data after a recovery join the member that has it', () => {
-  const join = 'quorate <its usual flags> --join=http://p2:1';
-  const lost = examine(all({ ...piloted, members, leader: 0n, connected: [] }, [2n]));
-  assert.deepEqual(commands(lost)?.slice(-2), [join, 'c2:1 member add --learner --peer-urls=http://p4:1 m4']);
-  assert.ok(commands(examine([], { directories: [directory(2n, 3, 20)] }))?.includes(join));
-  assert.match(
-    textOf(examine(all(piloted), hashes({}, { hash: 2 }, { hash: 3 }))),
-    /To keep the data of m2: --join=http:\/\/p2:1.*--join=<peer URLs of that member>/s,
+test('after a recovery the other members join the member that has the data', () => {
+  const recovery = ['quorate recover <its usual flags>', 'quorate recover --keep=http://p2:1 <its usual flags>'];
+  for (const program of [piloted, quorate]) {
+    assert.deepEqual(
+      commands(examine(all({ ...program, members, leader: 0n, connected: [] }, [2n])))?.slice(2),
+      recovery,
+    );
+    assert.deepEqual(commands(examine(all(program), hashes({}, { hash: 2 }, { hash: 3 })))?.slice(-2), [
+      'quorate recover --keep=FILE <its usual flags>',
+      'quorate recover --keep=PEER-URL <its usual flags>',
+    ]);
+  }
+  assert.deepEqual(
+    commands(examine([], { directories: [directory(2n, 3, 20, { instance: 'a1' })] }))?.slice(2),
+    recovery,
   );
 });
 
-test('a recovery adds the learners after the voters', () => {
+test('only a member that runs etcd, or may run it, joins with member add', () => {
+  const lost = { members: five, leader: 0n, connected: [] };
+  const joins = (diagnosis: ReturnType<typeof examine>) =>
+    textOf(diagnosis).match(/--keep=\S+|(?<=member add .* )m\d/g);
+  const mixed = examine([responder(1n, { ...lost, committedIndex: 5_001 }), responder(2n, { ...lost, ...quorate })]);
+  assert.deepEqual(joins(mixed), ['--keep=http://p1:1', 'm3', 'm4', 'm5']);
+  assert.deepEqual(joins(examine([], { directories: [directory(2n, 3, 20)] })), ['m1', 'm3']);
+});
+
+test('a recovery of etcd adds the learners after the voters', () => {
   const learnerFirst = [listed(4n, { isLearner: true }), ...three];
   const lost = examine(all({ members: learnerFirst, leader: 0n, connected: [] }, [2n]));
   assert.deepEqual(textOf(lost).match(/(?<=member add .* )m\d/g), ['m1', 'm3', 'm4']);

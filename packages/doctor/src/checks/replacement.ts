@@ -1,76 +1,98 @@
 import { hasDifference, knownDifferences } from '@quorate/api';
 import { shellWord } from '@quorate/text-formats';
+import { programOf } from '../cluster-view.ts';
 import { type Step, step } from '../finding.ts';
-import type { ListedMember } from '../observations.ts';
+import { isFailure, type ListedMember } from '../observations.ts';
 import type { Context } from './context.ts';
 import { mayHaveUsers } from './releases.ts';
 
+/** No call tells the flags of a member. The shell rejects the placeholder, so nobody recovers the wrong directory. */
+export const recoverCommand = (...flags: readonly string[]): string =>
+  ['quorate recover', ...flags, '<its usual flags>'].join(' ');
+
+export const recoverText = 'run this command on its machine, and start it as usual:';
+export const keepDirectoryFlag = '--keep=<its data directory>';
+const keepFlag = (source: ListedMember | undefined): string => `--keep=${shellWord(source?.peerUrls[0] ?? 'PEER-URL')}`;
+
+/**
+ * Returns the step that gives a member a new id and the data of the others.
+ * @param differing all members that must give up usable data; empty if the data of the member is lost
+ */
+export function replaceStep(context: Context, opening: string, id: bigint, differing: readonly bigint[] = []): Step {
+  const { view, command } = context;
+  if (!runsEtcd(context, id)) {
+    const source = view.running.find((one) => one.id !== id && !differing.includes(one.id));
+    const flags = [keepFlag(source), ...(differing.length > 0 ? ['--replace'] : [])];
+    return step(`${opening} Stop it, ${recoverText}`, recoverCommand(...flags));
+  }
+  const member = view.memberOf(id);
+  const missing = view.voters.filter((one) => one.id !== id && one.presence === 'down').map((one) => one.id);
+  // No call tells --max-learners, whose default is 1. Only the removal of a learner is sure to leave room for one.
+  const hasRoom = view.learners.length === 0 && differing.length <= 1 && missing.length === 0;
+  const words = [removeWords(id), ...(member === undefined ? [] : [addWords(member, member.isLearner || hasRoom)])];
+  const commands = words.map((one) => command(view.endpointsWithout(id, ...differing), one));
+  const first = `First bring back or remove ${view.namesOf(missing)}: a cluster may refuse new members while a voter is down.`;
+  const replacing = step(`${opening} Run these commands.`, ...commands);
+  return withEtcdStart(context, { ...replacing, details: missing.length > 0 ? [first] : [] }, hasRoom);
+}
+
+/**
+ * Returns the steps in which the other members join the data that the operator keeps.
+ * @param followers is empty if the members are unknown
+ * @param source is undefined if the operator chooses it
+ */
+export function followSteps(
+  context: Context,
+  followers: readonly ListedMember[],
+  source?: { readonly member: ListedMember | undefined; readonly endpoints: readonly string[] },
+): Step[] {
+  const etcd = followers.filter(({ id }) => runsEtcd(context, id));
+  const hasEtcd = followers.length === 0 ? runsEtcd(context) : etcd.length > 0;
+  const hasQuorate = !hasEtcd || etcd.length < followers.length;
+  // A learner that stays one takes the room that each voter needs to join.
+  const opening = (program: string) =>
+    `Let the other members${hasEtcd && hasQuorate ? ` that run ${program}` : ''} join one at a time, the voters first.`;
+  const url = source?.member === undefined ? ' PEER-URL belongs to a running member with the right data.' : '';
+  const recovering = `${opening('Quorate')}${url} Stop each one, ${recoverText}`;
+  const commands = etcd
+    .toSorted((a, b) => Number(a.isLearner) - Number(b.isLearner))
+    .flatMap((member) => (source?.endpoints.length ? context.command(source.endpoints, addWords(member, true)) : []));
+  const how = commands.length > 0 ? 'its command' : '"member add --learner" ("member remove" first, if it is listed)';
+  const adding = step(`${opening('etcd')} Stop each one, and add it with ${how}.`, ...commands);
+  return [
+    ...(hasQuorate ? [step(recovering, recoverCommand(keepFlag(source?.member)))] : []),
+    ...(hasEtcd ? [withEtcdStart(context, adding, true)] : []),
+  ];
+}
+
+/**
+ * Only Quorate can start on a directory with which `quorate recover` joins a cluster, so etcd needs `member add`. That
+ * command works for both programs, so it also serves a member whose program is unknown and may be etcd.
+ */
+function runsEtcd({ view, observations }: Context, id?: bigint): boolean {
+  const [program] = view.responders.filter(({ now }) => now.id === id).map(programOf);
+  if (program !== undefined) return program === 'etcd';
+  if (view.responders.length > 0) return view.etcdResponders.length > 0;
+  return observations.directories.every((one) => isFailure(one) || one.instance === undefined);
+}
+
 export const removeWords = (id: bigint): string => `member remove ${id.toString(16)}`;
 
-export function addWords({ id, name, peerUrls }: ListedMember, asLearner = true): string {
+function addWords({ id, name, peerUrls }: ListedMember, asLearner: boolean): string {
   const word = `${name.startsWith('-') ? '-- ' : ''}${shellWord(name || id.toString(16))}`;
   return `member add ${asLearner ? '--learner ' : ''}--peer-urls=${shellWord(peerUrls.join(','))} ${word}`;
 }
 
-/** Tells how a member starts after `member add`. */
-export const addedText =
-  'move its data directory and any --wal-dir aside, and start it with the settings that "member add" prints in place of its own';
-
 const restartText = `With authentication, etcd before ${knownDifferences['snapshot-permissions'].fixedIn.join(' or ')} does not read the permissions in the snapshot that it gets when it joins, and then drops writes. So keep the writes of your clients stopped while you add such a member. Wait until "endpoint status" shows the same raft index for it as for the leader, and restart it. Resume the writes only after that restart.`;
 
-/**
- * Adds the restart that an old etcd needs to a step in which members join without data.
- * @param mayBeOld the members may run such a release, although none of the responders does
- */
-export function withRestart(context: Context, joining: Step, mayBeOld = false): Step {
-  const isOld = context.view.etcdResponders.some(({ now }) => hasDifference(now.version, 'snapshot-permissions'));
-  if (!(isOld || mayBeOld) || !mayHaveUsers(context)) return joining;
-  return { ...joining, details: [...(joining.details ?? []), restartText] };
-}
-
-export const promoteText = 'Run the doctor for the command that promotes it';
-
-/**
- * Returns the step that gives a member a new id, after which it can start without data.
- * @param opening ends where "these commands" follows
- * @param replaced all members that the advice replaces
- */
-export function replaceStep(context: Context, opening: string, id: bigint, replaced: readonly bigint[] = [id]): Step {
-  const { view, command } = context;
-  const member = view.memberOf(id);
-  const missing = view.voters.filter((one) => one.id !== id && one.presence === 'down').map((one) => one.id);
-  // No call tells --max-learners, whose default is 1. Only the removal of a learner is sure to leave room for one.
-  const hasRoom = view.learners.length === 0 && replaced.length === 1 && missing.length === 0;
-  const isLearner = member?.isLearner === true;
-  const words = [removeWords(id), ...(member === undefined ? [] : [addWords(member, isLearner || hasRoom)])];
-  const text = `${opening} these commands. Then ${addedText}${hasRoom ? `. ${promoteText}` : ''}:`;
-  const replacing = step(text, ...words.map((one) => command(view.endpointsWithout(...replaced), one)));
-  if (missing.length === 0) return withRestart(context, replacing);
-  const first = `First bring back or remove ${view.namesOf(missing)}: a cluster may refuse new members while a voter is down.`;
-  return withRestart(context, { ...replacing, details: [first] });
-}
-
-/** Tells how a member with the autopilot gets the data again. {@link joinCommand} follows. */
-export const wipeText =
-  'stop it, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep';
-
-/**
- * Returns the flag that names members with data. The shell rejects the placeholder for members whose URLs are unknown.
- */
-export function joinFlag(sources: readonly Pick<ListedMember, 'peerUrls'>[]): string {
-  const urls = sources.flatMap(({ peerUrls }) => peerUrls);
-  return `--join=${urls.length === 0 ? '<peer URLs of that member>' : shellWord(urls.join(','))}`;
-}
-
-/**
- * Returns the command that starts a member with the autopilot and an empty directory. Without `--join`, a member whose
- * flags name only itself would found a second cluster. The flag is the last one, so that it overrides a `--join` that
- * names former members.
- */
-export const joinCommand = (sources: readonly Pick<ListedMember, 'peerUrls'>[]): string =>
-  `quorate <its usual flags> ${joinFlag(sources)}`;
-
-/** Returns the voters that keep their data when some members start without theirs. */
-export function sourcesWithout({ view }: Context, ids: readonly bigint[]): ListedMember[] {
-  return view.running.filter(({ id }) => !ids.includes(id));
+/** Completes a step that ends with `member add`. */
+function withEtcdStart(context: Context, { text, details = [], commands }: Step, promotes: boolean): Step {
+  const { responders, etcdResponders } = context.view;
+  const isOld = etcdResponders.some(({ now }) => hasDifference(now.version, 'snapshot-permissions'));
+  const all = [...details, ...((isOld || responders.length === 0) && mayHaveUsers(context) ? [restartText] : [])];
+  const start =
+    'Then move its data directory and any --wal-dir aside, and start it with the settings that "member add" prints in place of its own';
+  const promotion = promotes ? '. If it should vote, run the doctor for the command that promotes it' : '';
+  const whole = step(`${text} ${start}${promotion}${commands.length > 0 ? ':' : '.'}`, ...commands);
+  return all.length === 0 ? whole : { ...whole, details: all };
 }
