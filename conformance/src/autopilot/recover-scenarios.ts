@@ -376,7 +376,7 @@ async function killAtEachStep(machine: Machine, value: string, flags: readonly s
       copy(`${path}.start`, path);
     }
     const { exit, stdout, stderr } = await machine.tryRecover(['--yes', ...flags], { killedAtRename: step });
-    isKilled = exit === 'SIGKILL';
+    isKilled = exit === 'signal SIGKILL';
     assert.ok(isKilled || (exit === 0 && step > 1), `step ${step}: ${exit} ${stdout}${stderr}`);
     if (isKilled) await machine.recover(...flags);
     machine.start();

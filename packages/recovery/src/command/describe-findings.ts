@@ -47,7 +47,7 @@ function copyRows(copy: Copy, nowMs: number): Row[] {
   if (database !== undefined) rows.push(['keys', `${database.liveKeys} at revision ${Math.max(1, database.revision)}`]);
   if (last !== undefined) {
     const later = last.index - (database?.appliedIndex ?? 0);
-    const lacking = later > 0 ? `; the database lacks the last ${counted(later, 'entry', 'entries')}` : '';
+    const lacking = later > 0 ? `; the database lacks ${counted(later, 'entry', 'entries')}` : '';
     rows.push(['log', `ends with entry ${last.index} of term ${last.term}${lacking}`]);
   }
   if (copy.modifiedMs !== undefined) rows.push(['written', `${ageText(nowMs - copy.modifiedMs)} ago`]);
