@@ -362,7 +362,7 @@ export class Balancer {
       // This may run within a callback of the channel.
       this.clock.defer(() => {
         this.retired.delete(connection);
-        connection.channel.close();
+        connection.close(connection.closeReason ?? (connection.endpoint.problem || 'the client has left the endpoint'));
       });
     });
   }

@@ -185,6 +185,17 @@ test('a closed client rejects calls, and ends those that wait', async () => {
   assert.equal(cluster.clock.timerCount, 0);
 });
 
+test('a stream on a connection that the client leaves ends as unavailable, and not as if the client were closed', async () => {
+  const cluster = new FakeCluster(['a']);
+  const ends: [number, string][] = [];
+  const onEnd = (code: number, message: string) => void ends.push([code, message]);
+  cluster.caller.stream('/a', { needsLeader: false, onOpen() {}, onMessage() {}, onEnd }).start();
+  await cluster.clock.advanceAsync(10);
+  cluster.disconnect('a');
+  await cluster.clock.advanceAsync(10);
+  assert.deepEqual(ends, [[GrpcStatus.Unavailable, 'connection reset']]);
+});
+
 test('an aborted signal ends a call with its reason', async () => {
   const cluster = new FakeCluster(['a']);
   cluster.server('a').respond = () => 'none';

@@ -85,6 +85,10 @@ export class StreamCall implements Waiter, Movable {
     });
     stream.onEnd(({ code, message }) => {
       connection.movables.delete(this);
+      if (connection.closeReason !== undefined) {
+        this.end(GrpcStatus.Unavailable, connection.closeReason);
+        return;
+      }
       const failure = failureOf(code, message);
       if (failure === 'token') this.rejectToken();
       else if (failure === 'notProcessed' || isEndpointFailure(code, message))

@@ -1,7 +1,7 @@
 import { GrpcStatus } from '@quorate/api';
 import { SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import type { ConnectionObserver, UnaryCallback } from '@quorate/transport';
+import type { ClientStream, ConnectionObserver, UnaryCallback } from '@quorate/transport';
 import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
@@ -138,9 +138,12 @@ export class FakeCluster {
           Channel['unaryCallback']
         >;
       },
-      stream: () => {
-        throw new Error('the fake servers have no streams');
-      },
+      // A stream gets no response, and lasts until the channel is closed.
+      stream: () =>
+        ({
+          onMessage: () => {},
+          onEnd: (onEnd) => void pending.add((code, message) => onEnd({ code, message } as never)),
+        }) satisfies Partial<ClientStream> as never,
     };
   }
 }
