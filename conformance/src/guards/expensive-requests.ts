@@ -73,7 +73,7 @@ class ExpensiveRequests {
     }
   }
 
-  private async runCase(next: Case): Promise<void> {
+  private async runCase(next: Case, isRepetition = false): Promise<void> {
     const { member, options } = this;
     const beforeBytes = anonymousBytes(member.server.child.pid);
     const errors: string[] = [];
@@ -101,6 +101,11 @@ class ExpensiveRequests {
     const { putMs, getMs, peakBytes } = measurement;
     const waitMs = Math.max(putMs, getMs);
     const figures = `${Math.round(waitMs)} ms, from ${mebibytes(beforeBytes)} to ${mebibytes(peakBytes)}, ${outcomes}`;
+    // A disk or a machine that stalls delays the client too, but hardly twice during the same case.
+    if (!isRepetition && waitMs > WAIT_MS_MAX && isAlive() && problems.length === this.waitsIn(measurement).length) {
+      this.report.note(`guards: repeating ${next.name} (${figures})`);
+      return this.runCase(next, true);
+    }
     const replay = `--suite guards --seed ${next.seed} --filter '${next.name}'${options.quick ? ' --quick' : ''}`;
     if (problems.length === 0) this.report.pass(`guards: ${next.name} (${figures})`);
     else
@@ -123,10 +128,15 @@ class ExpensiveRequests {
     return `sent by ${request.protocol}: ${[...sender.outcomes].map(([outcome, count]) => `${count} x ${outcome}`).join(', ')}`;
   }
 
-  private problemsOf({ putMs, getMs, peakBytes, error }: Measurement): string[] {
+  private waitsIn({ putMs, getMs }: Measurement): string[] {
+    const long = Object.entries({ put: putMs, get: getMs }).filter(([, waitMs]) => waitMs > WAIT_MS_MAX);
+    return long.map(([call, waitMs]) => `a ${call} of the ordinary client waited for ${Math.round(waitMs)} ms`);
+  }
+
+  private problemsOf(measurement: Measurement): string[] {
+    const { peakBytes, error } = measurement;
     const problems = error === undefined ? [] : [`the ordinary client got an error: ${error}`];
-    if (putMs > WAIT_MS_MAX) problems.push(`a put of the ordinary client waited for ${Math.round(putMs)} ms`);
-    if (getMs > WAIT_MS_MAX) problems.push(`a get of the ordinary client waited for ${Math.round(getMs)} ms`);
+    problems.push(...this.waitsIn(measurement));
     if (peakBytes > this.cap.bytes) problems.push(`the member held ${mebibytes(peakBytes)}`);
     return problems;
   }

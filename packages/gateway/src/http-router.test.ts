@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics, silentLogger } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
 import { cleanPath } from './clean-path.ts';
 import { DebugPages } from './debug-pages.ts';
 import { Health, type HealthSource } from './health.ts';
@@ -32,6 +33,7 @@ const gateway = {
 
 const metricsPageOf = (expose: () => string) =>
   new MetricsPage({
+    clock: new NodeClock(),
     metrics: noMetrics,
     expose,
     exposeProtobuf: () => new Uint8Array(0),
@@ -222,6 +224,14 @@ test('only one profile is recorded at a time', async () => {
   release('{}');
   assert.equal((await first).status, 200);
   assert.equal((await get('/debug/pprof/heap', { deps: { debug } })).status, 200);
+});
+
+test('simultaneous scrapes share one page, and a later scrape gets a new one', async () => {
+  let pages = 0;
+  const setup = { deps: { metricsPage: metricsPageOf(() => `x ${++pages}`) } };
+  const scrape = async () => (await serveExchange(new FakeExchange('GET', '/metrics'), setup)).body;
+  assert.deepEqual(await Promise.all([scrape(), scrape(), scrape()]), ['x 1', 'x 1', 'x 1']);
+  assert.equal(await scrape(), 'x 2');
 });
 
 test('metrics listeners serve only metrics and health, for any host name', async () => {

@@ -1,8 +1,9 @@
-import { type Counter, type Metrics, utf8ToBytes } from '@quorate/base';
+import { type Clock, type Counter, type Metrics, nextTurn, utf8ToBytes } from '@quorate/base';
 import { failOnError, type HttpRequest, type HttpResponse } from './http-types.ts';
 import { negotiateMetrics } from './metrics-format.ts';
 
 export interface MetricsPageDeps {
+  readonly clock: Clock;
   readonly metrics: Metrics;
   /** Returns all metrics in Prometheus' text format. */
   expose(): string;
@@ -15,6 +16,8 @@ export class MetricsPage {
   private readonly deps: MetricsPageDeps;
   private readonly served: Counter;
   private readonly failed: Counter;
+  /** The pages that scrapes wait for, by their format and encoding. */
+  private readonly awaited = new Map<string, Promise<Uint8Array>>();
 
   constructor(deps: MetricsPageDeps) {
     this.deps = deps;
@@ -37,23 +40,32 @@ export class MetricsPage {
   private async respond(request: HttpRequest, response: HttpResponse): Promise<void> {
     const { isProtobuf, contentType: value } = negotiateMetrics(request.headers.get('accept') ?? '');
     const contentType = ['Content-Type', value] as const;
-    const body = this.expose(isProtobuf);
-    this.served.add(1);
-    if (!acceptsGzip(request.headers.get('accept-encoding') ?? '')) {
-      response.send(200, [contentType], body);
-      return;
-    }
-    const zipped = await this.deps.gzip(typeof body === 'string' ? utf8ToBytes(body) : body);
-    response.send(200, [contentType, ['Content-Encoding', 'gzip'], ['Vary', 'Accept-Encoding']], zipped);
-  }
-
-  private expose(isProtobuf: boolean): string | Uint8Array {
-    try {
-      return isProtobuf ? this.deps.exposeProtobuf() : this.deps.expose();
-    } catch (error) {
+    const isZipped = acceptsGzip(request.headers.get('accept-encoding') ?? '');
+    const body = await this.nextPage(isProtobuf, isZipped).catch((error: unknown) => {
       this.failed.add(1);
       throw error;
-    }
+    });
+    this.served.add(1);
+    response.send(
+      200,
+      isZipped ? [contentType, ['Content-Encoding', 'gzip'], ['Vary', 'Accept-Encoding']] : [contentType],
+      body,
+    );
+  }
+
+  /** A page takes milliseconds, so all scrapes of one turn of the event loop share the page of the next turn. */
+  private nextPage(isProtobuf: boolean, isZipped: boolean): Promise<Uint8Array> {
+    const { deps, awaited } = this;
+    const key = `${isProtobuf} ${isZipped}`;
+    const page =
+      awaited.get(key) ??
+      nextTurn(deps.clock).then(() => {
+        awaited.delete(key);
+        const bytes = isProtobuf ? deps.exposeProtobuf() : utf8ToBytes(deps.expose());
+        return isZipped ? deps.gzip(bytes) : bytes;
+      });
+    awaited.set(key, page);
+    return page;
   }
 }
 

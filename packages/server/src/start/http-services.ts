@@ -41,6 +41,7 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
   const shared = {
     health: new Health({ source: member, metrics, logger }),
     metricsPage: new MetricsPage({
+      clock: member.clock,
       metrics,
       expose: () => metrics.expose(),
       exposeProtobuf: () => encodeFamilies(metrics.gather()),

@@ -11,7 +11,10 @@ export class Pipeline {
   enqueue(socket: Socket, response: ServerResponse, serve: () => void): void {
     const queue = this.queues.get(socket);
     const begin = () => {
-      response.once('close', () => this.serveNext(socket));
+      // Other clients get a turn between two requests that have already arrived.
+      response.once('close', () =>
+        this.queues.get(socket)?.length === 0 ? this.serveNext(socket) : setImmediate(() => this.serveNext(socket)),
+      );
       serve();
     };
     if (queue === undefined) {
