@@ -1,3 +1,4 @@
+export { disarmNoSpace } from './alarms/disarm-no-space.ts';
 export { Autopilot } from './autopilot.ts';
 export type { Advice, AutopilotOptions, PilotedMember } from './contract.ts';
 export type { JoinToken } from './protocol.ts';

@@ -41,6 +41,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
       memberId: 1n,
       raft: { isLeader },
       cluster: {
+        members: [1n, 2n, 3n].map((id) => ({ id })),
         member: (id: bigint) => (id >= 1n && id <= 3n ? {} : undefined),
         isRemoved: (id: bigint) => id === removedId,
         get version() {

@@ -4,6 +4,7 @@ import type { AutopilotOptions } from '../contract.ts';
 import { isFull } from '../space/decide-compaction.ts';
 import { largestPrefixes } from '../space/largest-prefixes.ts';
 import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
+import { disarmNoSpace } from './disarm-no-space.ts';
 
 /**
  * A member has this time to end its own alarm, also across a restart. It limits how often an unsteady member makes the
@@ -12,9 +13,8 @@ import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
 const patienceElections = 5;
 
 /**
- * Ends NOSPACE alarms when this member has space. A member that runs decides about its own alarm, because only it knows
- * its size and its quota. The leader decides for a member that is down, which raises the alarm again if it returns and
- * is still full.
+ * Ends NOSPACE alarms when this member has space. The leader also decides for a member that is down, which raises the
+ * alarm again if it returns and is still full.
  */
 export class NoSpaceAlarms {
   private readonly deps: SpaceKeeperDeps;
@@ -40,19 +40,20 @@ export class NoSpaceAlarms {
       this.hasReportedPrefixes = false;
       return;
     }
-    if (isFull(member.store().backend.sizeInUse(), quota.bytes)) return this.reportPrefixes();
-    for (const id of ids) {
-      const reason = this.reasonToDisarm(id);
-      if (reason !== undefined) {
-        log.record('disarm', reason, { 'alarm-member-id': id });
-        await member.disarm('NOSPACE', id);
-      } else if (this.isLasting(id)) {
-        log.warn('leaves alarm NOSPACE to the member that raised it', {
-          'alarm-member-id': id,
-          reason: 'that member runs, and is full or has no autopilot; `quorate ctl doctor` prints what to do',
-        });
-      }
+    const hasSpace = () => !isFull(member.store().backend.sizeInUse(), quota.bytes);
+    if (!hasSpace()) return this.reportPrefixes();
+    for (const id of ids.filter((each) => this.others.get(each)?.isConnected === true && this.isLasting(each))) {
+      log.warn('leaves alarm NOSPACE to the member that raised it', {
+        'alarm-member-id': id,
+        reason: 'that member runs, and is full or has no autopilot; `quorate ctl doctor` prints what to do',
+      });
     }
+    await disarmNoSpace(member, {
+      hasSpace,
+      decidesFor: (id) => this.others.get(id)?.isConnected === false && this.isLasting(id),
+      onDisarm: (id) => log.record('disarm', this.reasonToDisarm(id), { 'alarm-member-id': id }),
+      onFailure: (id, error) => log.warn('failed to disarm alarm NOSPACE', { 'alarm-member-id': id, error }),
+    });
   }
 
   private observeOthers(ids: readonly bigint[]): void {
@@ -60,7 +61,7 @@ export class NoSpaceAlarms {
     const before = this.others;
     this.others = new Map();
     if (!member.raft.isLeader) return;
-    for (const id of ids.filter((each) => each !== member.memberId)) {
+    for (const id of ids.filter((each) => each !== member.memberId && member.cluster.member(each) !== undefined)) {
       const isConnected = member.isConnected(id);
       const last = before.get(id);
       this.others.set(id, last?.isConnected === isConnected ? last : { isConnected, sinceMs: clock.nowMs() });
@@ -72,10 +73,8 @@ export class NoSpaceAlarms {
     return nowMs - (this.others.get(id)?.sinceMs ?? nowMs) >= patienceElections * this.options.electionMs;
   }
 
-  private reasonToDisarm(id: bigint): string | undefined {
-    const { member } = this.deps;
-    if (id === member.memberId || member.cluster.member(id) === undefined) return 'the data fits into the quota again';
-    if (this.others.get(id)?.isConnected !== false || !this.isLasting(id)) return undefined;
+  private reasonToDisarm(id: bigint): string {
+    if (!this.others.has(id)) return 'the data fits into the quota again';
     return `member ${memberIdText(id)} is down, and the data of the leader fits into the quota`;
   }
 

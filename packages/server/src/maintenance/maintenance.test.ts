@@ -20,6 +20,7 @@ async function start(flags: readonly string[], hashOf: (url: string) => number =
   const store: MvccStore = await openStore({ backend, clock, logger, random: new SeededRandom(1) });
   const alarms = new AlarmStore(backend);
   const hashRequests: string[] = [];
+  const database = { bytes: 0 };
   const maintenance = new Maintenance(
     {
       clock,
@@ -41,12 +42,12 @@ async function start(flags: readonly string[], hashOf: (url: string) => number =
           return setup.leads;
         },
       },
-      quota: new Quota(() => 0, 0),
+      quota: new Quota(() => database.bytes, 1000),
       store: () => store,
     },
     { ...makeConfig(parseArguments(flags)), requestTimeoutMs: 7_000 },
   );
-  return { setup, maintenance, alarms, hashRequests, backend };
+  return { setup, maintenance, alarms, hashRequests, backend, database };
 }
 
 test('no maintenance task runs by default', async () => {
@@ -79,6 +80,21 @@ test('the enabled tasks run at their intervals, on the leader only, until they a
   assert.deepEqual(setup.proposed.slice(2), ['lower NOSPACE of 1']);
   maintenance.stop();
   assert.equal(setup.clock.timerCount, 0);
+});
+
+test('a member disarms its own NOSPACE alarm and those of former members once a tenth of the quota is free', async () => {
+  const { setup, maintenance, alarms, database } = await start(['--auto-disarm-nospace']);
+  for (const id of [1n, 2n, 7n]) alarms.activate(id, AlarmType.NOSPACE);
+  database.bytes = 900;
+  maintenance.start();
+  await setup.clock.advanceAsync(5_000);
+  assert.deepEqual(setup.proposed, []);
+  database.bytes = 899;
+  setup.refusal = 'ErrGRPCTimeout';
+  await setup.clock.advanceAsync(5_000);
+  assert.deepEqual(setup.proposed, ['lower NOSPACE of 1', 'lower NOSPACE of 7']);
+  assert.equal(setup.lines.at(-1), 'warn: failed to disarm alarm NOSPACE');
+  maintenance.stop();
 });
 
 test('a check in progress raises no alarm after a stop', async () => {

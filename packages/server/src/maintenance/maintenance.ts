@@ -1,4 +1,5 @@
 import { errors, etcdserverpb } from '@quorate/api';
+import { disarmNoSpace } from '@quorate/autopilot';
 import { type Clock, CodedError, type Logger, messageOf, PeriodicTask } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
@@ -15,10 +16,9 @@ import type { MemberConfig } from '../config/config.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, proposeRequest, RequestField } from '../replica/proposals.ts';
 import type { RequestSpans } from '../services/request-spans.ts';
-import { encodeAlarm } from './alarm-request.ts';
+import { alarmCalls, encodeAlarm } from './alarm-request.ts';
 import { type AutoCompaction, makeAutoCompaction } from './auto-compaction.ts';
 import { CorruptionCheck } from './corruption-check.ts';
-import { disarmNoSpaceAlarm } from './disarm-no-space-alarm.ts';
 import { fetchPeerHashes } from './peer-hashes.ts';
 
 export interface MaintenanceDeps {
@@ -46,6 +46,8 @@ export interface MaintenanceOptions
 
 /** The interval at which a member checks whether its database has free space again. */
 const noSpaceCheckMs = 5_000;
+/** This share of the quota must be free. Otherwise the next few writes would raise the alarm again. */
+const freeShare = 0.1;
 
 /** Runs the periodic tasks of a member: auto-compaction, corruption checks and disarming its NOSPACE alarm. */
 export class Maintenance {
@@ -107,8 +109,19 @@ export class Maintenance {
     if (featureGates.get('CompactHashCheck') === true) {
       every(compactHashCheckMs, () => this.asLeader(() => check.compactHashCheck()));
     }
-    if (autoDisarmNoSpace) every(noSpaceCheckMs, () => disarmNoSpaceAlarm({ ...deps, proposals: replica }));
+    if (autoDisarmNoSpace) every(noSpaceCheckMs, () => this.disarmNoSpace());
     return tasks;
+  }
+
+  private disarmNoSpace(): Promise<void> {
+    const { logger, memberId, cluster, alarms, replica, quota } = this.deps;
+    const fieldsOf = (id: bigint) => ({ 'quota-size-bytes': quota.bytes, 'alarm-member-id': id });
+    const member = { memberId, cluster, ...alarmCalls(alarms, replica) };
+    return disarmNoSpace(member, {
+      hasSpace: () => quota.allows(quota.bytes * freeShare),
+      onDisarm: (id) => logger.info('the database has room again; disarming alarm NOSPACE', fieldsOf(id)),
+      onFailure: (id, error) => logger.warn('failed to disarm alarm NOSPACE', { ...fieldsOf(id), error }),
+    });
   }
 
   private async asLeader(check: () => Promise<void>): Promise<void> {
