@@ -21,3 +21,13 @@ for (const { name, isComplete } of [
     }
   });
 }
+
+test('an internal export of the main entry works, and is not part of the documented API', async (t) => {
+  const api = new PublicApi('server');
+  t.after(() => api.close());
+  assert.deepEqual(
+    ['startQuorate', 'makeConfig', 'goBooleans', 'usageText'].map((name) => api.exports.has(name)),
+    [true, true, false, false],
+  );
+  assert.ok('goBooleans' in (await import('quorate')));
+});

@@ -84,6 +84,9 @@ export class PublicApi {
     const module = source && checker.getSymbolAtLocation(source);
     if (module === undefined) throw new Error(`${this.index} was not read`);
     for (const exported of checker.getExportsOfModule(module)) {
+      const node = exported.declarations[0]?.resolve(project);
+      // An export statement with the tag `@internal` keeps its names working, but they are not documented.
+      if (node?.kind === SyntaxKind.ExportSpecifier && isPrivate(node.parent.parent)) continue;
       this.exports.set(exported.name, this.declarationsOf(exported));
     }
   }

@@ -1,21 +1,21 @@
 export { type Disk, MemoryDisk } from '@quorate/base';
-export type {
-  MemberPeerSource,
-  OutgoingSnapshot,
-  PeerClient,
-  PeerDialer,
-  PeerHandler,
-  PeerSource,
-  PeerTransport,
-  RaftPeerSource,
-} from '@quorate/rafthttp';
+/** @internal */
 export {
   type ListeningPeerTransport,
+  type MemberPeerSource,
   makePeerClient,
   makePeerTransport,
+  type OutgoingSnapshot,
+  type PeerClient,
+  type PeerDialer,
+  type PeerHandler,
+  type PeerSource,
+  type PeerTransport,
   type PeerTransportDeps,
   type PeerTransportOptions,
+  type RaftPeerSource,
 } from '@quorate/rafthttp';
+/** @internal */
 export {
   listenPeers,
   NodePeerDialer,
@@ -25,6 +25,7 @@ export {
 } from '@quorate/rafthttp/node';
 export { MetricsRegistry } from '@quorate/telemetry';
 export { createLogger, type LoggerOptions, type ProgramLogger } from '@quorate/telemetry/node';
+/** @internal */
 export {
   canonicalAddress,
   durationProblem,
@@ -36,33 +37,42 @@ export {
   readGoInteger,
 } from '@quorate/text-formats';
 export { noTls, type TlsSettings } from '@quorate/tls';
+/** @internal */
 export { guardServer, problemOfPair, readSystemAuthorities, TlsMaterial, withSelfSigned } from '@quorate/tls/node';
 export {
   addEnvironment,
-  advertiseMissing,
-  deprecationWarnings,
   type Environment,
   etcdVersion,
   type FileSource,
-  helpText,
   type MemberConfig,
   makeConfig,
-  nearestName,
   parseArguments,
   quorateVersion,
   type RawSettings,
-  raiseRaftTimeouts,
   readLogConfig,
   type SettingNote,
   settingsFromFile,
-  shownArguments,
   UsageError,
   type UsageErrorData,
-  usageText,
 } from './config/index.ts';
+/** @internal */
 export { makeProfilePages, type ProfilePages } from './start/profile-pages.ts';
 export type { QuorateOptions, QuorateWorkerOptions } from './start/quorate-options.ts';
+/** @internal */
 export { srvResolver } from './start/srv-resolver.ts';
 export { type RunningMember, type StartOptions, type StopOptions, startMember } from './start/start-member.ts';
 export { startQuorate } from './start/start-quorate.ts';
 export type { EmbeddedMember } from './start/with-clients.ts';
+
+// The module `quorate/config` documents these helpers of the command line.
+
+/** @internal */
+export {
+  advertiseMissing,
+  deprecationWarnings,
+  helpText,
+  nearestName,
+  raiseRaftTimeouts,
+  shownArguments,
+  usageText,
+} from './config/index.ts';
