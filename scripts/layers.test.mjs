@@ -137,32 +137,55 @@ test('every import follows layers.json, and core code is pure', () => {
  * Returns circles of imports, including imports of types and dynamic imports. Each group of files that depend on each
  * other has at least one.
  * @param {Map<string, string>} texts the sources by their paths
+ * @param partOf returns the name of the part that a file belongs to
  */
-function importCircles(texts) {
+function importCircles(texts, partOf = (/** @type {string} */ path) => path) {
+  /** @type {Map<string, string[]>} */
+  const imports = new Map();
+  for (const [path, text] of texts) {
+    const specifiers = [...text.matchAll(importPattern)].map((match) => match[1] ?? match[2] ?? match[3]);
+    const parts = specifiers
+      .filter((one) => one.startsWith('.'))
+      .map((one) => partOf(posix.join(posix.dirname(path), one)));
+    const part = partOf(path);
+    imports.set(part, [...(imports.get(part) ?? []), ...parts.filter((other) => other !== part)]);
+  }
   const circles = new Set();
   const finished = new Set();
-  const visit = (path, importers) => {
-    if (finished.has(path)) return;
-    const chain = [...importers, path];
-    if (importers.includes(path)) {
-      circles.add(chain.slice(importers.indexOf(path)).join(' -> '));
+  const visit = (part, importers) => {
+    if (finished.has(part)) return;
+    const chain = [...importers, part];
+    if (importers.includes(part)) {
+      circles.add(chain.slice(importers.indexOf(part)).join(' -> '));
       return;
     }
-    for (const match of (texts.get(path) ?? '').matchAll(importPattern)) {
-      const specifier = match[1] ?? match[2] ?? match[3];
-      if (specifier.startsWith('.')) visit(posix.join(posix.dirname(path), specifier), chain);
-    }
-    finished.add(path);
+    for (const other of imports.get(part) ?? []) visit(other, chain);
+    finished.add(part);
   };
-  for (const path of texts.keys()) visit(path, []);
+  for (const part of imports.keys()) visit(part, []);
   return [...circles];
 }
 
-test('no files import each other in a circle', () => {
-  const folders = [...Object.keys(layers).map(folderOf), 'bench', 'conformance', 'fuzz'];
+/** Returns the sources in the `src` of these folders, by their paths. */
+function textsOf(folders) {
   const paths = folders.flatMap((folder) => [...sources(join(root, folder, 'src'))]);
-  const texts = new Map(paths.map((path) => [relative(root, path).replaceAll(sep, '/'), readFileSync(path, 'utf8')]));
-  assert.deepEqual(importCircles(texts), []);
+  return new Map(paths.map((path) => [relative(root, path).replaceAll(sep, '/'), readFileSync(path, 'utf8')]));
+}
+
+test('no files import each other in a circle', () => {
+  assert.deepEqual(importCircles(textsOf([...Object.keys(layers).map(folderOf), 'bench', 'conformance', 'fuzz'])), []);
+});
+
+/** Some folders of these packages still depend on each other. Do not add a package. */
+const withFolderCircles = ['autopilot', 'cli', 'client', 'rafthttp', 'server', 'simulator', 'storage', 'transport'];
+
+test('the folders of a package do not import each other in a circle', () => {
+  const names = Object.keys(layers).filter((name) => !withFolderCircles.includes(name));
+  const inFolders = [...textsOf(names.map(folderOf))].filter(([path]) => /\/src\/.+\//.test(path) && !isTestCode(path));
+  assert.deepEqual(
+    importCircles(new Map(inFolders), (path) => path.replace(/(\/src\/[^/]+)\/.*/, '$1')),
+    [],
+  );
 });
 
 test('the check reports a circle through types, exports and dynamic imports', () => {

@@ -9,7 +9,6 @@ import {
   RawNode,
 } from '@quorate/raft';
 import type { Scheduler } from '@quorate/simulated-io';
-import { messageOf, nameOf, namesOf } from '../explain/words.ts';
 import {
   type Action,
   type MemberChange,
@@ -20,6 +19,7 @@ import {
 } from '../model/actions.ts';
 import { isPlainHeartbeat, leaderOf } from '../model/queries.ts';
 import type { ElectionOptions, Explanation, Flight, Frame, Surroundings } from '../model/views.ts';
+import { messageOf, nameOf, namesOf } from '../model/words.ts';
 import { delayMs, Flights } from './flights.ts';
 import { electionMs, type NodeProcess } from './node-process.ts';
 import { Requests } from './requests.ts';

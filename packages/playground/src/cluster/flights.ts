@@ -1,9 +1,9 @@
 import type { Timer } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { Network, type Scheduler, sourceOf, Trace } from '@quorate/simulated-io';
-import { nameOf } from '../explain/words.ts';
 import { coveredAt } from '../model/queries.ts';
 import type { Flight } from '../model/views.ts';
+import { nameOf } from '../model/words.ts';
 
 const latencyMs = 20;
 export const delayMs = 150;

@@ -25,10 +25,10 @@ import {
   Snapshotter,
 } from '@quorate/replica/core';
 import { SnapshotStore, Wal, type WalContent, walExists } from '@quorate/storage';
-import { counted, entriesFromTo, messagesOf, nameOf } from '../explain/words.ts';
 import type { Settings } from '../model/actions.ts';
 import { isPlainHeartbeat } from '../model/queries.ts';
 import type { Explanation, WalView } from '../model/views.ts';
+import { counted, entriesFromTo, messagesOf, nameOf } from '../model/words.ts';
 import { ObservedRaft } from './observed-raft.ts';
 import { afterAppend, emptyDisk, ObservedWal } from './observed-wal.ts';
 import { Register } from './register.ts';

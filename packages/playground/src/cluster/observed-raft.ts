@@ -21,8 +21,8 @@ import {
 import type { Effect } from '../explain/effect.ts';
 import { explainMessage } from '../explain/messages.ts';
 import { explainOwnMessage } from '../explain/own-messages.ts';
-import { nameOf } from '../explain/words.ts';
 import type { Explanation } from '../model/views.ts';
+import { nameOf } from '../model/words.ts';
 import { RaftViewer } from './raft-viewer.ts';
 import { ReadyTracker } from './ready-tracker.ts';
 

@@ -1,6 +1,5 @@
 import type { Entry, HardState } from '@quorate/raft';
 import type { Wal, WalSnapshot } from '@quorate/storage';
-import { entriesOf, listOf, nameOf } from '../explain/words.ts';
 import {
   cellsMax,
   type DiskView,
@@ -9,6 +8,7 @@ import {
   type RecordContent,
   type WalView,
 } from '../model/views.ts';
+import { entriesOf, listOf, nameOf } from '../model/words.ts';
 import type { ReadyTracker } from './ready-tracker.ts';
 import { entryViewOf } from './register.ts';
 

@@ -18,8 +18,8 @@ import {
   entryHeaderBytes,
   type StateMachine,
 } from '@quorate/replica/core';
-import { membersOf, nameOf } from '../explain/words.ts';
 import type { EntryView, Explanation, MembersView } from '../model/views.ts';
+import { membersOf, nameOf } from '../model/words.ts';
 
 /** Returns the request of a write. `entryEncoder` puts a kind of one byte and the request id before it. */
 export function writeRequest(value: number): Uint8Array {

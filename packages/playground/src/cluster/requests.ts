@@ -1,7 +1,7 @@
 import type { FailureName } from '@quorate/replica/core';
-import { nameOf } from '../explain/words.ts';
 import type { FunctionName } from '../model/functions.ts';
 import type { Explanation, RequestView } from '../model/views.ts';
+import { nameOf } from '../model/words.ts';
 import type { NodeProcess } from './node-process.ts';
 import { writeRequest } from './register.ts';
 

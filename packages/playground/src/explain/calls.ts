@@ -1,8 +1,8 @@
 // Explains the calls of raft that do not come from another node.
 import { isLocalMessage, MessageType, type Ready } from '@quorate/raft';
 import type { Explanation } from '../model/views.ts';
+import { counted, entriesFromTo, entriesOf, listOf, nameOf } from '../model/words.ts';
 import { type Effect, explainCampaign, queuedOf } from './effect.ts';
-import { counted, entriesFromTo, entriesOf, listOf, nameOf } from './words.ts';
 
 export function explainTick(effect: Effect): Explanation {
   const { before, after } = effect;

@@ -1,6 +1,6 @@
 import { type Message, MessageType } from '@quorate/raft';
 import type { Explanation, RaftView } from '../model/views.ts';
-import { entriesFromTo, nameOf } from './words.ts';
+import { entriesFromTo, nameOf } from '../model/words.ts';
 
 /** What one call of raft has changed. All explanations are derived from it, not from a model of raft. */
 export interface Effect {

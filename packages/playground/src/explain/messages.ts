@@ -2,9 +2,9 @@
 import { isResponseMessage, type Message, MessageType, messageTypeName } from '@quorate/raft';
 import { isPlainHeartbeat, termAt } from '../model/queries.ts';
 import type { Explanation, RaftView } from '../model/views.ts';
+import { entriesFromTo, entriesOf, nameOf } from '../model/words.ts';
 import { explainHup, explainProposal, explainReadIndex } from './calls.ts';
 import { type Effect, explainCampaign, explainCommit, explainSnapshotSent, queuedOf } from './effect.ts';
-import { entriesFromTo, entriesOf, nameOf } from './words.ts';
 
 interface Delivery extends Effect {
   readonly message: Message;

@@ -1,8 +1,8 @@
 // Explains the responses that the replica gives to its own raft node when it has stored or applied something.
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
 import type { Explanation } from '../model/views.ts';
+import { entriesFromTo, entriesOf, nameOf } from '../model/words.ts';
 import { type Effect, explainCampaign, explainCommit } from './effect.ts';
-import { entriesFromTo, entriesOf, nameOf } from './words.ts';
 
 export function explainOwnMessage(message: Message, effect: Effect): Explanation {
   const { type, term } = message;

@@ -1,8 +1,8 @@
 import { messageTypeName } from '@quorate/raft';
-import { membersOf } from '../explain/words.ts';
 import type { FunctionName } from '../model/functions.ts';
 import { isBusy, isPlainHeartbeat, leaderOf, nodeOf, syncedIndexOf } from '../model/queries.ts';
 import type { Frame, NodeView, ProgressView, RequestView } from '../model/views.ts';
+import { membersOf } from '../model/words.ts';
 
 export function factsOf(node: NodeView) {
   const { raft, disk } = node;

@@ -1,6 +1,7 @@
 // The three places in which a node keeps entries, as rows of cells.
-import { nameOf } from '../explain/words.ts';
+
 import { cellsMax, type EntryView, type LogPartsView, type RecordView, type WalView } from './views.ts';
+import { nameOf } from './words.ts';
 
 export type StoreName = 'unstable' | 'storage' | 'wal';
 

@@ -1,8 +1,8 @@
 import { useComputed } from '@preact/signals';
 import { messageTypeName } from '@quorate/raft';
-import { nameOf } from '../../explain/words.ts';
 import { allMembers, coveredAt, isPlainHeartbeat } from '../../model/queries.ts';
 import type { Flight, Frame, NodeView } from '../../model/views.ts';
+import { nameOf } from '../../model/words.ts';
 import { useAddress, useMarked, usePlayer } from '../context.ts';
 import { useCard } from './controls.tsx';
 import { VoterTags } from './voters.tsx';

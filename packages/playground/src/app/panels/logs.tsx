@@ -1,8 +1,8 @@
 import { useComputed } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
-import { nameOf } from '../../explain/words.ts';
 import { lastIndexOf, syncedIndexOf } from '../../model/queries.ts';
 import { cellsMax, type LogView, type NodeView } from '../../model/views.ts';
+import { nameOf } from '../../model/words.ts';
 import { useMarked, usePlayer } from '../context.ts';
 import { Scroller } from './controls.tsx';
 import { VoterTags } from './voters.tsx';

@@ -1,8 +1,8 @@
 import { useComputed } from '@preact/signals';
 import { useState } from 'preact/hooks';
-import { nameOf } from '../../explain/words.ts';
 import { membersIn } from '../../model/queries.ts';
 import type { Frame } from '../../model/views.ts';
+import { nameOf } from '../../model/words.ts';
 import { usePlayer } from '../context.ts';
 import { ActionButton, Card, Switch } from './controls.tsx';
 

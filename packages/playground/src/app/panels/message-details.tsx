@@ -3,7 +3,7 @@ import { hexFromBytes } from '@quorate/base';
 import { type Entry, type Message, MessageType, messageTypeName } from '@quorate/raft';
 import { delayMs } from '../../cluster/flights.ts';
 import { entryViewOf } from '../../cluster/register.ts';
-import { nameOf } from '../../explain/words.ts';
+import { nameOf } from '../../model/words.ts';
 import { usePlayer } from '../context.ts';
 import { ActionButton, Card, Facts } from './controls.tsx';
 

@@ -1,8 +1,8 @@
 import { useComputed } from '@preact/signals';
-import { entriesOf, membersOf, nameOf } from '../../explain/words.ts';
 import type { NodeAction } from '../../model/actions.ts';
 import { leaderOf, nodeOf } from '../../model/queries.ts';
 import type { DiskView, HardStateView, NodeView } from '../../model/views.ts';
+import { entriesOf, membersOf, nameOf } from '../../model/words.ts';
 import { useMarked, usePlayer } from '../context.ts';
 import { ActionButton, Card, Facts } from './controls.tsx';
 

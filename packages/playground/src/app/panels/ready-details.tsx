@@ -1,8 +1,8 @@
 import { isLocalMessage, type Ready } from '@quorate/raft';
 import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
-import { counted, entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
 import type { ReadyTask, ReadyView } from '../../model/views.ts';
+import { counted, entriesOf, messagesOf, nameOf } from '../../model/words.ts';
 import { useMarked } from '../context.ts';
 import { Card, Facts } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';

@@ -1,7 +1,7 @@
 import { useComputed } from '@preact/signals';
-import { nameOf } from '../../explain/words.ts';
 import { etcdFunctions } from '../../model/etcd-functions.ts';
 import type { Frame } from '../../model/views.ts';
+import { nameOf } from '../../model/words.ts';
 import { useMarked, usePlayer } from '../context.ts';
 import { type Speed, speeds } from '../player.ts';
 import { Card, Switch } from './controls.tsx';

@@ -1,7 +1,6 @@
 import { useComputed } from '@preact/signals';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { emptyWal } from '../../cluster/observed-wal.ts';
-import { entriesFromTo, listOf, nameOf } from '../../explain/words.ts';
 import { nodeOf, syncedIndexOf } from '../../model/queries.ts';
 import {
   type Column,
@@ -15,6 +14,7 @@ import {
   storesOf,
 } from '../../model/stores.ts';
 import type { NodeView } from '../../model/views.ts';
+import { entriesFromTo, listOf, nameOf } from '../../model/words.ts';
 import { useAddress, useMarked } from '../context.ts';
 import { Card, Scroller } from './controls.tsx';
 import { colourOf, Legend } from './logs.tsx';

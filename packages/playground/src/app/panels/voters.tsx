@@ -1,6 +1,6 @@
 import { useComputed } from '@preact/signals';
-import { nameOf } from '../../explain/words.ts';
 import { leaderOf, membersIn } from '../../model/queries.ts';
+import { nameOf } from '../../model/words.ts';
 import { useMarked, usePlayer } from '../context.ts';
 import { Card } from './controls.tsx';
 

@@ -1,5 +1,5 @@
 import { type Message, messageTypeName } from '@quorate/raft';
-import type { MembersView } from '../model/views.ts';
+import type { MembersView } from './views.ts';
 
 export const nameOf = (id: number | bigint): string => `n${id}`;
 
