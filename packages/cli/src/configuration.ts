@@ -11,6 +11,7 @@ import {
   type RawSettings,
   raiseRaftTimeouts,
   readLogConfig,
+  replacedByFile,
   type SettingNote,
   settingsFromFile,
   shownArguments,
@@ -50,7 +51,7 @@ export async function readConfiguration(args: readonly string[], program: Progra
     if (program.stderr.isTTY === true) {
       tellPerson(program, ...ignoredSettings(given, program.env, settings).map((text) => `Warning: ${text}`));
     }
-    return makeConfiguration(settings, file, program, reporter);
+    return makeConfiguration(given, settings, file, program, reporter);
   } catch (error) {
     const exitCode = await reporter.report(error);
     return { exitCode };
@@ -58,6 +59,7 @@ export async function readConfiguration(args: readonly string[], program: Progra
 }
 
 function makeConfiguration(
+  given: RawSettings,
   settings: RawSettings,
   file: string,
   program: Program,
@@ -65,6 +67,11 @@ function makeConfiguration(
 ): Configuration {
   const logger = openLogger(settings, program);
   if (file === '') reporter.logger = logger;
+  // A person at a terminal has got this warning already.
+  else if (!(logger instanceof StartLog)) {
+    for (const text of replacedByFile(given, program.env, settings))
+      settings.notes.push({ level: 'warn', message: `configuration file: ${text}` });
+  }
   const host = defaultHost();
   let config: MemberConfig;
   try {

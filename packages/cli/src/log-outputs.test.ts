@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { launch, prepareServer, scratchDir } from '@quorate/harness';
+import { runProgram } from './command-line/testing/run-program.ts';
+import { readConfiguration } from './configuration.ts';
 
 const main = fileURLToPath(new URL('./main.js', import.meta.url));
 const skip = process.platform !== 'linux' && 'needs /dev/full';
@@ -29,4 +31,24 @@ test('a member serves with a full log disk, a closed stderr and a moved log file
   assert.equal(await member.stop(), 'signal SIGTERM');
   assert.match(readFileSync(`${path}.old`, 'utf8'), /^\{.*"log lines are missing","lines":\d+,"error":"ENOSPC/);
   assert.match(readFileSync(path, 'utf8'), /received signal.*closed etcd server/s);
+});
+
+test('every kind of log warns of the flags and variables that a configuration file overrides', async () => {
+  const logOf = async (format: string, args: readonly string[], options = {}) => {
+    const folder = scratchDir('log');
+    const [file, log] = [join(folder, 'quorate.yaml'), join(folder, 'member.log')];
+    writeFileSync(file, JSON.stringify({ name: 'm1', 'log-format': format, 'log-outputs': [log] }));
+    await runProgram(async (program) => {
+      const outcome = await readConfiguration([`--config-file=${file}`, ...args], program);
+      assert.ok('logger' in outcome);
+      await outcome.logger.flush();
+      return 0;
+    }, options);
+    return readFileSync(log, 'utf8');
+  };
+  const env = { ETCD_DATA_DIR: 'd' };
+  const warning = /warn.*--force-new-cluster and ETCD_DATA_DIR have no effect beside a configuration file/;
+  assert.match(await logOf('json', ['--force-new-cluster'], { env }), warning);
+  assert.match(await logOf('console', ['--force-new-cluster'], { env, isTerminal: true }), warning);
+  assert.doesNotMatch(await logOf('json', ['--name=m1']), /no effect/);
 });

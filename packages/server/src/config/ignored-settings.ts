@@ -20,7 +20,8 @@ export function ignoredSettings(given: RawSettings, environment: Environment, us
   return [...(used === given ? [] : replacedByFile(given, environment, used)), ...withoutEffect];
 }
 
-function replacedByFile(given: RawSettings, environment: Environment, used: RawSettings): string[] {
+/** Returns a sentence about the flags and variables that a configuration file overrides, if there are any. */
+export function replacedByFile(given: RawSettings, environment: Environment, used: RawSettings): string[] {
   const others = flags.filter(({ name }) => name !== 'config-file' && name !== 'version');
   const names = [
     ...others
