@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratchDir } from '@quorate/harness';
-import { settingsFromFile, UsageError } from 'quorate';
+import { makeConfig, settingsFromFile, UsageError } from 'quorate';
 import { type ConfigurationFile, readConfigurationFile } from './configuration-file.ts';
 
 const folder = scratchDir('configuration');
@@ -105,4 +105,44 @@ test('a syntax error is reported on one line with a hint', () => {
   );
   assert.match(refusalOf('name:\u00a0a\ndata-dir: d\n'), /^line 1: .* \(replace the no-break space by a plain one\)$/);
   assert.match(refusalOf('name: a\ndata-dir:d\n'), /^line 2: .* \(.*a colon without a space after it\)$/);
+});
+
+function limitsOf(...lines: string[]) {
+  const { tree, source } = read(['write-limits:', ...lines].join('\n'));
+  return makeConfig(settingsFromFile(tree, source)).writeLimits;
+}
+
+test('a write limit may be a map with the fields of its text form', () => {
+  const maps = limitsOf(
+    '- name: events',
+    `  prefix: '"a b,c=é%FF'`,
+    '  bytes: 500 MiB',
+    '  keys: 100_000',
+    '  mode: enforce',
+    '- { name: 1.10, user: no, writes-per-second: 50 }',
+    "- { name: all, prefix: '', keys: 0 }",
+    '- name=text prefix=007 keys=1',
+    '- { name: digits, prefix: 007, keys: 1 }',
+  );
+  const texts = limitsOf(
+    '- name=events prefix=%22a%20b%2Cc=é%FF bytes=500MiB keys=100000 mode=enforce',
+    '- name=1.10 user=no writes-per-second=50',
+    '- name=all prefix= keys=0',
+    '- name=text prefix=007 keys=1',
+    '- name=digits prefix=007 keys=1',
+  );
+  assert.equal(maps?.length, 5);
+  assert.deepEqual(maps, texts);
+});
+
+test('a map with a mistake is rejected, and never becomes another limit', () => {
+  const cases: [string, RegExp][] = [
+    ['- { name: a, prefix: , keys: 1 }', /cannot unmarshal object/],
+    ['- { name: a, prefix: [a, b], keys: 1 }', /cannot unmarshal object/],
+    ['- { name: a, prefix: a, key: 1 }', /"key=1" is not FIELD=VALUE/],
+    ['- { name: a, prefix: a keys=1 }', /at least one of/],
+    ['- name=a keys=1 prefix=a: b', /is not FIELD=VALUE/],
+    ['- {}', /name must have/],
+  ];
+  for (const [line, message] of cases) assert.throws(() => limitsOf(line), { message }, line);
 });

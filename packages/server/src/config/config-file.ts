@@ -2,6 +2,7 @@ import {
   describeExpected,
   type FileMap,
   type FileValue,
+  type FileValueResult,
   fileType,
   isMap,
   jsonType,
@@ -11,6 +12,7 @@ import { type Flag, fileOnlySettings, flags } from './flag-table.ts';
 import { fileKeyHint } from './name-hints.ts';
 import { emptySettings, invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { checkValue } from './values.ts';
+import { writeLimitText } from './write-limits-config.ts';
 
 /** Finds the keys of a configuration file in its text. */
 export interface FileSource {
@@ -108,15 +110,36 @@ function linePrefix(source: FileSource, path: readonly string[]): string {
   return position === undefined ? '' : `line ${position.line}: `;
 }
 
-function isValid(flag: Flag, { value, path }: FoundValue, source: FileSource): boolean {
-  const read = readFileValue(flag, value, source.at(path)?.written);
+function readFound(flag: Flag, { value, path }: FoundValue, source: FileSource): FileValueResult {
+  if (flag.name !== 'write-limits' || !Array.isArray(value))
+    return readFileValue(flag, value, source.at(path)?.written);
+  return readFileValue(
+    flag,
+    value.map((item, i) => limitAsText(item, [...path, String(i)], source)),
+  );
+}
+
+/** Converts a map of scalars. Any other item stays as it is, and gets the checks of a list. */
+function limitAsText(item: FileValue, path: readonly string[], source: FileSource): FileValue {
+  if (!isMap(item) || Object.values(item).some((value) => typeof value === 'object')) return item;
+  const fields = Object.entries(item).map(([key, value]): [string, string] => {
+    const name = key.toLowerCase();
+    // YAML reads the prefix 007 as a number, and the user no as a boolean.
+    const isMisread = typeof value !== 'string' && ['name', 'user', 'prefix'].includes(name);
+    return [name, (isMisread ? source.at([...path, key])?.written : undefined) ?? String(value)];
+  });
+  return writeLimitText(fields);
+}
+
+function isValid(flag: Flag, found: FoundValue, source: FileSource): boolean {
+  const read = readFound(flag, found, source);
   return 'text' in read && 'value' in checkValue(flag, read.text);
 }
 
-function textOf(flag: Flag, { value, path }: FoundValue, source: FileSource): string {
-  const read = readFileValue(flag, value, source.at(path)?.written);
+function textOf(flag: Flag, found: FoundValue, source: FileSource): string {
+  const read = readFound(flag, found, source);
   if ('text' in read) return read.text;
-  const hint = `${linePrefix(source, path)}${flag.fileKey} takes ${describeExpected(flag)}`;
+  const hint = `${linePrefix(source, found.path)}${flag.fileKey} takes ${describeExpected(flag)}`;
   return refuseType(fieldOf(flag.fileKey, read.inList ? 'string' : fileType(flag)), read.found, { hint });
 }
 

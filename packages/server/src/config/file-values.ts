@@ -65,7 +65,9 @@ export function describeExpected(flag: Flag): string {
     case 'string':
       return flag.kind === 'urls' ? 'one text with commas between the URLs' : 'a text';
     case '[]string':
-      return 'a list, [a, b]';
+      return flag.name === 'write-limits'
+        ? 'a list of texts, or of maps with one value for each field'
+        : 'a list, [a, b]';
     case 'time.Duration':
       return 'a duration such as 5m or 300ms, or a whole number of nanoseconds';
     default:

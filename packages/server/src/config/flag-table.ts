@@ -54,7 +54,7 @@ export const flags: readonly Flag[] = [
     status: 'normal',
     isQuorateOnly: true,
     isRepeatable: true,
-    meaning: "Limits for the writes of a user or to a prefix, as in 'name=events prefix=/events/ keys=100000, name=ci user=ci bytes=500MiB writes-per-second=50'. A limit only warns unless it has mode=enforce",
+    meaning: "Limits for the writes of a user or to a prefix, as in 'name=events prefix=/events/ keys=100000, name=ci user=ci bytes=500MiB writes-per-second=50'. A limit only warns unless it has mode=enforce. In a configuration file, a limit may also be a map of these fields",
   },
   { name: 'backend-bbolt-freelist-type', fileKey: 'backend-bbolt-freelist-type', kind: 'string', default: '', status: 'normal', meaning: 'Has no effect. In etcd, selects the type of the bbolt freelist: array or map' },
   { name: 'backend-batch-interval', fileKey: 'backend-batch-interval', kind: 'duration', default: '0s', status: 'normal', meaning: 'Longest time that a write waits for the commit of the database; 0 means 100ms' },

@@ -37,6 +37,21 @@ export function parseWriteLimits(items: readonly string[]): WriteLimitConfig[] |
   return limits;
 }
 
+/**
+ * Returns the text form of a limit that a configuration file has as a map. The fields mean the same in both forms, but
+ * the values of a map may contain spaces, commas and quotation marks.
+ */
+export function writeLimitText(fields: readonly (readonly [name: string, value: string])[]): string {
+  const escaped = (text: string) =>
+    text.replace(/[\s,="']/g, (sign) => (sign === "'" ? '%27' : encodeURIComponent(sign)));
+  const words = fields.map(([name, value]) => {
+    const text = name === 'bytes' ? value.replace(/\s+(?=[a-z])/i, '') : value;
+    return `${escaped(name)}=${escaped(text)}`;
+  });
+  // An empty item would be skipped without an error.
+  return words.join(' ') || 'name=';
+}
+
 function parseFields(item: string): Map<string, string> | string {
   const fields = new Map<string, string>();
   for (const word of item.split(/\s+/)) {
