@@ -189,3 +189,11 @@ test("a user's limit counts the keys that the user may write, and writes without
   await assert.rejects(put('z/1', 1, root), exceeded('closed', 'writes-per-second=0'));
   await call(KV.methods.DeleteRange, { key: utf8ToBytes('z/1') }, root);
 });
+
+test('a member warns of a prefix that ends in *, and takes the * literally', async (t) => {
+  const limits = 'name=a prefix=a/* keys=0 mode=enforce, name=b prefix=*/b keys=0, name=c user=c* keys=0';
+  const { warnings, put } = await startMember(t, limits);
+  assert.deepEqual(warnings, [{ advice: 'A prefix has no wildcards. Remove the *, unless your keys contain it.' }]);
+  await put('a/1');
+  await assert.rejects(put('a/*1'), { code: GrpcStatus.ResourceExhausted });
+});

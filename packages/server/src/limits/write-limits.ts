@@ -40,6 +40,13 @@ export class WriteLimits {
     this.deps = deps;
     this.limits = configs.map((config) => new WriteLimit(deps.metrics, config));
     this.warnings = new RateLimitedLogger(deps.clock, deps.logger);
+    for (const { name, scope } of configs) {
+      if (!('prefix' in scope) || !latin1FromBytes(scope.prefix).endsWith('*')) continue;
+      const advice = 'A prefix has no wildcards. Remove the *, unless your keys contain it.';
+      deps.logger.warn(`the prefix of the write limit ${name} ends in *, which matches only that character`, {
+        advice,
+      });
+    }
     this.sizes = this.createSizes();
     this.trackRanges();
     deps.metrics.onScrape(() => {
