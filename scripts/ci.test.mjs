@@ -20,7 +20,6 @@ function runCi(stubs) {
     ...Object.fromEntries(installed.split(' ').map((name) => [name, ''])),
     nice: 'shift 2; exec "$@"',
     npm: 'echo "$@"',
-    date: 'echo 0',
     ...stubs,
   };
   for (const [name, code] of Object.entries(programs))
@@ -28,16 +27,16 @@ function runCi(stubs) {
   const script = fileURLToPath(new URL('../.ci/run', import.meta.url));
   return spawnSync('/bin/sh', [script], {
     cwd: folder,
-    env: { PATH: folder, POLICY_RC: join(folder, 'date') },
+    env: { PATH: folder, POLICY_RC: join(folder, 'npm') },
     encoding: 'utf8',
   });
 }
 
-test('CI runs the same checks on a slow machine', { skip }, () => {
-  const slow = runCi({ date: 'if [ -e "$0.called" ]; then echo 86400; else : >"$0.called"; echo 0; fi' });
-  assert.equal(slow.status, 0, slow.stderr);
-  assert.match(slow.stdout, /conformance/);
-  assert.equal(slow.stdout, runCi({}).stdout);
+test('CI passes when every step passes, and fails when a step fails', { skip }, () => {
+  const { status, stdout, stderr } = runCi({});
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /^test -- --long$.*^run check .*^run -s conformance /ms);
+  assert.equal(runCi({ npm: 'case $* in *--long*) exit 7 ;; esac' }).status, 7);
 });
 
 test("CI fails when etcd's tests cannot be built", { skip }, () => {
@@ -45,7 +44,8 @@ test("CI fails when etcd's tests cannot be built", { skip }, () => {
 });
 
 test('CI fails when a random test fails', { skip }, () => {
-  assert.equal(runCi({ node: 'case $* in *--replica*) exit 7 ;; esac' }).status, 7);
+  for (const word of ['--replica', 'playground'])
+    assert.equal(runCi({ node: `case $* in *${word}*) exit 7 ;; esac` }).status, 7, word);
 });
 
 test('CI installs missing programs and builds etcd before the tests, or fails', { skip }, () => {

@@ -1,98 +1,170 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
-import { createConfState, createMessage, MessageType } from '@quorate/raft';
-import type { PendingRead } from '../loop/outcomes.ts';
-import { LostLogGuard, type LostLogGuardDeps, type LostLogGuardOptions } from './lost-log-guard.ts';
+import { createMessage, type Message, MessageType } from '@quorate/raft';
+import { GuardedCluster } from './testing/guarded-cluster.ts';
 
-test('a leader drops the acknowledgement of entries that it has never had, and says how to choose a history', () => {
-  const received: number[] = [];
-  const advice: unknown[] = [];
-  const replica = {
-    isLeader: true,
-    term: 5,
-    lastIndex: 14,
-    candidacy: { setObstacle() {} },
-    configuration: createConfState({ voters: [1n, 2n, 3n] }),
-    receive: ({ index }: { index: number }) => received.push(index) > 0,
-  };
-  const deps = {
-    memberId: 1n,
-    replica,
-    members: () => [],
-    logStatus: { kind: 'complete' },
-    clock: { nowMs: () => 0 },
-    logger: { ...silentLogger, warn: (_: string, fields: { advice: string }) => advice.push(fields.advice) },
-  };
-  const options = { conflictAdvice: 'choose' } as LostLogGuardOptions;
-  const guard = new LostLogGuard(deps as unknown as LostLogGuardDeps, options);
-  const acknowledge = (index: number, term = 5) =>
-    guard.receive(createMessage({ type: MessageType.MsgAppResp, from: 2n, to: 1n, term, index }));
-  acknowledge(14);
-  acknowledge(41);
-  // Raft steps down for a higher term.
-  acknowledge(42, 6);
-  assert.deepEqual(received, [14, 42]);
-  assert.deepEqual(advice, ['choose']);
-});
+const { MsgApp, MsgAppResp, MsgHeartbeat, MsgReadIndex } = MessageType;
 
-/** Creates the guard of a member that has run in no term after 4. Its log now ends with an entry of `lastLogTerm`. */
-function recover(lastLogTerm: number) {
-  const clock = new ManualClock();
-  const sync = { finish: () => {} };
-  const saved: unknown[] = [];
-  const replica = {
-    leader: 2n,
-    mayCampaign: true,
-    candidacy: {
-      setObstacle(_: string, exists: boolean) {
-        replica.mayCampaign = !exists;
-      },
-    },
-    linearizableRead: (read: PendingRead<unknown>) => read.readable(),
-    whenLogDurable: () =>
-      new Promise<void>((resolve) => {
-        sync.finish = resolve;
-      }),
-  };
-  const deps = {
-    replica,
-    clock,
-    logger: silentLogger,
-    firstPeers: [],
-    members: () => [],
-    raftStorage: { lastIndex: () => 9, term: () => lastLogTerm },
-    logStatus: { kind: 'recovering', lostTerm: 4 },
-    logStatusFile: { save: async (status: unknown) => void saved.push(status) },
-    onComplete() {},
-    onFatal: assert.ifError,
-  };
-  const options = { peerUrls: [] as readonly string[] } as LostLogGuardOptions;
-  const guard = new LostLogGuard(deps as unknown as LostLogGuardDeps, options);
-  /** Checks that the member stays out of elections until its sync ends. Tells whether it takes part afterwards. */
-  const completesAfterSync = async (): Promise<boolean> => {
-    await clock.settleAsync();
-    assert.deepEqual([saved, replica.mayCampaign], [[], false]);
-    sync.finish();
-    await clock.settleAsync();
-    assert.deepEqual(saved, replica.mayCampaign ? [{ kind: 'complete' }] : []);
-    return replica.mayCampaign;
-  };
-  return { guard, completesAfterSync };
+/** Drops the read that would complete a recovery. */
+const withoutReads = (message: Message) => (message.type === MsgReadIndex ? undefined : message);
+
+/** Starts a cluster that member 1 leads, and in which every member has served. */
+async function startCluster(size = 3, kind: 'unverified' | 'restored' = 'unverified') {
+  const cluster = new GuardedCluster(size);
+  for (const id of cluster.ids) await cluster.start(id, kind);
+  await cluster.run(4);
+  const leader = cluster.member(1n);
+  assert.ok(leader.replica.isLeader && leader.members().every(({ hasServed }) => hasServed));
+  return { cluster, leader };
 }
 
-test('a member that has lost its log takes part in elections again only when the received entries are durable', async () => {
-  const { guard, completesAfterSync } = recover(5);
-  guard.entriesApplied();
-  assert.equal(await completesAfterSync(), true);
+test('the members of a new or a restored cluster elect a leader and complete their logs without a warning', async () => {
+  for (const kind of ['unverified', 'restored'] as const) {
+    const { cluster } = await startCluster(3, kind);
+    for (const member of cluster.ids.map((id) => cluster.member(id))) {
+      assert.deepEqual([member.guard?.isComplete, await member.storedStatus()], [true, { kind: 'complete' }]);
+      assert.deepEqual([member.warnings, member.setup.fatal], [[], []]);
+    }
+  }
 });
 
-test('a member whose new leader has failed takes part in elections only if it has an entry of that leader', async () => {
-  const preVote = createMessage({ type: MessageType.MsgPreVote, from: 2n, to: 1n, term: 6, logTerm: 5, index: 8 });
-  for (const lastLogTerm of [4, 5]) {
-    const { guard, completesAfterSync } = recover(lastLogTerm);
-    guard.receive(preVote);
-    assert.equal(await completesAfterSync(), lastLogTerm === 5);
+for (const [servesLists, kind] of [
+  [true, 'lost'],
+  [false, 'unverified'],
+] as const) {
+  test(`a wiped member that is ${kind} does not elect a member that lacks a committed write`, async () => {
+    const { cluster, leader } = await startCluster();
+    cluster.isolated.add(3n);
+    leader.write(7);
+    await cluster.run(1);
+    assert.deepEqual([leader.values, cluster.member(3n).values], [[7], []]);
+    cluster.isolated.clear();
+    cluster.isolated.add(1n);
+    cluster.servesLists = servesLists;
+    const wiped = await cluster.start(2n);
+    await cluster.run(6);
+    assert.deepEqual([cluster.leaders(), await wiped.storedStatus()], [[0n, 0n, 0n], { kind }]);
+
+    cluster.isolated.clear();
+    cluster.servesLists = true;
+    await cluster.run(10);
+    assert.deepEqual(
+      cluster.ids.map((id) => cluster.member(id).values),
+      [[7], [7], [7]],
+    );
+    assert.deepEqual(await wiped.storedStatus(), { kind: 'complete' });
+  });
+}
+
+test('a wiped member follows only a later leader, and takes part in elections once its entries are durable', async () => {
+  const { cluster, leader } = await startCluster();
+  const lostTerm = leader.replica.term;
+  cluster.onTheWay = withoutReads;
+  const wiped = await cluster.start(3n);
+  await cluster.run(6);
+  let finishSync = () => {};
+  const synced = new Promise<void>((resolve) => {
+    finishSync = resolve;
+  });
+  wiped.setup.sync = () => synced;
+  cluster.member(wiped.replica.leader).write(7);
+  await cluster.run(1);
+  cluster.onTheWay = (message) => message;
+  await cluster.run(6);
+  assert.deepEqual([wiped.values, await wiped.storedStatus()], [[7], { kind: 'recovering', lostTerm }]);
+  assert.ok(wiped.replica.term > lostTerm);
+  assert.equal(wiped.replica.candidacy.mayCampaign(), false);
+  finishSync();
+  await cluster.run(1);
+  assert.deepEqual([wiped.replica.candidacy.mayCampaign(), await wiped.storedStatus()], [true, { kind: 'complete' }]);
+});
+
+test('a recovering member whose new leader has failed votes only if it has an entry of that leader', async () => {
+  for (const hasEntry of [true, false]) {
+    const { cluster, leader } = await startCluster();
+    const lostTerm = leader.replica.term;
+    cluster.onTheWay = (message) => {
+      if (message.to !== 3n || hasEntry) return withoutReads(message);
+      return { ...message, entries: message.entries.filter(({ term }) => term <= lostTerm) };
+    };
+    const wiped = await cluster.start(3n);
+    await cluster.run(6);
+    const { raftStorage } = wiped.setup;
+    assert.equal(raftStorage.term(raftStorage.lastIndex()) - lostTerm > 0, hasEntry);
+    assert.ok(raftStorage.term(raftStorage.lastIndex()) >= lostTerm && wiped.guard?.isRecovering);
+    const failed = wiped.replica.leader;
+    cluster.isolated.add(failed);
+    await cluster.run(8);
+    assert.equal(wiped.guard.isComplete, hasEntry);
+    assert.equal(
+      cluster.leaders().some((id) => id !== 0n && id !== failed),
+      hasEntry,
+    );
   }
+});
+
+test('of two voters, the wiped member votes for the other member and gets the data again', async () => {
+  const { cluster, leader } = await startCluster(2);
+  leader.write(7);
+  await cluster.run(1);
+  cluster.onTheWay = (message) => (message.type === MsgApp ? undefined : message);
+  const wiped = await cluster.start(2n);
+  await cluster.run(6);
+  assert.deepEqual([cluster.leaders(), wiped.values], [[1n, 1n], []]);
+  // The leader steps down before it has sent an entry, and needs the vote again.
+  cluster.isolated.add(1n);
+  await cluster.run(3);
+  cluster.isolated.clear();
+  cluster.onTheWay = (message) => message;
+  await cluster.run(12);
+  assert.deepEqual([wiped.values, await wiped.storedStatus()], [[7], { kind: 'complete' }]);
+});
+
+test('a member whose log lacks acknowledged entries fails, marks the log as stale, and sends nothing more', async () => {
+  const { cluster } = await startCluster();
+  const old = await cluster.start(3n, 'complete');
+  await cluster.run(1);
+  assert.match(
+    String(old.setup.fatal),
+    /^Error: tocommit\(\d+\) is out of range \[lastIndex\(3\)\][^,]*, truncated, or lost\?$/,
+  );
+  assert.deepEqual(await old.storedStatus(), { kind: 'stale' });
+  cluster.onTheWay = (message) => (message.from === 3n ? assert.fail('the member has sent a message') : message);
+  cluster.member(1n).write(7);
+  await cluster.run(4);
+});
+
+test('a restored member fails when it meets the cluster from before the restore, and keeps its log', async () => {
+  const { cluster, leader } = await startCluster();
+  const { term } = leader.replica;
+  const restored = await cluster.start(3n, 'restored');
+  await cluster.run(4);
+  assert.equal(String(restored.setup.fatal), 'Error: old cluster');
+  assert.deepEqual([restored.replica.lastIndex, await restored.storedStatus()], [3, { kind: 'complete' }]);
+  assert.equal(leader.replica.term, term);
+});
+
+test('a leader drops the acknowledgement of entries that it has never had, and says how to choose a history', async () => {
+  const { cluster, leader } = await startCluster();
+  const { term, lastIndex } = leader.replica;
+  const acknowledge = async (inTerm: number) => {
+    cluster.send([createMessage({ type: MsgAppResp, from: 2n, to: 1n, term: inTerm, index: lastIndex + 9 })]);
+    await cluster.run(0.5);
+  };
+  await acknowledge(term);
+  assert.deepEqual(
+    leader.warnings.map(({ fields }) => fields?.advice),
+    ['choose'],
+  );
+  assert.deepEqual([leader.replica.isLeader, leader.setup.fatal, cluster.member(2n).setup.fatal], [true, [], []]);
+  await acknowledge(term + 1);
+  assert.equal(leader.replica.isLeader, false);
+});
+
+test('the only voter ignores a leader of another cluster with the same id', async () => {
+  const { cluster, leader } = await startCluster(1);
+  const { term } = leader.replica;
+  cluster.send([createMessage({ type: MsgHeartbeat, from: 2n, to: 1n, term: term + 5 })]);
+  await cluster.run(0.5);
+  assert.deepEqual([leader.replica.isLeader, leader.replica.term, leader.warnings.length], [true, term, 1]);
 });

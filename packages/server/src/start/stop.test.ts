@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { MemoryDisk, utf8ToBytes } from '@quorate/base';
+import { MemoryDisk, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { freePorts, waitUntil } from '@quorate/harness';
 import type { GrpcClient } from '@quorate/transport';
-import { call, clientOf } from '../testing/member-client.ts';
+import { call, clientOf, startWithClient } from '../testing/member-client.ts';
 import type { RunningMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -97,13 +97,8 @@ test('a leader that stops under load ends no watch and fails no write of another
   assert.deepEqual(ended, []);
 });
 
-test('a stop that is not graceful closes connections at once, and the data is still on the disk', {
-  timeout: 20_000,
-}, async () => {
-  const disk = new MemoryDisk();
-  const member = await startQuorate({ disk });
-  const client = clientOf(member);
-  await call(client, services.KV.methods.Put, { key, value: key });
+test('a stop that is not graceful closes connections at once', { timeout: 20_000 }, async (t) => {
+  const { member, client } = await startWithClient(t);
   const open = watch(client);
   await open.created;
   const startMs = performance.now();
@@ -111,13 +106,19 @@ test('a stop that is not graceful closes connections at once, and the data is st
   const tookMs = performance.now() - startMs;
   assert.ok(tookMs < 500, `${tookMs} ms`);
   await open.ended;
-  client.close();
-  await using again = await startQuorate({ disk });
-  const response = await fetch(`${again.clientUrls[0]}/v3/kv/range`, {
-    method: 'POST',
-    body: JSON.stringify({ key: btoa('k') }),
-  });
-  assert.equal(((await response.json()) as { count: string }).count, '1');
+});
+
+test('an acknowledged write survives a power loss that leaves the member no time to stop', async (t) => {
+  const disk = new MemoryDisk();
+  const member = await startQuorate({ disk, onFatal() {} });
+  const client = clientOf(member);
+  t.after(() => client.close());
+  await call(client, services.KV.methods.Put, { key, value: key });
+  disk.stop();
+  await assert.rejects(member.stop({ graceful: false }));
+  disk.crash(new SeededRandom(1), 'synced');
+  const again = await startWithClient(t, { disk });
+  assert.equal((await call(again.client, services.KV.methods.Range, { key })).count, 1);
 });
 
 test('with a shutdown delay, a member fails its readiness checks and still serves', async (t) => {

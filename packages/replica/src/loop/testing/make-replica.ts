@@ -40,6 +40,7 @@ export function makeReplica(
   const setup = {
     clock,
     node,
+    raftStorage,
     applied: [] as Entry[],
     fatal: [] as unknown[],
     /** Tells whether the state machine has not finished its last entry. */
