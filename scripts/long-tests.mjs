@@ -13,6 +13,7 @@ const longTests = [
   'dashboard/app/monitor/outage',
   'dashboard/app/value/editing',
   // These tests run the real etcd.
+  'cli/ctl/free-space',
   'rafthttp/node/etcd-members',
   'server/membership/bootstrap/etcd-directory',
   'storage/backend/etcd-file',

@@ -111,7 +111,10 @@ export class PermissionDeniedError extends EtcdError {}
  */
 export class AuthenticationError extends EtcdError {}
 
-/** The database has reached its quota and accepts no puts. Compact, defragment, and disarm the alarm NOSPACE. */
+/**
+ * The database has reached its quota and accepts no puts. `quorate ctl free-space` frees space and disarms the alarm
+ * NOSPACE.
+ */
 export class NoSpaceError extends EtcdError {}
 
 /** The request itself is wrong, for example an empty key or a request that is too large. Trying again does not help. */

@@ -224,23 +224,24 @@ test('different revisions at one index are critical, unless the member is applyi
   assert.deepEqual(codesOf(withThird({ revision: 41 }, { revision: 40 })), []);
 });
 
-test('a full database is compacted, defragmented with the leader last, and disarmed', () => {
+const freeSpace = 'c1:1,c2:1,c3:1 free-space';
+
+test('one command frees the space of a full database', () => {
   const full = { bytes: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
-  const rest = ['c2:1,c3:1,c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm'];
-  assert.deepEqual(commandsOf(all(full)), ['c1:1,c2:1,c3:1 compaction --physical 40', ...rest]);
-  assert.deepEqual(commandsOf(all({ ...full, compactRevision: 40 })), rest);
+  for (const state of [full, { ...full, compactRevision: 40 }, { bytes: 9e8 }])
+    assert.deepEqual(commandsOf(all(state)), [freeSpace]);
 });
 
 const noSpace = { bytes: 1e9, bytesInUse: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
 const liveData = (bytes: number) => ({ prefixes: { largest: [], keys: 10, bytes, isPartial: false } });
 
 test('keys are deleted first if they fill the database, and not their history', () => {
-  const deletes = ['c1:1,c2:1,c3:1 del --prefix <prefix>', 'c1:1,c2:1,c3:1 doctor'];
+  const deletes = ['c1:1,c2:1,c3:1 del --prefix <prefix>', freeSpace];
   assert.deepEqual(commandsOf(all(noSpace), liveData(9e8)), deletes);
   assert.deepEqual(commandsOf(all({ ...noSpace, compactRevision: 40 }), { prefixes: unreadable }), deletes);
   assert.deepEqual(commandsOf(all({ bytes: 9e8, bytesInUse: 9e8 }), liveData(8.5e8)), deletes);
-  assert.match(String(commandsOf(all({ ...noSpace, compactRevision: 40 }), liveData(1e8))), /defrag.*disarm$/);
-  assert.match(String(commandsOf(all(noSpace), liveData(5e8))), /compaction.*defrag.*disarm$/);
+  assert.deepEqual(commandsOf(all({ ...noSpace, compactRevision: 40 }), liveData(1e8)), [freeSpace]);
+  assert.deepEqual(commandsOf(all(noSpace), liveData(5e8)), [freeSpace]);
 });
 
 test('the doctor leaves space to the autopilot, except for what that does not do', () => {
@@ -248,11 +249,9 @@ test('the doctor leaves space to the autopilot, except for what that does not do
     'c1:1,c2:1,c3:1 del --prefix <prefix>',
   ]);
   assert.deepEqual(commandsOf(all({ ...noSpace, ...piloted, bytesInUse: 1e6 })), []);
-  assert.deepEqual(commandsOf(all({ ...noSpace, autopilot: { compacts: false } })), [
-    'c1:1,c2:1,c3:1 compaction --physical 40',
-  ]);
+  assert.deepEqual(commandsOf(all({ ...noSpace, autopilot: { compacts: false } })), [freeSpace]);
   const mixed = [responder(1n, noSpace), ...all({ ...noSpace, ...piloted, bytesInUse: 1e6 }, [2n, 3n])];
-  assert.deepEqual(commandsOf(mixed)?.slice(1), ['c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm']);
+  assert.deepEqual(commandsOf(mixed), [freeSpace]);
   for (const state of [{ bytes: 1e9 }, { bytes: 8.2e8, bytesInUse: 8.2e8 }, { revision: 2e5, compactRevision: -1 }])
     assert.deepEqual(codesOf(all({ ...state, ...piloted })), []);
 });
@@ -264,7 +263,7 @@ test('the doctor promises the end of NOSPACE only where an autopilot decides abo
   const down = { alarms, connected: [1n, 2n] };
   assert.match(stepsOf(all({ ...down, ...piloted }, [1n, 2n])), /leader ends the alarm of m3.*alarm disarm/);
   const withoutLeader = stepsOf([responder(1n, down), responder(2n, { ...down, ...piloted })]);
-  assert.match(withoutLeader, /End the alarm:.*alarm disarm/);
+  assert.match(withoutLeader, /ends the alarm.*free-space/);
   assert.doesNotMatch(stepsOf(all({ alarms, ...piloted })), /alarm disarm/);
 });
 

@@ -6,4 +6,4 @@ export { type Finding, type Step, shownItemsMax } from './finding.ts';
 export * from './observations.ts';
 export { connectedIds, readingOf, type StatusFields } from './reading.ts';
 export { reportLines } from './report.ts';
-export { isFragmented, lagMin, quotaShareMin } from './thresholds.ts';
+export { criticalQuotaShare, isFragmented, lagMin, quotaShareMin } from './thresholds.ts';

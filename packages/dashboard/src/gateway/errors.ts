@@ -59,7 +59,7 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
     'The cluster has users, so its gateway rejects client certificates with a common name. Use a certificate without one, and sign in.',
   compacted: 'This revision has been compacted, so its data is no longer available.',
   noSpace:
-    'The database has reached its quota and accepts no writes. The page “Cluster” shows how to free space and clear the alarm.',
+    'The database has reached its quota and accepts no writes. Run “quorate ctl free-space”, or use the page “Cluster”.',
   learner: 'This member is a learner, which serves only its local keys. Open the dashboard of a voter.',
   notLeader: 'Only the leader can do this. Open the dashboard of the leader and try again.',
 };

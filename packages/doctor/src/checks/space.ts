@@ -2,11 +2,10 @@ import { humanBytes } from '@quorate/base';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, type Step, step } from '../finding.ts';
 import { hasAutopilot, isFailure, metricsOf, type Responder } from '../observations.ts';
-import { isFragmented, quotaShareMin } from '../thresholds.ts';
+import { criticalQuotaShare, isFragmented, quotaShareMin } from '../thresholds.ts';
 import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
 
-const criticalQuotaShare = 0.95;
 /**
  * A history that was never compacted needs attention from this number of old revisions on, or from this share of the
  * quota.
@@ -102,10 +101,7 @@ function fullDatabase(context: Context): Finding[] {
   return [{ code: 'quota-near', severity, summary, members: idsOf(near), steps }];
 }
 
-/**
- * The shell rejects the placeholder: only a person knows which keys can go. The compaction needs the revision after the
- * deletes.
- */
+/** The shell rejects the placeholder: only a person knows which keys can go. */
 function deleteSteps(context: Context, alarmed: readonly bigint[]): Step[] {
   const { view, command } = context;
   const endpoints = view.endpointsWithout();
@@ -114,11 +110,7 @@ function deleteSteps(context: Context, alarmed: readonly bigint[]): Step[] {
   const deletion = step(text, command(endpoints, 'del --prefix <prefix>'));
   if (view.responders.every(compactsItself))
     return [deletion, step('Leave it to the autopilot to release the space.'), ...alarmSteps(context, alarmed)];
-  const ending = alarmed.length > 0 ? ' and end the alarm' : '';
-  return [
-    deletion,
-    step(`Run the doctor again for the commands that release the space${ending}:`, command(endpoints, 'doctor')),
-  ];
+  return [deletion, freeSpaceStep(context, alarmed)];
 }
 
 /**
@@ -149,17 +141,12 @@ function releaseSteps(context: Context, alarmed: readonly bigint[]): Step[] {
       ),
       ...alarmSteps(context, alarmed),
     ];
-  const revision = Math.max(...view.responders.map(({ now }) => now.revision));
-  const manual = view.responders.filter((responder) => !hasAutopilot(responder) && !responder.now.isLearner);
-  const steps = (compactRevisionOf(context) ?? 0) < revision ? [compactStep(context, revision)] : [];
-  if (manual.length > 0) steps.push(defragStep(context, manual));
-  if (!view.hasAutopilot && view.members.length > view.responders.length)
-    steps.push(step('Run defrag also for the members that were not examined.'));
-  return [
-    ...steps,
-    ...alarmSteps(context, alarmed),
-    step('Run the doctor again. It tells you if keys must be deleted too.'),
-  ];
+  return [freeSpaceStep(context, alarmed)];
+}
+
+function freeSpaceStep({ view, command }: Context, alarmed: readonly bigint[]): Step {
+  const text = `Delete the history and release its space${alarmed.length > 0 ? ', which ends the alarm' : ''}. Watches and reads of older revisions then fail, and the members pause one after the other:`;
+  return step(text, command(view.endpointsWithout(), 'free-space'));
 }
 
 function compactStep({ view, command }: Context, revision: number): Step {

@@ -111,6 +111,13 @@ interface CompactContext {
 }
 
 class CompactOutcome extends CallOutcome<UnaryCall, CompactContext> {
+  /** Like etcd, the member rejects a physical compaction only after the earlier compactions have finished. */
+  override applied(result: ApplyResult): void {
+    const complete = () => super.applied(result);
+    if (result.kind === 'error' && this.context.physical && result.physical) result.physical.then(complete, complete);
+    else complete();
+  }
+
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'compaction') return;
     const { source, physical } = this.context;

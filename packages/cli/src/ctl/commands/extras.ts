@@ -39,6 +39,17 @@ with the output of "quorate utl inspect -w json" for them.`,
     run: async (invocation) => (await import('../doctor/main.ts')).doctor(invocation),
   },
   {
+    name: 'free-space',
+    summary: 'Deletes the history, defragments all members and disarms the alarm NOSPACE',
+    description: `Compacts to the current revision, so watches and reads of older revisions fail afterwards. Then it defragments all voting
+members that the endpoints know, one at a time and the leader last, and disarms the alarms NOSPACE. It deletes no current key. A compaction or
+a defragmentation has no timeout unless you set --command-timeout.
+
+The exit code is 1 if a member could not be defragmented, or if a database still takes 95% of its quota. In the second case the alarms stay.`,
+    group,
+    run: async (invocation) => (await import('../run/free-space.ts')).freeSpace(invocation),
+  },
+  {
     name: 'ls',
     usage: '[prefix]',
     suggestFor: ['list', 'keys'],

@@ -48,10 +48,10 @@ test('each problem is named with its remedy', () => {
     connectedTo(3n, 4n),
   );
   assert.deepEqual(lines.slice(2), [
-    'm1:2379 has 1.9 GB of its quota of 2.0 GB (95%): run compaction and defrag, or raise --quota-backend-bytes.',
+    'm1:2379 has 1.9 GB of its quota of 2.0 GB (95%): run free-space, or raise --quota-backend-bytes.',
     '1.4 GB of the database of m1:2379 are unused: defrag releases them.',
     'm2:2379 is 4900 entries behind the leader.',
-    'm2:2379 accepts no writes (NOSPACE): run compaction and defrag --cluster, then alarm disarm.',
+    'm2:2379 accepts no writes (NOSPACE): run free-space.',
   ]);
 });
 

@@ -70,11 +70,11 @@ function problemsOf({ endpoint, response }: Status, leader: Status | undefined):
   if (leader !== undefined && response.leader === 0n) problems.push(`${endpoint} has no contact with the leader.`);
   if (lag >= lagMin) problems.push(`${endpoint} is ${lag} entries behind the leader.`);
   if (errors.some((text) => text.includes('NOSPACE'))) {
-    problems.push(`${endpoint} accepts no writes (NOSPACE): run compaction and defrag --cluster, then alarm disarm.`);
+    problems.push(`${endpoint} accepts no writes (NOSPACE): run free-space.`);
   } else if (dbSizeQuota > 0 && dbSize >= quotaShareMin * dbSizeQuota) {
     const share = Math.floor((100 * dbSize) / dbSizeQuota);
     const sizes = `${humanBytes(dbSize)} of its quota of ${humanBytes(dbSizeQuota)}`;
-    problems.push(`${endpoint} has ${sizes} (${share}%): run compaction and defrag, or raise --quota-backend-bytes.`);
+    problems.push(`${endpoint} has ${sizes} (${share}%): run free-space, or raise --quota-backend-bytes.`);
   }
   if (errors.some((text) => text.includes('CORRUPT'))) {
     problems.push(`${endpoint} has other data than the rest (CORRUPT): replace this member.`);

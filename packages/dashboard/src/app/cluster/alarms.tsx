@@ -7,7 +7,8 @@ import { nameOf } from './member-actions.tsx';
 
 /** The doctor explains the alarms. This tells how the buttons of the page do the same as its commands. */
 const solutions: Readonly<Record<string, string>> = {
-  NOSPACE: 'Compact the history below, defragment the members, and then clear the alarm.',
+  NOSPACE:
+    'Run “quorate ctl free-space”. It compacts the history, defragments the members and clears the alarm, as the buttons on this page do.',
   CORRUPT: 'Clear it only when all members have the same data.',
 };
 

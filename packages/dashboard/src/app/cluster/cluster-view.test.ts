@@ -136,6 +136,7 @@ dashboardSuite('a full database', {
       await assert.rejects(fill, /database space exceeded/);
       await open('cluster');
       await page.getByText(/Alarm NOSPACE of member-1/).waitFor();
+      await page.getByText(/Run “quorate ctl free-space”/).waitFor();
       await assertAccessible(page);
       await button(page, 'Compact…').click();
       await page.getByLabel('Type compact to confirm').fill('compact');

@@ -50,11 +50,31 @@ export async function observe(
   session: Session,
   { separator, isQuick, isMoveRequested, directories }: ObserveOptions,
 ): Promise<Observations> {
-  const { tls } = session.settings.options;
   // This rejects endpoints that are no addresses, as other commands do. It opens no connection.
   session.connect(session.endpoints);
   const prober = new Prober(session);
   await prober.logIn();
+  const { found, failed, certificates } = await visitMembers(session, prober);
+  const view = new ClusterView(found, failed);
+  const { responders: examined } = view;
+  const clock = new NodeClock();
+  const watching = watchConnections({ clock, read: (url) => prober.read(url) }, view, isQuick);
+  const omitted = { problem: '--quick is set' };
+  const hashes = isQuick ? omitted : await readHashes(prober, examined);
+  const compared = await compareMembers({ clock, prober }, view, { hashes, isQuick, isMoveRequested });
+  const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
+  const connections = await watching;
+  const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
+  // etcd appends the calls for users and roles to the log. They come last, so that an idle cluster is seen as idle.
+  const stored =
+    isMoveRequested || view.isMixed ? await readStoredData({ clock, prober }, view, isMoveRequested) : undefined;
+  const move = { ...compared, stored, isMoveRequested };
+  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories, ...move };
+}
+
+/** Reads the state at the endpoints, and then at the URLs of the other members. */
+export async function visitMembers(session: Session, prober: Prober) {
+  const { tls } = session.settings.options;
   const found: Responder[] = [];
   const failed: FailedEndpoint[] = [];
   const certificates: Certificate[] = ownCertificates(tls);
@@ -76,21 +96,7 @@ export async function observe(
   };
   await visit(session.endpoints, true);
   await visit(advertisedUrls(new ClusterView(found, failed), session.endpoints), false);
-  const view = new ClusterView(found, failed);
-  const { responders: examined } = view;
-  const clock = new NodeClock();
-  const watching = watchConnections({ clock, read: (url) => prober.read(url) }, view, isQuick);
-  const omitted = { problem: '--quick is set' };
-  const hashes = isQuick ? omitted : await readHashes(prober, examined);
-  const compared = await compareMembers({ clock, prober }, view, { hashes, isQuick, isMoveRequested });
-  const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
-  const connections = await watching;
-  const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
-  // etcd appends the calls for users and roles to the log. They come last, so that an idle cluster is seen as idle.
-  const stored =
-    isMoveRequested || view.isMixed ? await readStoredData({ clock, prober }, view, isMoveRequested) : undefined;
-  const move = { ...compared, stored, isMoveRequested };
-  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories, ...move };
+  return { found, failed, certificates };
 }
 
 /** Returns the URLs of the members that have not responded at an endpoint of the user. */

@@ -72,6 +72,7 @@ export class Prober {
     try {
       // An endpoint without authentication may belong to another cluster, so only a token ends the wait.
       this.credentials = { token: (await Promise.any(attempts)).token };
+      this.clients.clear();
     } catch (error) {
       const { errors } = error as AggregateError;
       const rejection = errors.find((one) => describeFailure(one).isLogin);
