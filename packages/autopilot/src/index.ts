@@ -1,3 +1,4 @@
+export { disarmNoSpace } from './alarms/disarm-no-space.ts';
 export { Autopilot } from './autopilot.ts';
 export { catchUpPeer } from './catch-up-peer.ts';
 export type { AutopilotOptions, PilotedMember } from './contract.ts';

@@ -1,13 +1,12 @@
-import { etcdserverpb } from '@quorate/api';
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
 import { readBarrier } from '@quorate/replica/core';
 import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
 import { isSecure } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
-import { encodeAlarm } from '../maintenance/alarm-request.ts';
+import { alarmCalls } from '../maintenance/alarm-request.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
-import { proposeCompaction, proposeRequest, RequestField } from '../replica/proposals.ts';
+import { proposeCompaction } from '../replica/proposals.ts';
 import type { MemberDeps } from './member-deps.ts';
 import type { PartContext } from './part-context.ts';
 
@@ -18,8 +17,6 @@ interface AutopilotParts {
   readonly history: HistorySize | undefined;
   readonly appliedIndex: () => number;
 }
-
-const { AlarmType } = etcdserverpb;
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
@@ -40,8 +37,7 @@ export function makeAutopilot(
     catchUp: async () => (await readBarrier(replica)) === undefined,
     changeAsLeader: (change, term) => changes.proposeOnce(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
-    alarmedIds: (name) => state.alarms.list(AlarmType[name]).map((alarm) => alarm.memberId),
-    disarm: (name, id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType[name], false)),
+    ...alarmCalls(state.alarms, replica),
     isConnected: (id) => replica.network.activeSince(id) !== undefined,
   };
   const options = {
