@@ -154,6 +154,13 @@ export const errors = { ...publicErrors, ...otherErrors } as const;
 /** The name of an error in etcd's Go packages, for example `ErrGRPCLeaseNotFound`. */
 export type ErrorSymbol = keyof typeof errors;
 
+/** With these errors a member reports that the cluster has not completed a request in time. */
+export const timeoutErrors: ReadonlySet<ErrorSymbol | undefined> = new Set<ErrorSymbol>([
+  'ErrGRPCTimeout',
+  'ErrGRPCTimeoutDueToLeaderFail',
+  'ErrGRPCTimeoutDueToConnectionLost',
+]);
+
 /** The texts of `WatchResponse.cancelReason`. The reason is empty when the response has a `compactRevision`. */
 export const watchCancelReasons = {
   negativeRevision: publicErrors.ErrGRPCCompacted.message,
@@ -207,6 +214,15 @@ const symbolByMessage: ReadonlyMap<string, ErrorSymbol> = new Map(
 /** Returns the symbol of the error with exactly this message. Like etcd's client, the function ignores the status. */
 export function errorSymbolOf(message: string): ErrorSymbol | undefined {
   return symbolByMessage.get(message);
+}
+
+/**
+ * Like {@link errorSymbolOf}, but also knows the texts that etcd does not translate to those of its API, such as
+ * `auth: permission denied`, and those that a proxy has wrapped in a status.
+ */
+export function errorSymbolIn(message: string): ErrorSymbol | undefined {
+  const text = message.replace(/^(?:rpc error: code = \w+ desc = )+/, '');
+  return errorSymbolOf(text) ?? errorSymbolOf(`etcdserver: ${text.replace(/^(?:auth|membership): /, '')}`);
 }
 
 /** Creates an error from a received status. */

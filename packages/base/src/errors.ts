@@ -1,3 +1,5 @@
+import type { Reason } from './advice.ts';
+
 /**
  * An operational error, for example bad input, an exceeded limit, a missing file or a failing disk. Callers check
  * `code`, which is stable, and never parse `message`. `data` holds typed details that belong to the code.
@@ -5,12 +7,19 @@
 export class CodedError<Code extends string = string, Data = unknown> extends Error {
   readonly code: Code;
   readonly data: Data | undefined;
+  /** Chooses the advice if the code stands for several mistakes. */
+  readonly reason: Reason | undefined;
 
-  constructor(code: Code, message: string, options: { data?: Data; cause?: unknown } = {}) {
+  constructor(
+    code: Code,
+    message: string,
+    options: { data?: Data; cause?: unknown; reason?: Reason | undefined } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CodedError';
     this.code = code;
     this.data = options.data;
+    this.reason = options.reason;
   }
 }
 

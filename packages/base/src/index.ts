@@ -1,3 +1,4 @@
+export * from './advice.ts';
 export * from './assert.ts';
 export { backoffMs } from './backoff.ts';
 export { boundedText } from './bounded-text.ts';

@@ -1,3 +1,4 @@
+import { reasonOf } from '@quorate/base';
 import { createLogger, type ProgramLogger } from '@quorate/telemetry/node';
 import { type Explanation, nearestName } from 'quorate/config';
 import { explainError } from './advice.ts';
@@ -74,7 +75,7 @@ export function readCommandLine({ program, root, help: style }: CommandTree, arg
       : { values: read.values, warning: argumentWarning(found, read) };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    const [, unknown] = /^unknown flag: --(.*)$/s.exec(error.message) ?? [];
+    const [, unknown] = (error.mistake.kind === 'unknown' && /^--([^=]*)/.exec(error.mistake.argument)) || [];
     const names = flags.map((flag) => flag.name);
     const nearest = unknown === undefined ? undefined : nearestName(unknown, names);
     throw fail(
@@ -87,8 +88,9 @@ export function readCommandLine({ program, root, help: style }: CommandTree, arg
 
 /** Tells a person why the command does not start. Scripts get the message alone, on the stream that etcd uses. */
 export function reportRefusal(program: Program, error: unknown, message: string, stream = program.stderr): void {
+  const explanation = error instanceof CommandUsageError ? error.explanation : { reason: reasonOf(error) };
   if (program.stderr.isTTY !== true || stream.isTTY !== true) stream.write(`${message}\n`);
-  else explainError(program, failureText(error), error instanceof CommandUsageError ? error.explanation : {});
+  else explainError(program, failureText(error), explanation);
 }
 
 /** Returns the log of the command. A person gets readable lines, and by default only warnings. */

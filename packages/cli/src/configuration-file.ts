@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import { encodingOf } from '@quorate/base';
+import { encodingOf, reasonOf } from '@quorate/base';
 import { type FileSource, type SettingNote, UsageError } from 'quorate/config';
 import {
   type Document,
@@ -51,7 +51,7 @@ export function readConfigurationFile(path: string): ConfigurationFile {
     bytes = readFileSync(path);
   } catch (error) {
     const call = (error as NodeJS.ErrnoException).code === 'EISDIR' ? 'read' : 'open';
-    throw new UsageError(`${call} ${path}: ${systemErrorText(error)}`, 1, 'verify');
+    throw new UsageError(`${call} ${path}: ${systemErrorText(error)}`, 1, 'verify', {}, { reason: reasonOf(error) });
   }
   const encoding = encodingOf(bytes);
   const lineCounter = new LineCounter();

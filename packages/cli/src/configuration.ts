@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { reasonOf } from '@quorate/base';
 import { createLogger, type LoggerOptions, type ProgramLogger } from '@quorate/telemetry/node';
 import {
   addEnvironment,
@@ -131,7 +132,8 @@ function openLogger(settings: RawSettings, program: Program): ProgramLogger {
     const { path } = error as { path?: string };
     const reason = (error as Error).message;
     if (path === undefined) throw new UsageError(reason, 1, 'verify');
-    throw new UsageError(`open sink ${JSON.stringify(path)}: open ${path}: ${systemErrorText(error)}`, 1, 'verify');
+    const message = `open sink ${JSON.stringify(path)}: open ${path}: ${systemErrorText(error)}`;
+    throw new UsageError(message, 1, 'verify', {}, { reason: reasonOf(error) });
   }
 }
 

@@ -1,7 +1,9 @@
+import { reasonOf } from '@quorate/base';
 import {
   type Explanation,
   ExtraArgumentError,
   nearestName,
+  UnknownFlagError,
   type UsageError,
   type UsageErrorData,
 } from 'quorate/config';
@@ -18,7 +20,7 @@ const title = 'quorate cannot start';
 
 /** Reports an error that has ended the start of a member. */
 export function explainStartFailure(program: Program, error: unknown, explanation?: Explanation): void {
-  explainError(program, failureText(error), explanation, title);
+  explainError(program, failureText(error), { reason: reasonOf(error), ...explanation }, title);
   tellPerson(program, stackOf(error).stacktrace);
 }
 
@@ -29,12 +31,11 @@ export async function explainUsageError(program: Program, args: readonly string[
     explainError(program, message, await explainWord(args, error.position));
     return;
   }
-  const [, unknownFlag] = /^flag provided but not defined: -(.*)$/s.exec(message) ?? [];
   const { hint } = (error.data as UsageErrorData).fields ?? {};
   const advice =
     explanation.advice ??
     (typeof hint === 'string' ? sentenceOf(hint) : undefined) ??
-    (unknownFlag === undefined ? undefined : await adviceForFlag(unknownFlag));
+    (error instanceof UnknownFlagError ? await adviceForFlag(error.flag) : undefined);
   explainError(program, message, { ...explanation, advice }, title);
 }
 

@@ -1,10 +1,13 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
+import type { Outage } from './connection/outage.ts';
 
 export type { ErrorSymbol } from '@quorate/api';
 
 interface ErrorDetails {
   readonly code?: number;
   readonly cause?: unknown;
+  /** @internal */
+  readonly outage?: Outage | undefined;
 }
 
 /**
@@ -19,12 +22,16 @@ export class EtcdError extends Error {
    * error with this message.
    */
   readonly symbol: ErrorSymbol | undefined;
+  /** @internal */
+  declare readonly outage?: Outage;
 
-  constructor(message: string, { code = GrpcStatus.Unknown, cause }: ErrorDetails = {}) {
+  constructor(message: string, { code = GrpcStatus.Unknown, cause, outage }: ErrorDetails = {}) {
     super(message, cause === undefined ? undefined : { cause });
     this.name = nameByClass.get(new.target) ?? new.target.name;
     this.code = code;
     this.symbol = errorSymbolOf(message);
+    // The message says the same, so a printed error does not show this property.
+    Object.defineProperty(this, 'outage', { value: outage });
   }
 }
 
@@ -44,8 +51,12 @@ export class UnavailableError extends EtcdError {
  * `put` with `ifRevision`, or a transaction with `idempotent`.
  */
 export class UnknownOutcomeError extends EtcdError {
+  /** @internal */
+  readonly problem: string;
+
   constructor(problem: string, details: ErrorDetails = {}) {
     super(`the outcome of the write is unknown: ${problem}`, { code: GrpcStatus.Unavailable, ...details });
+    this.problem = problem;
   }
 }
 
@@ -173,9 +184,9 @@ const classByCode: Readonly<Record<number, ErrorClass>> = {
 };
 
 /** Returns the error for a status that a server has sent. */
-export function errorOfStatus(code: number, message: string): EtcdError {
+export function errorOfStatus(code: number, message: string, outage?: Outage): EtcdError {
   const symbol = errorSymbolOf(message);
   if (symbol === 'ErrGRPCCompacted') return new CompactedError(message);
   const Class = (symbol === undefined ? undefined : classBySymbol[symbol]) ?? classByCode[code] ?? EtcdError;
-  return new Class(message, { code });
+  return new Class(message, { code, outage });
 }

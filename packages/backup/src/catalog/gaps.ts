@@ -10,6 +10,12 @@ export interface Gap {
   readonly problem: string;
 }
 
+/** The problems of a gap that a missing segment causes. */
+export const segmentProblems = [
+  'a segment is missing',
+  'a segment is missing, and only a snapshot has this revision',
+] as const;
+
 /** Returns the revisions after the first snapshot that no period has. */
 export function gapsOf(timeline: Timeline, periods: readonly Period[]): Gap[] {
   const { id, snapshots, lostSnapshots, stored, manifest } = timeline;
@@ -27,7 +33,7 @@ export function gapsOf(timeline: Timeline, periods: readonly Period[]): Gap[] {
   const first = Math.min(snapshots[0]?.high ?? Infinity, lostSnapshots[0]?.high ?? Infinity);
   const starts = [...periods.map(({ firstRevision }) => firstRevision), span.lastRevision + 1];
   const ends = [first - 1, ...periods.map(({ lastRevision }) => lastRevision)];
-  const cause = manifest.diverged.length > 0 ? 'two clusters have written them' : 'a segment is missing';
+  const cause = manifest.diverged.length > 0 ? 'two clusters have written them' : segmentProblems[0];
   return starts.flatMap((start, i) => {
     const [firstRevision, lastRevision] = [(ends[i] as number) + 1, start - 1];
     return firstRevision > lastRevision ? [] : [gap(firstRevision, lastRevision, cause)];
@@ -49,8 +55,6 @@ export function lostFilesOf({ id, lostSnapshots, manifest, runMs }: Timeline, pe
       ? [at(periods[0]?.firstRevision ?? 0, 'the manifest is missing or damaged, so snapshots may be lost unnoticed')]
       : []),
     ...lostSnapshots.map(({ name, high, reason }) => at(high, `the snapshot ${name} ${reason}`)),
-    ...adjacent.map(({ firstRevision }) =>
-      at(firstRevision, 'a segment is missing, and only a snapshot has this revision'),
-    ),
+    ...adjacent.map(({ firstRevision }) => at(firstRevision, segmentProblems[1])),
   ];
 }

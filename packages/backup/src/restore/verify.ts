@@ -1,7 +1,7 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
 import { hashKeys } from '@quorate/state-machine';
-import { type Gap, gapsOf, lostFilesOf } from '../catalog/gaps.ts';
+import { type Gap, gapsOf, lostFilesOf, segmentProblems } from '../catalog/gaps.ts';
 import { type Period, periodsOf } from '../catalog/periods.ts';
 import { Succession } from '../catalog/succession.ts';
 import type { Snapshot, Timeline } from '../catalog/timeline.ts';
@@ -57,7 +57,7 @@ function isAheadOfSegments(
   { stored, snapshots, hashes }: Timeline,
   { firstRevision, lastRevision, problem }: Gap,
 ): boolean {
-  if (!problem.startsWith('a segment is missing') || stored.segments.some(({ last }) => last >= firstRevision))
+  if (!segmentProblems.some((one) => one === problem) || stored.segments.some(({ last }) => last >= firstRevision))
     return false;
   return snapshots.some(({ high }) => high >= lastRevision) && hashes.every(({ revision }) => revision < firstRevision);
 }

@@ -54,9 +54,9 @@ export function runJob(invocation: Invocation): Promise<void> {
       if (problem === undefined) logger.info('stopped with all changes saved', fields);
       else logger.warn('stopped, and the last changes may not be saved', { ...fields, problem });
     } catch (error) {
-      throw error instanceof EtcdError
-        ? new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`)
-        : error;
+      if (!(error instanceof EtcdError)) throw error;
+      const reason = error.symbol === 'ErrGRPCAuthFailed' ? error.symbol : undefined;
+      throw new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`, { reason });
     } finally {
       clearInterval(timer);
       progress.end();
@@ -78,7 +78,7 @@ async function clientOf(invocation: Invocation, logger: Logger): Promise<Client>
   try {
     return connect(endpoints, { ...options, onWarning: (message) => logger.warn(message) });
   } catch (error) {
-    throw badArguments(messageOf(error));
+    throw badArguments(messageOf(error), { cause: error });
   }
 }
 

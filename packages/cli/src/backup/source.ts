@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createDecoding, type Moment, openStore, type Plan, type RestoreDeps } from '@quorate/backup/parts';
 import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
-import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import { badFeature, ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
@@ -84,8 +84,7 @@ export function planText({ revision, period }: Plan, { timeMs }: Moment): string
 
 export function wantsJson(flags: FlagValues): boolean {
   const format = flags.text('write-out');
-  if (format !== 'simple' && format !== 'json')
-    throw new ExitError(exitCodes.badFeature, 'the format is simple or json');
+  if (format !== 'simple' && format !== 'json') throw badFeature('the format is simple or json');
   return format === 'json';
 }
 

@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
+import { type Reason, reasonOf } from '@quorate/base';
 import type { Explanation } from 'quorate/config';
 import type { Flag, FlagValues } from './flag.ts';
 
@@ -113,7 +114,8 @@ export class ExitError extends Error {
   constructor(exitCode: number, message: string, options: ErrorOptions & Explanation = {}) {
     super(message, options);
     this.exitCode = exitCode;
-    this.explanation = { problem: options.problem, advice: options.advice };
+    const { problem, advice, reason = reasonOf(options.cause) } = options;
+    this.explanation = { problem, advice, reason };
   }
 }
 
@@ -126,6 +128,9 @@ export const exitCodes = {
   interrupted: 5,
   badArguments: 128,
 } as const;
+
+export const badFeature = (message: string, reason?: Reason): ExitError =>
+  new ExitError(exitCodes.badFeature, message, { reason });
 
 /** Ends a comparison that has found a difference, with the exit code 1. */
 export class DifferenceExit extends Error {}

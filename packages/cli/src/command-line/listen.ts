@@ -14,7 +14,7 @@ export async function listen(server: Server, flagValue: string): Promise<string>
     server.on('error', reject);
     server.listen(Number(port), host.replace(/^\[|\]$/g, ''), resolve);
   }).catch((error: unknown) => {
-    throw new ExitError(exitCodes.failure, describeError(error), { problem: failureText(error) });
+    throw new ExitError(exitCodes.failure, describeError(error), { cause: error, problem: failureText(error) });
   });
   const { address, family, port: bound } = server.address() as AddressInfo;
   return `http://${family === 'IPv6' ? `[${address}]` : address}:${bound}`;

@@ -1,5 +1,5 @@
 import { printable } from '@quorate/text-formats';
-import { ExitError, exitCodes, type Program } from './command.ts';
+import { badFeature, type ExitError, type Program } from './command.ts';
 import type { Flag, FlagValues } from './flag.ts';
 import { drawTable, type Table } from './table.ts';
 
@@ -32,7 +32,7 @@ export interface Rendering {
 export function readFormat(flags: FlagValues): Format {
   const text = flags.text(formatFlag.name);
   const format = formats.find((one) => one === text);
-  if (format === undefined) throw new ExitError(exitCodes.badFeature, 'unsupported output format');
+  if (format === undefined) throw badFeature('unsupported output format', 'ctl/format');
   return format;
 }
 
@@ -55,24 +55,23 @@ export function jsonLine(value: object): string {
 }
 
 function render(format: Format, rendering: Rendering): Uint8Array | string {
-  const missing = () => new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
   switch (format) {
     case 'simple':
     case 'fields': {
       const write = rendering[format];
-      if (write === undefined) throw missing();
+      if (write === undefined) throw missingFormat(format);
       const out = new ByteText();
       write(out);
       return out.toBytes();
     }
     case 'json':
-      if (rendering.json === undefined) throw missing();
+      if (rendering.json === undefined) throw missingFormat(format);
       return `${rendering.json()}\n`;
     case 'protobuf':
-      if (rendering.protobuf === undefined) throw missing();
+      if (rendering.protobuf === undefined) throw missingFormat(format);
       return rendering.protobuf();
     case 'table':
-      if (rendering.table === undefined) throw missing();
+      if (rendering.table === undefined) throw missingFormat(format);
       return drawTable(rendering.table());
     default:
       return format satisfies never;
@@ -111,3 +110,6 @@ export class ByteText {
     this.pending = '';
   }
 }
+
+export const missingFormat = (format: Format): ExitError =>
+  badFeature(`${format} not supported as output format`, 'ctl/other-format');

@@ -71,17 +71,14 @@ async function reportUnknownCommand(
   program.stderr.write(`${problem}Run '${tree.program} --help' for usage.\n${end}`);
 }
 
-/** The usage is the remedy for these messages of etcd's tools. */
-const aboutArguments = /\barguments?\b(?! but)| takes |(?:name|ID|VERSION) (?:is )?not provided/;
-
 async function reportFailure({ command, path }: FoundCommand, error: ExitError, program: Program): Promise<void> {
-  const { message, exitCode, explanation } = error;
+  const { message, explanation } = error;
   if (program.stderr.isTTY !== true) {
     program.stderr.write(`Error: ${message}\n`);
     return;
   }
-  const needsUsage = exitCode === exitCodes.badArguments && aboutArguments.test(message);
-  const advice = explanation.advice ?? (needsUsage ? `Usage: ${useLine(command, path)}` : undefined);
+  const advice =
+    explanation.advice ?? (explanation.reason === 'usage' ? `Usage: ${useLine(command, path)}` : undefined);
   await explain(program, message, { ...explanation, advice });
 }
 

@@ -1,14 +1,17 @@
 import type { Explanation } from 'quorate/config';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 
-export function badArguments(message: string, explanation?: Explanation): ExitError {
+export function badArguments(message: string, explanation?: ErrorOptions & Explanation): ExitError {
   return new ExitError(exitCodes.badArguments, message, explanation);
 }
+
+/** The number or the kind of the arguments is wrong, so a person gets the usage. */
+export const badUsage = (message: string): ExitError => badArguments(message, { reason: 'usage' });
 
 /** Returns the only argument. @param problem is the message for any other number of arguments */
 export function onlyArgument({ args }: Invocation, problem: string): string {
   const [first] = args;
-  if (first === undefined || args.length > 1) throw badArguments(problem);
+  if (first === undefined || args.length > 1) throw badUsage(problem);
   return first;
 }
 

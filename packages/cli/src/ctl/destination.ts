@@ -11,7 +11,7 @@ export async function connectDestination(invocation: Invocation, endpoints: stri
       ...(await tlsOf(invocation, endpoints)),
     });
   } catch (error) {
-    throw new ExitError(exitCodes.badArguments, (error as Error).message);
+    throw new ExitError(exitCodes.badArguments, (error as Error).message, { cause: error });
   }
 }
 

@@ -1,4 +1,5 @@
 import { services } from '@quorate/api';
+import { advice } from '@quorate/base';
 import { callPolicies } from '@quorate/client';
 import type { Invocation } from '../command-line/command.ts';
 import { badArguments, parseInteger } from './arguments.ts';
@@ -22,7 +23,7 @@ export async function readMemberId(
     problem: `${JSON.stringify(text)} is not a member ID`,
     advice:
       named === undefined
-        ? 'Use the hexadecimal ID in the first column of "member list".'
+        ? advice.ErrGRPCMemberNotFound
         : `Use the ID of that member instead of its name: ${named.toString(16)}`,
   });
 }

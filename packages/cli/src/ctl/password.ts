@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { ReadStream } from 'node:tty';
 import { encodingOf } from '@quorate/base';
 import { ExitError, exitCodes, type Program } from '../command-line/command.ts';
+import { badArguments } from './arguments.ts';
 
 /** Returns the first line of a file, or an empty text without a file. */
 export function passwordFromFile(path: string): string {
@@ -10,7 +11,7 @@ export function passwordFromFile(path: string): string {
     const bytes = readFileSync(path);
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes).replace(/[\r\n].*$/s, '');
   } catch (error) {
-    throw new ExitError(exitCodes.badArguments, `cannot read the password: ${(error as Error).message}`);
+    throw badArguments(`cannot read the password: ${(error as Error).message}`, { cause: error });
   }
 }
 

@@ -1,4 +1,4 @@
-import { GrpcStatus, loadMethods, type Method, services } from '@quorate/api';
+import { GrpcStatus, loadMethods, type Method, services, timeoutErrors } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
 import {
   type CallPolicy,
@@ -80,7 +80,7 @@ export class Session {
       return client;
     } catch (error) {
       if (endpoints.length === 0) throw new ExitError(exitCodes.badConnection, 'etcdclient: no available endpoints');
-      throw new ExitError(exitCodes.failure, (error as Error).message);
+      throw new ExitError(exitCodes.failure, (error as Error).message, { cause: error });
     }
   }
 
@@ -141,7 +141,7 @@ export class Session {
       } catch (error) {
         const failure = describeFailure(error);
         const pauseMs = backoffMs(firstRetryMs, failures, retryMsMax);
-        const canWait = failure.isUnreachable && performance.now() + pauseMs < endMs;
+        const canWait = failure.outage?.isUnreachable === true && performance.now() + pauseMs < endMs;
         if (!canWait) {
           this.lacksResponse ||= isUnanswered(failure);
           this.hasUnknownOutcome ||= writeMethods.test(method.path) && hasUnknownOutcome(error, failure);
@@ -198,8 +198,8 @@ const readMethods: ReadonlySet<string> = new Set([
 /** These methods change the data, the members or the users. */
 const writeMethods = /\/(?:Put|Txn|Compact)$|Add|Delete|Remove|Update|Promote|Grant|Revoke|Change|Enable|Disable/;
 
-const hasUnknownOutcome = (error: unknown, { text }: CallFailure): boolean =>
-  error instanceof UnknownOutcomeError || text.startsWith('etcdserver: request timed out');
+const hasUnknownOutcome = (error: unknown, { symbol }: CallFailure): boolean =>
+  error instanceof UnknownOutcomeError || timeoutErrors.has(symbol);
 
 /**
  * Runs a command that talks to the cluster, and closes its connections. A person is told why the cluster does not
@@ -224,8 +224,8 @@ export async function withSession(
   }
 }
 
-const isUnanswered = ({ isTimeout, text }: CallFailure): boolean =>
-  isTimeout || /^etcdserver: (?:no leader|request timed out)/.test(text);
+const isUnanswered = ({ isTimeout, symbol }: CallFailure): boolean =>
+  isTimeout || symbol === 'ErrGRPCNoLeader' || timeoutErrors.has(symbol);
 
 /** Other commands start faster without the modules for HTTP. */
 const whyNoResponse = async (session: Session) => (await import('./why-no-response.ts')).whyNoResponse(session);

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { problemOfPair } from '@quorate/tls/node';
+import { halfPairError, problemOfPair } from '@quorate/tls/node';
 import { systemErrorText } from '../system-error.ts';
 import { badArguments } from './arguments.ts';
 
@@ -12,9 +12,8 @@ export interface TlsFiles {
 
 /** Says what is wrong with the files, before a failed connection would hide it. */
 export function checkTlsFiles({ cert = '', key = '', cacert }: TlsFiles): void {
-  if ((cert === '') !== (key === '')) {
-    throw badArguments(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
-  }
+  const halfPair = halfPairError(cert, key);
+  if (halfPair !== undefined) throw badArguments(halfPair.message, { cause: halfPair });
   if (cacert !== undefined) readFile(cacert);
   if (cert === '') return;
   const problem = problemOfPair({ path: cert, content: readFile(cert) }, { path: key, content: readFile(key) });
@@ -25,6 +24,6 @@ function readFile(path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
-    throw badArguments(`open ${path}: ${systemErrorText(error)}`);
+    throw badArguments(`open ${path}: ${systemErrorText(error)}`, { cause: error });
   }
 }

@@ -1,9 +1,10 @@
 import { type etcdserverpb, services } from '@quorate/api';
+import { advice } from '@quorate/base';
 import { type Client, callPolicies } from '@quorate/client';
 import { connectedIds } from '@quorate/doctor';
 import { listed } from '@quorate/text-formats';
 import { majorityOf } from '../quorum-text.ts';
-import { describeFailure, startAdvice } from './call-failure.ts';
+import { describeFailure } from './call-failure.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
 import { readMetrics } from './metrics.ts';
 
@@ -38,7 +39,7 @@ export async function whyNoResponse(session: Session): Promise<string | undefine
     return `No response came from ${listed(silent)}. A starting member waits for a quorum before it serves clients. Start the other members, and check --endpoints.`;
   }
   const failed = states.find((state) => state.kind === 'fails');
-  return failed === undefined ? `Nothing listens at ${listed(endpoints, 'or')}. ${startAdvice}` : failed.advice;
+  return failed?.advice ?? `Nothing listens at ${listed(endpoints, 'or')}. ${advice['connection/all-refused']}`;
 }
 
 async function stateOf(session: Session, endpoint: string): Promise<EndpointState> {
@@ -58,7 +59,7 @@ async function stateOf(session: Session, endpoint: string): Promise<EndpointStat
     return { kind: 'no-quorum', advice };
   }
   if ('leader' in status || !status.isTimeout) return { kind: 'serves' };
-  if (status.status.includes('ECONNREFUSED')) return { kind: 'refuses' };
+  if (status.outage?.endpoints[0]?.kind === 'connection/refused') return { kind: 'refuses' };
   if (status.hint !== undefined) return { kind: 'fails', advice: status.hint };
   return { kind: metrics === '' ? 'silent' : 'serves' };
 }

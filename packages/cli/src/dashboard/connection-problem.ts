@@ -1,18 +1,6 @@
-/** The remedies for failures of TLS, by the code and the message of the error. The first match counts. */
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [/ALTNAME_INVALID/, 'Use a name of the certificate in --endpoints.'],
-  [/wrong.version.number|packet.length.too.long/i, 'The member does not seem to use TLS: try http:// in --endpoints.'],
-  [
-    /alert.(?:\w+.)?(?:certificate|unknown.ca|handshake.failure)/i,
-    'The member wants a client certificate that it trusts: check --cert and --key.',
-  ],
-  [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, 'Check the dates of the certificate and the clock of this computer.'],
-  [/SELF_SIGNED|UNABLE_TO_(?:GET|VERIFY)|CERT_SIGNATURE/, 'Name the authority of the member with --cacert.'],
-  [/CERT_REJECTED/, 'Replace the certificate of the member or of its authority.'],
-];
+import { adviceFor, connectionReasonOf } from '@quorate/base';
 
-const remedyOf = ({ code, message }: NodeJS.ErrnoException): string | undefined =>
-  remedies.find(([pattern]) => pattern.test(`${code} ${message}`))?.[1];
+const remedyOf = (error: Error): string | undefined => adviceFor(`dashboard/${connectionReasonOf(error)}`);
 
 export const isHandshakeFailure = (error: Error): boolean => remedyOf(error) !== undefined;
 

@@ -1,6 +1,7 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import { GrpcStatus } from '@quorate/api';
+import { CodedError, hasCode } from '@quorate/base';
 import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
 /** The paths of a member that the page needs. */
@@ -57,6 +58,7 @@ export class Forwarder {
     const first = this.current;
     const isRepeatable = request.method === 'GET' || reading.test(request.url ?? '');
     const problems: string[] = [];
+    let isTimeout = false;
     for (let i = 0; i < attempts && !response.destroyed; i++) {
       const index = (chosen === undefined ? first + i : Number(chosen)) % this.endpoints.length;
       const endpoint = this.endpoints[index] as URL;
@@ -70,12 +72,14 @@ export class Forwarder {
           return;
         }
         problems.push(this.report(endpoint, error as Error));
+        isTimeout = hasCode(error, 'connection/timeout');
         if (index === this.current) this.current = (index + 1) % this.endpoints.length;
         // Another endpoint must not repeat a request that this one may have processed.
         if (!isRepeatable && !isUnsent(error)) break;
       }
     }
-    respond(response, 502, `no endpoint can be reached: ${problems.join(' ')}`);
+    const problem = problems.join(' ');
+    respond(response, 502, `no endpoint can be reached: ${problem}`, { outage: { problem, isTimeout } });
   }
 
   private report(endpoint: URL, error: Error): string {
@@ -114,7 +118,8 @@ export class Forwarder {
         answer.resume();
         if (isWaiting) timer.refresh();
       });
-      probe.on('error', () => isWaiting && sent.destroy(new Error(`${endpoint.host} does not respond`))).end();
+      const silence = () => new CodedError('connection/timeout', `${endpoint.host} does not respond`);
+      probe.on('error', () => isWaiting && sent.destroy(silence())).end();
     }, this.silentMs);
     const stop = (): void => {
       isWaiting = false;
@@ -146,8 +151,8 @@ async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
 }
 
 /** Sends an error in the form of the gateway, which the page understands. */
-export function respond(response: ServerResponse, status: number, message: string): void {
+export function respond(response: ServerResponse, status: number, message: string, details = {}): void {
   if (response.headersSent || response.destroyed) return;
   response.writeHead(status, { 'Content-Type': 'application/json' });
-  response.end(JSON.stringify({ code: GrpcStatus.Unavailable, message }));
+  response.end(JSON.stringify({ code: GrpcStatus.Unavailable, message, ...details }));
 }

@@ -86,6 +86,6 @@ function tlsOf(flags: FlagValues): object {
     const files = { ...keyPairOptions(read('cert'), read('key')), ...verifyServerOptions(read('cacert')) };
     return { ...files, rejectUnauthorized: !flags.isOn('insecure-skip-tls-verify') };
   } catch (error) {
-    throw new ExitError(exitCodes.badArguments, (error as Error).message);
+    throw new ExitError(exitCodes.badArguments, (error as Error).message, { cause: error });
   }
 }

@@ -1,12 +1,12 @@
 import { lookup } from 'node:dns/promises';
-import type { Logger } from '@quorate/base';
+import { CodedError, type Logger } from '@quorate/base';
 import { canonicalAddress, endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { discoverServers } from '../discover-servers.ts';
 import type { Endpoint } from './endpoint-picker.ts';
 import type { GatewayConfig } from './gateway-flags.ts';
 
 /** The gateway cannot start. The message is printed. */
-export class GatewayError extends Error {}
+export class GatewayError extends CodedError {}
 
 /** Returns the host and the port of an address, or undefined if the address is malformed. */
 export function splitAddress(address: string): { readonly host: string; readonly port: number } | undefined {
@@ -21,24 +21,27 @@ export async function findEndpoints(logger: Logger, config: GatewayConfig): Prom
   const endpoints = config.endpoints.map((given) => {
     const address = splitAddress(endpointAddress(given) ?? '');
     if (address === undefined) {
-      throw new GatewayError(`error parsing endpoint ${JSON.stringify(given)}\n${endpointProblem(given)}`);
+      const message = `error parsing endpoint ${JSON.stringify(given)}\n${endpointProblem(given)}`;
+      throw new GatewayError('gateway/endpoint', message);
     }
     return { ...address, priority: 0, weight: 0 };
   });
-  if (endpoints.length === 0) throw new GatewayError('no endpoints found');
+  if (endpoints.length === 0) throw new GatewayError('gateway/endpoint', 'no endpoints found');
   return endpoints;
 }
 
 /** A gateway must not forward to its own address, because that would never end. @throws GatewayError */
 export async function refuseSelfForwarding(listenAddress: string, endpoints: readonly Endpoint[]): Promise<void> {
   const own = splitAddress(listenAddress);
-  if (own === undefined) throw new GatewayError(`failed to validate listen address: ${listenAddress}`);
+  if (own === undefined)
+    throw new GatewayError('listen/address', `failed to validate listen address: ${listenAddress}`);
   const listening = await addressesOf(own.host, 'failed to resolve listen host');
   for (const { host, port } of endpoints) {
     const addresses = await addressesOf(host, 'failed to resolve endpoint host');
     const same = port === own.port ? addresses.find((address) => listening.includes(address)) : undefined;
     if (same === undefined) continue;
     throw new GatewayError(
+      'gateway/loop',
       `SRV or endpoint (${host}:${port}->${same}:${port}) should not resolve to the gateway listen addr (${listenAddress})`,
     );
   }
@@ -48,6 +51,6 @@ async function addressesOf(host: string, problem: string): Promise<string[]> {
   try {
     return (await lookup(host, { all: true })).map(({ address }) => canonicalAddress(address));
   } catch {
-    throw new GatewayError(`${problem}: ${host}`);
+    throw new GatewayError('gateway/host', `${problem}: ${host}`);
   }
 }

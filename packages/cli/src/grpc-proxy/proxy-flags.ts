@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { CodedError } from '@quorate/base';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
@@ -220,5 +221,5 @@ function refuseInvalid(config: ProxyConfig): void {
   if (config.clientTls.autoTls && config.selfSignedValidityYears === 0) {
     throw new ProxyUsageError('selfSignedCertValidity is invalid,it should be greater than 0');
   }
-  if (!/:\d+$/.test(listenAddress)) throw new ProxyUsageError(`invalid listen-addr "${listenAddress}"`);
+  if (!/:\d+$/.test(listenAddress)) throw new CodedError('listen/address', `invalid listen-addr "${listenAddress}"`);
 }

@@ -12,6 +12,7 @@ import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import {
   guardServer,
+  halfPairError,
   keyPairOptions,
   normalizeCertificates,
   problemOfPair,
@@ -130,9 +131,8 @@ async function recoverOrder(ordered: OrderedUpstream, logger: Logger): Promise<v
 async function readDialTls(config: ProxyConfig): Promise<ConnectionOptions | undefined> {
   const { certFile, keyFile, caFile, skipsVerification, isUpstreamSecure } = config;
   if (certFile === '' && caFile === '' && !skipsVerification && !isUpstreamSecure) return undefined;
-  if ((certFile === '') !== (keyFile === '')) {
-    throw new Error(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
-  }
+  const halfPair = halfPairError(certFile, keyFile);
+  if (halfPair !== undefined) throw halfPair;
   const [cert, key] = await Promise.all([certFile, keyFile].map((path) => (path === '' ? undefined : readFile(path))));
   const ca = caFile === '' ? await readSystemAuthorities() : await readFile(caFile);
   if (cert !== undefined && key !== undefined) {

@@ -53,7 +53,8 @@ async function run({ program, flags }: Invocation): Promise<void> {
     if (flags.isSet('listen-addr'))
       throw new ExitError(exitCodes.badArguments, '--out serves nothing, so it excludes --listen-addr');
     await writeFiles(folder, files).catch((error: unknown) => {
-      throw error instanceof ExitError ? error : new ExitError(exitCodes.failure, describeError(error));
+      if (error instanceof ExitError) throw error;
+      throw new ExitError(exitCodes.failure, describeError(error), { cause: error });
     });
     program.stdout.write(`Wrote the playground. Open ${printable(join(folder, 'index.html'))}, or serve its folder.\n`);
     return;

@@ -8,7 +8,8 @@ export async function withExitCodes<Result>(work: () => Promise<Result>): Promis
     return await work();
   } catch (error) {
     if (error instanceof ExitError || !isOperational(error)) throw error;
-    throw new ExitError(exitCodes.failure, failureText(error), { cause: error });
+    const reason = hasCode(error, 'bbolt/invalid') ? 'utl/database' : undefined;
+    throw new ExitError(exitCodes.failure, failureText(error), { cause: error, reason });
   }
 }
 

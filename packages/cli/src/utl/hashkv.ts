@@ -1,4 +1,4 @@
-import { errors } from '@quorate/api';
+import { apiError, errors } from '@quorate/api';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Database } from '@quorate/bbolt';
@@ -54,8 +54,8 @@ async function hashOf(database: Database, clock: NodeClock, revision: number): P
     // An interrupted compaction must not continue here.
     store.close();
     const result = await hashKeys(store, revision);
-    if (typeof result === 'string') throw new ExitError(exitCodes.failure, mvccMessage(errors[result].message));
-    return result;
+    if (typeof result !== 'string') return result;
+    throw new ExitError(exitCodes.failure, mvccMessage(errors[result].message), { cause: apiError(result) });
   } finally {
     view.close();
   }

@@ -4,7 +4,7 @@ import { restoreSnapshot } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
-import { onlyArgument } from '../ctl/arguments.ts';
+import { badArguments, onlyArgument } from '../ctl/arguments.ts';
 import { sha256 } from '../sha256.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
@@ -17,7 +17,7 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
   const source = onlyArgument(invocation, 'snapshot restore requires exactly one argument');
   const bump = flags.integer('bump-revision');
   if (bump > 0 !== flags.isOn('mark-compacted')) {
-    throw new ExitError(exitCodes.badArguments, '--mark-compacted required if --revision-bump > 0');
+    throw badArguments('--mark-compacted required if --revision-bump > 0', { reason: 'utl/bump' });
   }
   const log = consoleLog(program, 'restore');
   // A person gets one sentence instead of the steps.

@@ -1,8 +1,10 @@
 import { errorSymbolOf } from '@quorate/api';
-import { backoffMs, type Clock, nextBelow, type Random, type Timer } from '@quorate/base';
+import { backoffMs, type Clock, nextBelow, type Random, type Reason, type Timer } from '@quorate/base';
+import { UnavailableError } from '../errors.ts';
 import type { ClientDeps } from './channel.ts';
 import { type Endpoint, EndpointConnection } from './endpoint-connection.ts';
 import { LatencyMonitor } from './latency-monitor.ts';
+import type { Outage } from './outage.ts';
 import { SilenceMonitor, type SilenceOptions } from './silence-monitor.ts';
 
 export interface BalancerOptions extends SilenceOptions {
@@ -24,7 +26,7 @@ const extraAttemptsMax = 8;
 export interface Waiter {
   onConnection(connection: EndpointConnection): void;
   /** No endpoint can be reached, and none ever could since the client was created. */
-  onUnreachable(problem: string): void;
+  onUnreachable(error: UnavailableError): void;
   /** The client was closed. */
   onClosed(): void;
 }
@@ -94,9 +96,11 @@ export class Balancer {
   }
 
   /** Describes why the endpoints cannot be used. */
-  describeProblems(): string {
-    const problems = this.endpoints.map(({ url, problem }) => `${url}: ${problem === '' ? 'no response' : problem}`);
-    return problems.join('; ');
+  describeProblems(): Omit<Outage, 'isUnreachable'> {
+    const endpoints = this.endpoints.map((one) =>
+      one.problem ? { ...one } : { url: one.url, problem: 'no response' },
+    );
+    return { problem: endpoints.map(({ url, problem }) => `${url}: ${problem}`).join('; '), endpoints };
   }
 
   /** Waits for a connection. @returns a function that ends the waiting */
@@ -141,6 +145,7 @@ export class Balancer {
     const { endpoint } = connection;
     const nowMs = this.clock.nowMs();
     endpoint.problem = problem;
+    endpoint.kind = undefined;
     endpoint.avoidUntilMs = nowMs + this.options.avoidMs;
     if (connection !== this.used) return;
     const hasBetter = this.endpoints.some((other) => other.avoidUntilMs <= nowMs);
@@ -245,7 +250,7 @@ export class Balancer {
   private open(endpoint: Endpoint): EndpointConnection {
     const channel = this.deps.openChannel(endpoint.url, {
       onReady: () => this.onReady(connection),
-      onLost: (reason) => this.onLost(connection, reason),
+      onLost: (reason, kind) => this.onLost(connection, reason, kind),
     });
     const connection = new EndpointConnection(endpoint, channel);
     return connection;
@@ -299,9 +304,10 @@ export class Balancer {
     this.attempts.clear();
   }
 
-  private onLost(connection: EndpointConnection, reason: string): void {
+  private onLost(connection: EndpointConnection, reason: string, kind?: Reason): void {
     if (this.isClosed) return;
     connection.endpoint.problem = reason;
+    connection.endpoint.kind = kind;
     if (this.attempts.delete(connection)) {
       connection.channel.close();
       if (this.extraAttempts.delete(connection)) return;
@@ -327,10 +333,11 @@ export class Balancer {
       if (this.waiters.size > 0 || this.suspect !== undefined) this.connect();
     });
     if (this.wasConnected) return;
-    const problem = this.describeProblems();
+    const outage = { ...this.describeProblems(), isUnreachable: true };
     const waiting = [...this.waiters];
     this.waiters.clear();
-    for (const waiter of waiting) waiter.onUnreachable(problem);
+    for (const waiter of waiting)
+      waiter.onUnreachable(new UnavailableError(`no endpoint can be reached: ${outage.problem}`, { outage }));
   }
 
   /** The server does not respond. New calls wait until it does or another endpoint is connected. */

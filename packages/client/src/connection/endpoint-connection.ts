@@ -1,3 +1,4 @@
+import type { Reason } from '@quorate/base';
 import type { Channel } from './channel.ts';
 
 /** An address of the cluster, with what the client has learned about it. */
@@ -7,6 +8,8 @@ export interface Endpoint {
   avoidUntilMs: number;
   /** Why the last attempt to use the endpoint failed; empty if it did not. */
   problem: string;
+  /** The kind of `problem`, if a connection has failed. */
+  kind?: Reason | undefined;
 }
 
 /** A call or stream that moves to another connection when this one stops responding. */

@@ -64,13 +64,13 @@ export async function* responseStream<Request, Response>(
       if (responses.length >= responsesMax || queuedBytes >= queuedBytesMax) stream.pause();
       wake();
     },
-    onEnd(code, message) {
+    onEnd(code, message, outage) {
       if (code === GrpcStatus.OK) finish();
       else if (canRestart && failureOf(code, message) === 'token') {
         canRestart = false;
         stream = caller.stream(method.path, handlers);
         stream.start();
-      } else finish(code === GrpcStatus.Canceled ? new ClosedError() : errorOfStatus(code, message));
+      } else finish(code === GrpcStatus.Canceled ? new ClosedError() : errorOfStatus(code, message, outage));
     },
   };
   let stream: StreamCall = caller.stream(method.path, handlers);

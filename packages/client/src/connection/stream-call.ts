@@ -5,6 +5,7 @@ import type { Waiter } from './balancer.ts';
 import type { CallerParts } from './call-types.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
 import { failureOf, isEndpointFailure } from './failure.ts';
+import type { Outage } from './outage.ts';
 
 export interface StreamHandlers {
   /** Only a member with a leader opens the stream, and it ends the stream when it has none for a while. */
@@ -17,7 +18,7 @@ export interface StreamHandlers {
   /** Receives a message, which is valid only during this call. */
   onMessage(message: Uint8Array): void;
   /** The stream has ended or could not be opened. It is not called after `cancel`. */
-  onEnd(code: number, message: string): void;
+  onEnd(code: number, message: string, outage?: Outage): void;
 }
 
 /** A stream to one member. The owner opens a new one when it has ended. */
@@ -70,7 +71,7 @@ export class StreamCall implements Waiter, Movable {
         if (!this.isEnded) this.start();
       },
       (error: unknown) => {
-        if (error instanceof EtcdError) this.end(error.code, error.message);
+        if (error instanceof EtcdError) this.end(error.code, error.message, error.outage);
         else this.end(GrpcStatus.Unavailable, `the client cannot get a token: ${error}`);
       },
     );
@@ -118,8 +119,8 @@ export class StreamCall implements Waiter, Movable {
     this.start();
   }
 
-  onUnreachable(problem: string): void {
-    this.end(GrpcStatus.Unavailable, `no endpoint can be reached: ${problem}`);
+  onUnreachable({ code, message, outage }: EtcdError): void {
+    this.end(code, message, outage);
   }
 
   onClosed(): void {
@@ -131,10 +132,10 @@ export class StreamCall implements Waiter, Movable {
     this.end(GrpcStatus.Unavailable, problem);
   }
 
-  private end(code: number, message: string): void {
+  private end(code: number, message: string, outage?: Outage): void {
     if (this.isEnded) return;
     this.detach();
-    this.handlers.onEnd(code, message);
+    this.handlers.onEnd(code, message, outage);
   }
 
   private detach(): void {

@@ -123,8 +123,8 @@ export class UnaryCall implements Waiter, Movable {
     this.resume();
   }
 
-  onUnreachable(problem: string): void {
-    this.fail(new UnavailableError(`no endpoint can be reached: ${problem}`));
+  onUnreachable(error: UnavailableError): void {
+    this.fail(error);
   }
 
   onClosed(): void {
@@ -260,8 +260,12 @@ export class UnaryCall implements Waiter, Movable {
 
   private expire(): void {
     const cause = this.parts.beginnings.isPending(this.earlierWatches) ? 'an earlier watch is not created yet: ' : '';
-    const problem = this.lastProblem === '' ? this.parts.balancer.describeProblems() : this.lastProblem;
-    this.failWith(new UnavailableError(`the call was not completed within ${this.timeoutMs} ms: ${cause}${problem}`));
+    const last = this.lastProblem
+      ? { problem: this.lastProblem, endpoints: [] }
+      : this.parts.balancer.describeProblems();
+    const outage = { ...last, problem: cause + last.problem, isUnreachable: false };
+    const message = `the call was not completed within ${this.timeoutMs} ms: ${outage.problem}`;
+    this.failWith(new UnavailableError(message, { outage }));
   }
 
   /** Reports an error of the last attempt. */

@@ -177,7 +177,7 @@ export class WatchMultiplexer {
 
   /** Describes why the watches have no connection. */
   describeProblem(): string {
-    return this.outage?.problem || this.caller.parts.balancer.describeProblems();
+    return this.outage?.problem || this.caller.parts.balancer.describeProblems().problem;
   }
 
   private reportOutage(): void {

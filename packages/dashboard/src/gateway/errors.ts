@@ -1,4 +1,4 @@
-import { GrpcStatus } from '@quorate/api';
+import { type ErrorSymbol, errorSymbolIn, GrpcStatus, timeoutErrors } from '@quorate/api';
 
 /** The kinds of failures that the page treats or explains differently. */
 export type FailureKind =
@@ -19,31 +19,42 @@ export class GatewayError extends Error {
   readonly kind: FailureKind;
   /** The gRPC status code; 14 if no server answered. */
   readonly code: number;
+  readonly symbol: ErrorSymbol | undefined;
+  /** Tells why `quorate dashboard` cannot connect to a member. */
+  outage: { readonly problem: string; readonly isTimeout: boolean } | undefined;
 
   constructor(message: string, code: number, kind: FailureKind = kindOf(code, message)) {
     super(message);
     this.name = 'GatewayError';
     this.code = code;
     this.kind = kind;
+    this.symbol = errorSymbolIn(message);
   }
 }
 
-const kinds: readonly [pattern: RegExp, kind: FailureKind][] = [
-  [/invalid user ID or password|password was given for no password user/, 'wrongPassword'],
-  [/invalid auth token|user name is empty|revision of auth store is old|auth token is not provided/, 'login'],
-  [/CommonName of client/, 'certificateName'],
-  [/permission denied/, 'permission'],
-  [/required revision has been compacted/, 'compacted'],
-  [/database space exceeded/, 'noSpace'],
-  [/no leader|leader changed/, 'noLeader'],
-  [/rpc not supported for learner/, 'learner'],
-  [/etcdserver: not leader/, 'notLeader'],
-  [/etcdserver: request timed out/, 'noLeader'],
-];
+const kinds: Partial<Record<ErrorSymbol, FailureKind>> = {
+  ErrGRPCAuthFailed: 'wrongPassword',
+  PasswordForNoPasswordUser: 'wrongPassword',
+  ErrGRPCInvalidAuthToken: 'login',
+  ErrGRPCUserEmpty: 'login',
+  ErrGRPCAuthOldRevision: 'login',
+  ErrGRPCPermissionDenied: 'permission',
+  ErrGRPCCompacted: 'compacted',
+  ErrGRPCNoSpace: 'noSpace',
+  ErrGRPCNoLeader: 'noLeader',
+  ErrGRPCLeaderChanged: 'noLeader',
+  ErrGRPCTimeoutWaitAppliedIndex: 'noLeader',
+  LeaderTransferTimeout: 'noLeader',
+  ErrGRPCNotSupportedForLearner: 'learner',
+  ErrGRPCNotLeader: 'notLeader',
+};
 
 function kindOf(code: number, message: string): FailureKind {
-  const found = kinds.find(([pattern]) => pattern.test(message));
-  if (found !== undefined) return found[1];
+  const symbol = errorSymbolIn(message);
+  const kind = timeoutErrors.has(symbol) ? 'noLeader' : symbol && kinds[symbol];
+  if (kind !== undefined) return kind;
+  // This text of etcd's gateway has no symbol.
+  if (message.startsWith('CommonName of client')) return 'certificateName';
   if (code === GrpcStatus.Unauthenticated) return 'login';
   if (code === GrpcStatus.PermissionDenied) return 'permission';
   return code === GrpcStatus.Unavailable ? 'unreachable' : 'other';
@@ -67,15 +78,11 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
 /** Returns a sentence for people. */
 export function explain(error: unknown): string {
   if (!(error instanceof GatewayError)) return error instanceof Error ? error.message : String(error);
-  const cause = connectionProblem(error);
-  if (cause !== undefined) return `The server cannot be reached. ${cause}`;
+  if (error.outage !== undefined) return `The server cannot be reached. ${error.outage.problem}`;
   return sentences[error.kind] ?? `The server answered: ${error.message}`;
 }
 
-/** Returns the reason that `quorate dashboard` gives when it cannot connect to a member. */
-export function connectionProblem(error: unknown): string | undefined {
-  return error instanceof GatewayError ? /^no endpoint can be reached: (.+)/s.exec(error.message)?.[1] : undefined;
-}
+export const isOutage = (error: unknown): boolean => error instanceof GatewayError && error.outage !== undefined;
 
 export const isFailure = (error: unknown, kind: FailureKind): boolean =>
   error instanceof GatewayError && error.kind === kind;

@@ -40,6 +40,7 @@ const localPaths: readonly CallPath[] = ['maintenance/defragment', 'quorate/size
 interface ErrorBody {
   readonly code?: number;
   readonly message?: string;
+  readonly outage?: GatewayError['outage'];
   readonly error?: string | { readonly code?: number; readonly grpc_code?: number; readonly message?: string };
 }
 
@@ -60,7 +61,8 @@ function errorOf(status: number, body: string): GatewayError {
   const detail = typeof error === 'object' ? error : parsed;
   // etcd 3.4 names the code of a stream's error `grpc_code`.
   const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? GrpcStatus.Unknown;
-  return new GatewayError(detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`), code);
+  const message = detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`);
+  return Object.assign(new GatewayError(message, code), { outage: parsed.outage });
 }
 
 /** Calls the JSON gateway. The token of the session stays in this object. */

@@ -1,3 +1,4 @@
+import type { Reason } from '@quorate/base';
 import { formatDuration, isBindable, type MemberUrl, parseMemberUrl } from '@quorate/text-formats';
 import { problemWithVersions, type TlsSettings } from '@quorate/tls';
 import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './autopilot-config.ts';
@@ -55,6 +56,7 @@ export interface MemberConfig extends HttpSettings {
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
   /** The error in the text of the initial cluster, or an empty string. The error matters only at the first start. */
   readonly initialClusterProblem: string;
+  readonly initialClusterReason?: Reason | undefined;
   readonly initialClusterState: 'new' | 'existing';
   readonly initialClusterToken: string;
   /** The member uses discovery if the configuration does not have the initial cluster. */
@@ -145,8 +147,8 @@ export interface MemberConfig extends HttpSettings {
 }
 
 /** Throws the error of a contradictory configuration. Like etcd, the program logs it as `failed to verify flags`. */
-function refuse(message: string): never {
-  throw new UsageError(message, 1, 'verify');
+function refuse(message: string, reason?: Reason): never {
+  throw new UsageError(message, 1, 'verify', {}, { reason });
 }
 
 /** Reads `name=url,name=url`. @throws CodedError config/url */
@@ -169,7 +171,7 @@ function readInitialCluster(
   read: SettingReader,
   name: string,
   peers: readonly MemberUrl[],
-): Pick<MemberConfig, 'initialCluster' | 'initialClusterProblem'> {
+): Pick<MemberConfig, 'initialCluster' | 'initialClusterProblem' | 'initialClusterReason'> {
   const text = initialClusterText(read);
   if (text === defaults.get('initial-cluster') && name !== 'default') {
     const urls = peers.map((url) => url.href);
@@ -178,7 +180,8 @@ function readInitialCluster(
   try {
     return { initialCluster: parseInitialCluster(text), initialClusterProblem: '' };
   } catch (error) {
-    return { initialCluster: new Map(), initialClusterProblem: (error as Error).message };
+    const { message } = error as Error;
+    return { initialCluster: new Map(), initialClusterProblem: message, initialClusterReason: 'config/url' };
   }
 }
 
@@ -303,7 +306,9 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     advertisePeerUrls,
     advertiseClientUrls: advertisedUrls(read, 'advertise-client-urls', listenClientUrls, extra.defaultHost),
     ...readInitialCluster(read, name, advertisePeerUrls),
-    ...(settings.firstStartProblem === undefined ? {} : { initialClusterProblem: settings.firstStartProblem }),
+    ...(settings.firstStartProblem === undefined
+      ? {}
+      : { initialClusterProblem: settings.firstStartProblem, initialClusterReason: undefined }),
     initialClusterState: read.text('initial-cluster-state') as 'new' | 'existing',
     initialClusterToken: read.text('initial-cluster-token'),
     discovery,
@@ -368,7 +373,7 @@ function verify(config: MemberConfig, read: SettingReader, { warnings }: RawSett
     !read.isSet('advertise-client-urls') &&
     read.source('listen-client-urls') !== 'file'
   ) {
-    refuse(advertiseMissing);
+    refuse(advertiseMissing, 'config/advertise');
   }
   const partProblem = problemWithTracing(config.tracing) ?? problemWithAutopilot(read);
   if (partProblem !== undefined) refuse(partProblem);
@@ -390,7 +395,8 @@ const defaultNameAdvice =
 
 function verifyUrls(read: SettingReader, { warnings }: RawSettings): void {
   const verifyBindable = (flag: string) => {
-    for (const url of read.urls(flag)) if (!isBindable(url)) refuse(`expected IP in URL for binding (${url.href})`);
+    for (const url of read.urls(flag))
+      if (!isBindable(url)) refuse(`expected IP in URL for binding (${url.href})`, 'config/bind');
   };
   for (const flag of ['listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls']) verifyBindable(flag);
   if (read.text('listen-client-http-urls') === '') {
@@ -424,6 +430,7 @@ function verifyBootstrap(read: SettingReader): void {
   if (methods.filter((method) => method !== '').length > 1) {
     refuse(
       'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"',
+      'config/bootstrap',
     );
   }
   if ((read.text('discovery-token') === '') !== (endpoints === '')) {
@@ -453,6 +460,7 @@ function verifyTimes(config: MemberConfig): void {
   if (config.electionMs < 5 * config.heartbeatMs) {
     refuse(
       `--election-timeout[${config.electionMs}ms] should be at least as 5 times as --heartbeat-interval[${config.heartbeatMs}ms]`,
+      'config/election',
     );
   }
   if (config.electionMs > 50_000) {

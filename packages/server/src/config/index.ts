@@ -15,6 +15,7 @@ export {
   parseArguments,
   type RawSettings,
   type SettingNote,
+  UnknownFlagError,
   UsageError,
   type UsageErrorData,
 } from './parse.ts';

@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, type Reason } from '@quorate/base';
 import { type Flag, flags } from './flag-table.ts';
 import { flagHint } from './name-hints.ts';
 import { checkValue, expectedValue } from './values.ts';
@@ -54,6 +54,8 @@ export interface Explanation {
   readonly problem?: string | undefined;
   /** Says in a full sentence what to do. */
   readonly advice?: string | undefined;
+  /** Chooses the advice from the table, unless `advice` is set. */
+  readonly reason?: Reason | undefined;
 }
 
 /** The settings are invalid. */
@@ -68,7 +70,7 @@ export class UsageError extends CodedError<'config/usage', UsageErrorData> {
     fields: Readonly<Record<string, unknown>> = {},
     explanation: Explanation = {},
   ) {
-    super('config/usage', message, { data: { exitCode, telling: format, fields } });
+    super('config/usage', message, { data: { exitCode, telling: format, fields }, reason: explanation.reason });
     this.format = format;
     this.explanation = explanation;
   }
@@ -82,6 +84,17 @@ export class ExtraArgumentError extends UsageError {
   constructor(word: string, position: number) {
     super(`${JSON.stringify(word)} is not a valid flag`, 1, 'verify');
     this.position = position;
+  }
+}
+
+/** The command line has a flag that a member does not have. */
+export class UnknownFlagError extends UsageError {
+  readonly flag: string;
+
+  constructor(flag: string, hint: string | undefined) {
+    const explanation = { problem: `a member has no flag --${flag}` };
+    super(`flag provided but not defined: -${flag}`, 2, 'usage', hint === undefined ? {} : { hint }, explanation);
+    this.flag = flag;
   }
 }
 
@@ -100,10 +113,7 @@ function findFlag(name: string): Flag {
   const flag = byName.get(name);
   if (flag) return flag;
   if (name === 'h' || name === 'help') throw new UsageError('', 0, 'help');
-  const hint = flagHint(name);
-  throw new UsageError(`flag provided but not defined: -${name}`, 2, 'usage', hint === undefined ? {} : { hint }, {
-    problem: `a member has no flag --${name}`,
-  });
+  throw new UnknownFlagError(name, flagHint(name));
 }
 
 function parseFlag(settings: RawSettings, args: readonly string[], position: number): number {

@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, type Reason } from '@quorate/base';
 import type { MemberConfig } from './config.ts';
 import { UrlMatcher, type UrlMatcherDeps } from './url-match.ts';
 
@@ -8,8 +8,8 @@ export type NewClusterConfig = Pick<
   'name' | 'initialCluster' | 'initialClusterToken' | 'advertisePeerUrls'
 >;
 
-function refuse(message: string): never {
-  throw new CodedError('bootstrap/config', message);
+function refuse(message: string, reason?: Reason): never {
+  throw new CodedError('bootstrap/config', message, { reason });
 }
 
 /**
@@ -37,7 +37,7 @@ function ownUrls(config: Pick<MemberConfig, 'name' | 'initialCluster'>): readonl
   const { name, initialCluster } = config;
   return (
     initialCluster.get(name) ??
-    refuse(`couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration`)
+    refuse(`couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration`, 'bootstrap/name')
   );
 }
 
@@ -55,13 +55,16 @@ async function verifyAdvertised(deps: UrlMatcherDeps, config: NewClusterConfig, 
   const missing = own.filter((url) => !advertised.includes(url)).map((url) => `${name}=${url}`);
   if (missing.length > 0) {
     const what = missing.join(',');
-    refuse(`--initial-cluster has ${what} but missing from --initial-advertise-peer-urls=${list} (${match.detail})`);
+    const message = `--initial-cluster has ${what} but missing from --initial-advertise-peer-urls=${list} (${match.detail})`;
+    if (what === 'default=http://localhost:2380') refuse(message, 'bootstrap/default-member');
+    refuse(message, own.length === advertised.length ? 'bootstrap/peer-url' : 'bootstrap/repeated-name');
   }
   // In this message etcd prints the advertised URLs under the name of this member as the initial cluster.
   const shown = describe(new Map([[name, advertised]]));
   const extra = advertised.filter((url) => !own.includes(url));
   if (extra.length > 0) {
-    refuse(`--initial-advertise-peer-urls has ${extra.join(',')} but missing from --initial-cluster=${shown}`);
+    const message = `--initial-advertise-peer-urls has ${extra.join(',')} but missing from --initial-cluster=${shown}`;
+    refuse(message, 'bootstrap/peer-url');
   }
   refuse(`failed to resolve ${list} to match --initial-cluster=${shown} (${match.detail})`);
 }

@@ -113,7 +113,9 @@ async function writeMember(
 async function checkTargets(disk: Disk, { root, wal }: DataDirectoryLayout): Promise<void> {
   const names = (await disk.exists(root)) ? await disk.list(root).catch(() => ['unreadable']) : [];
   if (names.some((name) => name !== restoreDirectoryName)) {
-    throw new CodedError('restore/not-empty', `data-dir ${JSON.stringify(root)} not empty or could not be read`);
+    throw new CodedError('restore/not-empty', `data-dir ${JSON.stringify(root)} not empty or could not be read`, {
+      reason: 'restore/data-dir',
+    });
   }
   if (await disk.exists(wal)) throw new CodedError('restore/not-empty', `wal-dir ${JSON.stringify(wal)} exists`);
 }

@@ -100,7 +100,8 @@ async function openAndServe(
     ),
   );
   if (resolvedConfig.autoCompactionProblem !== '') {
-    throw new CodedError('config/start', `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`);
+    const message = `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`;
+    throw new CodedError('config/start', message, { reason: 'config/retention' });
   }
   const audit = resolvedConfig.auditLog === '' ? undefined : openAuditFile(resolvedConfig.auditLog, logger);
   if (audit !== undefined) recorders.add(audit);

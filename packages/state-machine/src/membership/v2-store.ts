@@ -7,7 +7,7 @@ import {
   memberIdText,
   parseGoJson,
 } from '@quorate/api';
-import { CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { CodedError, type Reason, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { MembershipState } from './cluster.ts';
 import { memberIdFromText } from './member.ts';
 import { attributesJson, parseAttributes, parseRaftAttributes, raftAttributesJson } from './member-json.ts';
@@ -67,8 +67,8 @@ export function encodeV2Store(state: MembershipState): Uint8Array {
 
 export type V2StoreError = CodedError<'membership/bad-v2-store'>;
 
-function malformed(what: string, cause?: unknown): V2StoreError {
-  return new CodedError('membership/bad-v2-store', `failed to recover v2 store: ${what}`, { cause });
+function malformed(what: string, cause?: unknown, reason?: Reason): V2StoreError {
+  return new CodedError('membership/bad-v2-store', `failed to recover v2 store: ${what}`, { cause, reason });
 }
 
 /**
@@ -79,7 +79,7 @@ function malformed(what: string, cause?: unknown): V2StoreError {
 export function decodeV2Store(data: Uint8Array): MembershipState {
   const { state, clientPaths } = splitV2Store(data);
   const path = clientPaths.find((one) => one !== authPath);
-  if (path !== undefined) throw malformed(`illegal v2store content under ${path}`);
+  if (path !== undefined) throw malformed(`illegal v2store content under ${path}`, undefined, 'membership/v2-keys');
   return state;
 }
 

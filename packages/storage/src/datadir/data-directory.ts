@@ -8,6 +8,7 @@ import {
   type Logger,
   messageOf,
   parentOf,
+  reasonOf,
 } from '@quorate/base';
 import { walExists } from '../wal/read-wal.ts';
 import { type DirectoryUse, type LockWait, lockDirectory } from './directory-lock.ts';
@@ -125,7 +126,9 @@ async function checkAccess(kind: 'data' | 'member', access: () => Promise<void>)
   } catch (error) {
     if (hasCode(error, 'io/stopped')) throw error;
     const what = messageOf(error);
-    throw new CodedError('datadir/not-writable', `cannot access ${kind} directory: ${what}`);
+    throw new CodedError('datadir/not-writable', `cannot access ${kind} directory: ${what}`, {
+      reason: reasonOf(error),
+    });
   }
 }
 

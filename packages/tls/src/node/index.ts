@@ -2,7 +2,7 @@ export type { Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
 export { keyPairOptions, normalizeCertificates, normalizeKey } from './pem.ts';
 export { problemOfPair } from './pem-problems.ts';
-export { tlsConfigError } from './problems.ts';
+export { halfPairError, tlsConfigError } from './problems.ts';
 export { securityLevelOptions } from './security-level.ts';
 export { selfSignedFiles, withSelfSigned } from './self-signed.ts';
 export { readDefaultAuthorities, readSystemAuthorities } from './system-authorities.ts';

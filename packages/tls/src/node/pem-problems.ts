@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { reasonOf } from '@quorate/base';
 import { rsaBitsMin } from './certificate-algorithms.ts';
 import { normalizeCertificates, normalizeKey } from './pem.ts';
 import { problemText, tlsConfigError } from './problems.ts';
@@ -17,7 +18,7 @@ export async function readPemFile(path: string): Promise<PemFile> {
   try {
     return { path, content: await readFile(path) };
   } catch (error) {
-    throw tlsConfigError(problemText(Object.assign(error as Error, { path })));
+    throw tlsConfigError(problemText(Object.assign(error as Error, { path })), reasonOf(error));
   }
 }
 

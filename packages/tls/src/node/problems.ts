@@ -1,10 +1,16 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, type Reason } from '@quorate/base';
 
 /** The TLS configuration cannot be used. The message has etcd's text. */
 export type TlsConfigError = CodedError<'tls/config'>;
 
-export function tlsConfigError(message: string): TlsConfigError {
-  return new CodedError('tls/config', message);
+export function tlsConfigError(message: string, reason?: Reason): TlsConfigError {
+  return new CodedError('tls/config', message, { reason });
+}
+
+/** @internal Returns an error if only one of the two paths is given. */
+export function halfPairError(cert: string, key: string): TlsConfigError | undefined {
+  if ((cert === '') === (key === '')) return undefined;
+  return tlsConfigError(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`, 'tls/half-pair');
 }
 
 /** The error codes of Node and OpenSSL with the texts that operators of etcd search for. */

@@ -12,7 +12,7 @@ import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
 import { isAllowed, isValidFor, notAllowedText } from './client-certificate.ts';
 import { expiryProblem } from './pem-problems.ts';
-import { problemText, tlsConfigError } from './problems.ts';
+import { halfPairError, problemText, tlsConfigError } from './problems.ts';
 import { RevocationFile } from './revocation-file.ts';
 import { securityLevelOptions } from './security-level.ts';
 import { readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
@@ -196,9 +196,8 @@ function filesOf({ certFile, keyFile, trustedCaFile }: TlsPaths): Record<string,
 /** The order of the checks is etcd's. */
 function checkConflicts(settings: TlsSettings): void {
   const { certFile, keyFile, clientCertFile, clientKeyFile, allowedCommonNames, allowedHostnames } = settings;
-  if ((certFile === '') !== (keyFile === '')) {
-    throw tlsConfigError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
-  }
+  const halfPair = halfPairError(certFile, keyFile);
+  if (halfPair !== undefined) throw halfPair;
   if ((clientCertFile === '') !== (clientKeyFile === '')) {
     throw tlsConfigError(
       `ClientKeyFile and ClientCertFile must both be present or both absent: key: ${clientKeyFile}, cert: ${clientCertFile}]`,

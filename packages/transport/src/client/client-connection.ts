@@ -1,4 +1,4 @@
-import { concatBytes, copyBytes, emptyBytes, utf8ToBytes } from '@quorate/base';
+import { concatBytes, copyBytes, emptyBytes, type Reason, utf8ToBytes } from '@quorate/base';
 import { formatGrpcTimeout } from '../grpc/timeout.ts';
 import { HpackEncoder, writeLiteralField } from '../hpack/hpack-encoder.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
@@ -234,8 +234,8 @@ export class ClientConnection extends Http2Connection<ClientCall> {
     this.owner.onEnded(this, this.endReason);
   }
 
-  override onClose(reason: string): void {
-    super.onClose(reason);
+  override onClose(reason: string, kind?: Reason): void {
+    super.onClose(reason, kind);
     this.owner.onClosed(this);
   }
 

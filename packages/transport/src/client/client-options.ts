@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from '@quorate/base';
+import type { Clock, Logger, Random, Reason } from '@quorate/base';
 import type { Decompress } from '../grpc/compression.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
@@ -9,7 +9,7 @@ import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
  */
 export type Connect = (
   onConnected: (stream: ByteStream) => void,
-  onFailed: (reason: string) => void,
+  onFailed: (reason: string, kind?: Reason) => void,
   onStarted?: (cancel: () => void) => void,
 ) => void;
 
@@ -18,7 +18,7 @@ export interface ConnectionObserver {
   /** The server's SETTINGS have arrived, so calls can start. */
   onReady(): void;
   /** The connection accepts no more calls, or an attempt to connect has failed. */
-  onLost(reason: string): void;
+  onLost(reason: string, kind?: Reason): void;
 }
 
 export interface GrpcClientDeps {

@@ -1,4 +1,4 @@
-import { backoffMs, type Timer } from '@quorate/base';
+import { backoffMs, type Reason, type Timer } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
@@ -180,7 +180,7 @@ export class GrpcClient implements ClientConnectionOwner {
   private startConnecting(): void {
     const attempt = ++this.attempt;
     const timer = this.deps.clock.setTimer(this.options.connectTimeoutMs, () =>
-      this.onConnectFailed(attempt, 'timed out'),
+      this.onConnectFailed(attempt, 'timed out', 'connection/timeout'),
     );
     const state: ClientState = { name: 'connecting', timer };
     this.state = state;
@@ -189,7 +189,7 @@ export class GrpcClient implements ClientConnectionOwner {
       if (this.state !== state) return;
       this.deps.connect(
         (stream) => this.onConnected(attempt, stream),
-        (reason) => this.onConnectFailed(attempt, reason),
+        (reason, kind) => this.onConnectFailed(attempt, reason, kind),
         (cancel) => {
           state.cancel = cancel;
         },
@@ -209,14 +209,14 @@ export class GrpcClient implements ClientConnectionOwner {
     this.onCapacity();
   }
 
-  private onConnectFailed(attempt: number, reason: string): void {
+  private onConnectFailed(attempt: number, reason: string, kind?: Reason): void {
     if (this.state.name !== 'connecting' || attempt !== this.attempt) return;
     this.state.timer.cancel();
     this.state.cancel?.();
-    this.backOff(reason);
+    this.backOff(reason, kind);
   }
 
-  private backOff(reason: string): void {
+  private backOff(reason: string, kind: Reason | undefined): void {
     const options = this.options;
     const fullMs = backoffMs(options.backoffMinMs, ++this.failures, options.backoffMaxMs, 1.5);
     // The delay varies by 20 %, so that clients do not all reconnect at the same time.
@@ -227,7 +227,7 @@ export class GrpcClient implements ClientConnectionOwner {
     });
     this.state = { name: 'backoff', timer, reason };
     this.failWaiting(false, GrpcStatus.unavailable, `connection error: ${reason}`);
-    this.announceLoss(reason);
+    this.announceLoss(reason, kind);
   }
 
   /** @param all whether calls with `waitForReady` fail, too */
@@ -246,9 +246,9 @@ export class GrpcClient implements ClientConnectionOwner {
     });
   }
 
-  private announceLoss(reason: string): void {
+  private announceLoss(reason: string, kind: Reason | undefined): void {
     this.isAnnounced = false;
-    this.deps.observer?.onLost(reason);
+    this.deps.observer?.onLost(reason, kind);
   }
 
   onCapacity(): void {
@@ -270,7 +270,7 @@ export class GrpcClient implements ClientConnectionOwner {
     this.draining.add(connection);
     this.state = { name: 'idle' };
     if (this.waiting.size > 0) this.startConnecting();
-    this.announceLoss(connection.endReason);
+    this.announceLoss(connection.endReason, 'connection/closed');
   }
 
   onEnded(connection: ClientConnection, reason: string): void {
@@ -284,10 +284,10 @@ export class GrpcClient implements ClientConnectionOwner {
       this.failures = 0;
       this.state = { name: 'idle' };
       if (this.waiting.size > 0) this.startConnecting();
-      this.announceLoss(reason);
+      this.announceLoss(reason, connection.closeKind);
     } else {
       // The connection was lost before the server sent anything, so it counts as a failed attempt.
-      this.backOff(reason);
+      this.backOff(reason, connection.closeKind);
     }
   }
 

@@ -1,3 +1,5 @@
+import type { Reason } from '@quorate/base';
+
 /** The certificate of the other end. */
 export interface PeerCertificate {
   /** The common name of the subject; empty if there is none. */
@@ -33,7 +35,7 @@ export interface ByteStreamHandler {
   /**
    * The stream is closed in both directions. This is called once, whichever end has closed it. `reason` is for logs.
    */
-  onClose(reason: string): void;
+  onClose(reason: string, kind?: Reason): void;
 }
 
 /** A connected, reliable and ordered stream of bytes: a socket, or one end of a simulated connection. */

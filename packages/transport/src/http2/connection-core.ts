@@ -1,4 +1,4 @@
-import { type Clock, type Logger, utf8ToBytes } from '@quorate/base';
+import { type Clock, type Logger, type Reason, utf8ToBytes } from '@quorate/base';
 import type { ByteStream, ByteStreamHandler, Peer } from './byte-stream.ts';
 import type { Flushable, FlushScheduler } from './flush-scheduler.ts';
 import { sendGoaway } from './frame-writer.ts';
@@ -32,6 +32,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   isOpen = true;
   /** The reason why the connection has ended. */
   closeReason = 'connection lost';
+  closeKind: Reason | undefined;
   protected readonly logger: Logger;
   protected readonly startedMs: number;
   /** True if the peer's SETTINGS have arrived. */
@@ -108,14 +109,14 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   }
 
   onEnd(): void {
-    this.terminate('the peer closed the connection');
+    this.terminate('the peer closed the connection', 'connection/closed');
     if (!this.streamClosed) this.stream.end();
   }
 
-  onClose(reason: string): void {
+  onClose(reason: string, kind?: Reason): void {
     if (this.streamClosed) return;
     this.streamClosed = true;
-    this.terminate(reason);
+    this.terminate(reason, kind);
   }
 
   /** Schedules a flush at the end of the turn. It must be called after every write to `output`. */
@@ -143,7 +144,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   /** Sends the buffered output and closes the connection. */
   end(reason: string): void {
     if (!this.isOpen) return;
-    this.terminate(reason);
+    this.terminate(reason, 'connection/closed');
     this.flush();
     if (!this.output.writing) this.stream.end();
     // The connection still reads, and drops the data. Otherwise the close could cause a TCP reset, and the peer would
@@ -166,10 +167,11 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.stream.destroy();
   }
 
-  private terminate(reason: string): void {
+  private terminate(reason: string, kind?: Reason): void {
     if (!this.isOpen) return;
     this.isOpen = false;
     this.closeReason = reason;
+    this.closeKind ??= kind;
     this.endedMs = this.clock.nowMs();
     this.abortStreams();
     this.onConnectionEnd();

@@ -150,6 +150,8 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
   }
 
   onOversizedFrame(length: number): void {
+    // The bytes "HTT" of an HTTP/1 response give this length.
+    if (length === 0x485454) this.closeKind = 'connection/http1';
     this.connectionError(Http2Code.frameSizeError, `frame of ${length} bytes`);
   }
 

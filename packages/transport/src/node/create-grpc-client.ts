@@ -1,6 +1,6 @@
 import { createConnection, type LookupFunction, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
-import type { Clock, Logger, Random } from '@quorate/base';
+import { type Clock, connectionReasonOf, type Logger, type Random } from '@quorate/base';
 import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSettings } from '@quorate/transport';
 import { gunzip } from './gunzip.ts';
 import { NetByteStream } from './net-byte-stream.ts';
@@ -52,7 +52,8 @@ function connect(
   onConnected: Parameters<Connect>[0],
   onFailed: Parameters<Connect>[1],
 ): Socket {
-  const onError = (error: Error) => onFailed(error.message || String((error as { code?: string }).code));
+  const onError = (error: NodeJS.ErrnoException) =>
+    onFailed(error.message || `${error.code}`, connectionReasonOf(error));
   const ready = (socket: Socket) => {
     socket.off('error', onError);
     socket.setKeepAlive(tcpKeepAlive.keepAlive, tcpKeepAlive.keepAliveInitialDelay);

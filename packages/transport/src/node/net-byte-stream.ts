@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { connectionReasonOf } from '@quorate/base';
 import { tryWrite } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
@@ -44,7 +45,7 @@ export class NetByteStream implements ByteStream {
   private readonly readBytes: number;
   private readonly reader: FairSocketReader;
   private handler: ByteStreamHandler | null = null;
-  private reason = 'closed';
+  private error: Error | undefined;
   private writingBytes = 0;
   private readonly onSocketWritten: () => void;
 
@@ -65,9 +66,12 @@ export class NetByteStream implements ByteStream {
     this.reader.read((bytes) => handler.onData(bytes), this.readBytes);
     socket.on('end', () => handler.onEnd());
     socket.on('error', (error) => {
-      this.reason = error.message;
+      this.error = error;
     });
-    socket.on('close', () => handler.onClose(this.reason));
+    socket.on('close', () => {
+      if (this.error === undefined) handler.onClose('closed', 'connection/closed');
+      else handler.onClose(this.error.message, connectionReasonOf(this.error));
+    });
   }
 
   write(chunks: readonly Uint8Array[]): void {

@@ -52,7 +52,7 @@ async function readSections(env: Env, variableName: string, defaultName: string)
   const text = await readTextFile(file).catch((error: NodeJS.ErrnoException) => {
     // A service often has no access to a home directory.
     if (named === undefined || error.code === 'ENOENT') return '';
-    throw targetError(`cannot read ${variableName}: ${messageOf(error)}`);
+    throw targetError(`cannot read ${variableName}: ${messageOf(error)}`, error);
   });
   return { file, sections: parseSections(text) };
 }

@@ -1,7 +1,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
-import { CodedError } from '@quorate/base';
+import { CodedError, connectionReasonOf } from '@quorate/base';
 import { printable } from '@quorate/text-formats';
 import type { Env } from './aws-profile.ts';
 import { type HttpProxy, proxyFor } from './proxy-settings.ts';
@@ -212,7 +212,7 @@ function networkError(exchange: Exchange, error: unknown): unknown {
   if (/CERT|UNABLE_TO_VERIFY/.test(code)) {
     return targetError(`the certificate of ${peer} is rejected: ${cause}; AWS_CA_BUNDLE names the trusted CAs`);
   }
-  if (/wrong version number|packet length too long/.test(message)) {
+  if (connectionReasonOf(error as Error) === 'tls/plain') {
     return targetError(`${peer} does not use TLS: its URL must start with http://`);
   }
   return transientError(`the connection to ${peer} failed: ${cause}`);

@@ -105,7 +105,7 @@ async function containerToken(env: Env): Promise<string | undefined> {
     file === undefined
       ? variable(env, 'AWS_CONTAINER_AUTHORIZATION_TOKEN')
       : await readTextFile(file).catch((error: unknown) => {
-          throw targetError(`cannot read AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: ${messageOf(error)}`);
+          throw targetError(`cannot read AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: ${messageOf(error)}`, error);
         });
   if (token === undefined || isHeaderValue(token.trim())) return token?.trim();
   throw targetError('the authorization token is empty, or contains a line break or another invalid character');

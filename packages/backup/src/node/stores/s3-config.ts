@@ -64,7 +64,7 @@ export function bucketUrl({ endpoint, region, addressingStyle }: S3Config, bucke
 
 async function readCaBundle(file: string): Promise<string> {
   const text = await readTextFile(file).catch((error: unknown) => {
-    throw targetError(`cannot read AWS_CA_BUNDLE: ${messageOf(error)}`);
+    throw targetError(`cannot read AWS_CA_BUNDLE: ${messageOf(error)}`, error);
   });
   if (!text.includes('CERTIFICATE-----'))
     throw targetError(`AWS_CA_BUNDLE: ${file} holds no certificate in PEM format`);

@@ -1,4 +1,4 @@
-import { CodedError, messageOf } from '@quorate/base';
+import { CodedError, messageOf, reasonOf } from '@quorate/base';
 import type { StoreErrorCode } from '../../backup-store.ts';
 
 export interface FailureDetails {
@@ -12,8 +12,8 @@ export interface FailureDetails {
 
 export type StoreError = CodedError<StoreErrorCode, FailureDetails>;
 
-export function targetError(message: string): StoreError {
-  return new CodedError('backup/target', message);
+export function targetError(message: string, source?: unknown): StoreError {
+  return new CodedError('backup/target', message, { reason: reasonOf(source) });
 }
 
 export function storeError(message: string): StoreError {
@@ -35,5 +35,5 @@ export function detailsOf(error: unknown): FailureDetails {
 /** Puts `context` before the message. The result has no cause, because a foreign error may contain credentials. */
 export function withContext(context: string, error: unknown): StoreError {
   const code = error instanceof CodedError ? (error as StoreError).code : 'backup/store';
-  return new CodedError(code, `${context}: ${messageOf(error)}`, { data: detailsOf(error) });
+  return new CodedError(code, `${context}: ${messageOf(error)}`, { data: detailsOf(error), reason: reasonOf(error) });
 }

@@ -21,7 +21,7 @@ export async function assumeRole(
 ): Promise<IssuedCredentials> {
   // The kubelet replaces the file before its token expires.
   const content = await readTextFile(tokenFile).catch((error: unknown) => {
-    throw targetError(`cannot read AWS_WEB_IDENTITY_TOKEN_FILE: ${messageOf(error)}`);
+    throw targetError(`cannot read AWS_WEB_IDENTITY_TOKEN_FILE: ${messageOf(error)}`, error);
   });
   const token = content.trim();
   const form = new URLSearchParams({

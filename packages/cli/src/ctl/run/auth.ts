@@ -1,6 +1,6 @@
 import { type Method, services } from '@quorate/api';
 import type { Invocation } from '../../command-line/command.ts';
-import { badArguments } from '../arguments.ts';
+import { badUsage } from '../arguments.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import { headerFields, type Response, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
@@ -29,7 +29,7 @@ export function changeAccess<Request extends object, Message extends Response>(
 }
 
 function rejectArguments({ args }: Invocation, command: string): void {
-  if (args.length > 0) throw badArguments(`auth ${command} command does not accept any arguments`);
+  if (args.length > 0) throw badUsage(`auth ${command} command does not accept any arguments`);
 }
 
 /** Turns authentication on. The user root gets the role root if it has no role yet. */

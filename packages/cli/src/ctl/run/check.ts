@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { etcdserverpb, prefixRangeEnd, services } from '@quorate/api';
 import type { Client } from '@quorate/client';
-import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
+import { badFeature, ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
@@ -44,7 +44,7 @@ const cleanupMs = 30_000;
 
 function chosenLoad({ flags }: Invocation, loads: Readonly<Record<'s' | 'm' | 'l' | 'xl', Load>>): Load {
   const name = loadNames[flags.text('load')];
-  if (name === undefined) throw new ExitError(exitCodes.badFeature, `unknown load option ${flags.text('load')}`);
+  if (name === undefined) throw badFeature(`unknown load option ${flags.text('load')}`, 'ctl/load');
   return loads[name];
 }
 

@@ -3,7 +3,7 @@ import { DifferenceExit, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
@@ -43,7 +43,7 @@ async function withSides(
 
 /** Prints which keys differ. It ends with code 1 if there is a difference, as `diff` does. */
 export async function diff(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 2) throw badArguments('diff takes a prefix and an optional prefix at the other side');
+  if (invocation.args.length > 2) throw badUsage('diff takes a prefix and an optional prefix at the other side');
   const revision = invocation.flags.integer('dest-rev') || undefined;
   let differs = false;
   await withSides(invocation, async (session, from, to) => {
@@ -114,8 +114,7 @@ async function* pairs(from: KeySource, to: KeySource): AsyncGenerator<[StoredKey
 /** Copies keys to another prefix or another cluster. */
 export async function copy(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length === 0 || args.length > 2)
-    throw badArguments('copy takes a prefix and an optional destination prefix');
+  if (args.length === 0 || args.length > 2) throw badUsage('copy takes a prefix and an optional destination prefix');
   if (args.length === 1 && flags.text('dest-endpoints') === '') {
     throw badArguments('copy needs a destination prefix or --dest-endpoints');
   }

@@ -9,14 +9,14 @@ import {
 } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import { textField } from '@quorate/transfer';
-import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { badFeature, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { shownName } from '../../command-line/go-text.ts';
 import { jsonLine } from '../../command-line/output.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { alignColumns, type Table } from '../../command-line/table.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { type Session, withSession } from '../session.ts';
 
@@ -26,7 +26,7 @@ const defaultTimeoutMs = 600_000;
 /** Prints the number of keys, their size and the size of their history, for the largest prefixes. */
 export async function du(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
-  if (args.length > 1) throw badArguments('du takes one prefix');
+  if (args.length > 1) throw badUsage('du takes one prefix');
   const separator = flags.text('separator');
   if (separator === '') throw badArguments('the separator is empty');
   const prefix = bytesOf(args[0] ?? '');
@@ -46,7 +46,7 @@ export async function du(invocation: Invocation): Promise<void> {
     } catch (error) {
       if (!isUnknownMethod(error)) throw error;
       const advice = 'For etcd, "quorate ctl doctor" estimates the largest prefixes.';
-      throw new ExitError(exitCodes.badFeature, `du needs a member that runs this release of Quorate. ${advice}`);
+      throw badFeature(`du needs a member that runs this release of Quorate. ${advice}`);
     }
   });
 }

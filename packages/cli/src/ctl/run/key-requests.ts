@@ -1,9 +1,9 @@
 import { etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
-import { ExitError, exitCodes, type Program } from '../../command-line/command.ts';
+import { badFeature, type Program } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments, leaseId } from '../arguments.ts';
+import { badArguments, badUsage, leaseId } from '../arguments.ts';
 
 /** The requests of `get`, `put` and `del`, for the commands themselves and for the lines of `txn`. */
 
@@ -17,7 +17,7 @@ function selectedKeys(args: readonly string[], flags: FlagValues): KeyRange {
   const [isPrefix, isFromKey] = [flags.isOn('prefix'), flags.isOn('from-key')];
   const [first = '', end] = args;
   if (end !== undefined && (isPrefix || isFromKey)) {
-    throw badArguments('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
+    throw badUsage('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
   const key = bytesOf(first);
   if (!isPrefix && !isFromKey) return { key, rangeEnd: bytesOf(end ?? '') };
@@ -34,7 +34,7 @@ function rejectBoth(flags: FlagValues, one: string, other: string): void {
 export function isSerializable(flags: FlagValues): boolean {
   const text = flags.text('consistency');
   if (text === 's' || text === 'l') return text === 's';
-  throw new ExitError(exitCodes.badFeature, `unknown consistency flag ${JSON.stringify(text)}`);
+  throw badFeature(`unknown consistency flag ${JSON.stringify(text)}`, 'ctl/consistency');
 }
 
 const orders: Readonly<Record<string, number>> = {
@@ -51,15 +51,15 @@ const targets: Readonly<Record<string, number>> = {
   VERSION: SortTarget.VERSION,
 };
 
-function choice(numbers: Readonly<Record<string, number>>, text: string, what: string): number {
+function choice(numbers: Readonly<Record<string, number>>, text: string, what: 'order' | 'target'): number {
   const number = numbers[text.toUpperCase()];
-  if (number === undefined) throw new ExitError(exitCodes.badFeature, `bad sort ${what} ${text}`);
+  if (number === undefined) throw badFeature(`bad sort ${what} ${text}`, `ctl/sort-${what}`);
   return number;
 }
 
 export function rangeRequest(args: readonly string[], flags: FlagValues): etcdserverpb.RangeRequest {
   if (args.length === 0) {
-    throw badArguments('get command needs one argument as key and an optional argument as range_end');
+    throw badUsage('get command needs one argument as key and an optional argument as range_end');
   }
   rejectBoth(flags, 'prefix', 'from-key');
   rejectBoth(flags, 'keys-only', 'count-only');
@@ -90,7 +90,7 @@ export function rangeRequest(args: readonly string[], flags: FlagValues): etcdse
 
 function checkLimits(name: string, min: number, max: number): void {
   if (max === 0 || min <= max) return;
-  throw new ExitError(exitCodes.badFeature, `getMin${name}(=${min}) > getMax${name}(=${max})`);
+  throw badFeature(`getMin${name}(=${min}) > getMax${name}(=${max})`);
 }
 
 const putArguments = 'put command needs 1 argument and input from stdin or 2 arguments';
@@ -102,10 +102,10 @@ export async function putRequest(
   flags: FlagValues,
 ): Promise<etcdserverpb.PutRequest> {
   const [key, value] = args;
-  if (key === undefined) throw badArguments(putArguments);
+  if (key === undefined) throw badUsage(putArguments);
   const ignoreValue = flags.isOn('ignore-value');
   if (ignoreValue && value !== undefined) {
-    throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
+    throw badUsage("put command needs only 1 argument when 'ignore-value' is set");
   }
   return Put.request.create({
     key: bytesOf(key),
@@ -121,7 +121,7 @@ async function readInput(program: Program): Promise<Buffer> {
   announceInput(program, 'Type the value, and end with Ctrl-D.');
   const chunks: Buffer[] = [];
   for await (const chunk of program.stdin) chunks.push(Buffer.from(chunk as Uint8Array));
-  if (chunks.length === 0) throw badArguments(putArguments);
+  if (chunks.length === 0) throw badUsage(putArguments);
   return Buffer.concat(chunks);
 }
 
@@ -134,7 +134,7 @@ export async function deleteRequest(
   flags: FlagValues,
 ): Promise<etcdserverpb.DeleteRangeRequest> {
   if (args.length === 0 || args.length > 2) {
-    throw badArguments('del command needs one argument as key and an optional argument as range_end');
+    throw badUsage('del command needs one argument as key and an optional argument as range_end');
   }
   rejectBoth(flags, 'prefix', 'from-key');
   const range = selectedKeys(args, flags);

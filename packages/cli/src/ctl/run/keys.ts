@@ -15,7 +15,7 @@ export function get(invocation: Invocation): Promise<void> {
   return withSession(invocation, async (session) => {
     const response = await (flags.isOn('stream') ? readStream(session, request) : session.call(Range, request));
     if (request.countOnly && session.format !== 'fields') {
-      throw badArguments('--count-only is only for `--write-out=fields`');
+      throw badArguments('--count-only is only for `--write-out=fields`', { reason: 'ctl/count-only' });
     }
     const isValueOnly = flags.isOn('print-value-only');
     if (isValueOnly && session.format !== 'simple') {

@@ -1,4 +1,4 @@
-import { services } from '@quorate/api';
+import { apiError, services } from '@quorate/api';
 import { parseDurationMs } from '@quorate/text-formats';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
@@ -81,7 +81,7 @@ export async function keepAlive(invocation: Invocation): Promise<void> {
       if (isOnce) return;
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
-    if (isOnce) throw session.failure(new Error('etcdserver: requested lease not found'), patient);
+    if (isOnce) throw session.failure(apiError('ErrGRPCLeaseNotFound'), patient);
     if (session.format === 'simple') invocation.program.stdout.write(`lease ${hexId(id)} expired or revoked.\n`);
   });
 }

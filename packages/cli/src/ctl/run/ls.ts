@@ -6,7 +6,7 @@ import { shownName } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { jsonLine } from '../../command-line/output.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { readableRanges, within } from '../readable-ranges.ts';
 import { type Session, withSession } from '../session.ts';
 
@@ -24,7 +24,7 @@ const rangeOf = (prefix: Buffer): KeyRange => ({
 /** Prints keys as a tree. It reads a few keys of each folder, and lets the server count the others. */
 export async function ls(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length > 1) throw badArguments('ls takes one prefix');
+  if (args.length > 1) throw badUsage('ls takes one prefix');
   const separator = Buffer.from(flags.text('separator'));
   if (separator.length === 0) throw badArguments('the separator is empty');
   await withSession(invocation, async (session) => {

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
-import { badArguments, onlyArgument } from '../arguments.ts';
+import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { readMemberId } from '../member-id.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
@@ -14,14 +14,14 @@ const alarmName = (alarm: number): string =>
   Object.entries(AlarmType).find(([, number]) => number === alarm)?.[0] ?? String(alarm);
 
 export async function alarmList(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('alarm list command accepts no arguments');
+  if (invocation.args.length > 0) throw badUsage('alarm list command accepts no arguments');
   await withSession(invocation, async (session) => {
     printAlarms(session, await session.call(Alarm, Alarm.request.create({ action: AlarmAction.GET })));
   });
 }
 
 export async function alarmDisarm(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('alarm disarm command accepts no arguments');
+  if (invocation.args.length > 0) throw badUsage('alarm disarm command accepts no arguments');
   await withSession(invocation, async (session) => {
     const response = await session.call(Alarm, Alarm.request.create({ action: AlarmAction.GET }));
     const disarmed: etcdserverpb.AlarmMember[] = [];
@@ -89,7 +89,7 @@ export async function moveLeader(invocation: Invocation): Promise<void> {
         throw session.failure(error);
       }
     }
-    throw badArguments(`no leader endpoint given at [${session.endpoints.join(' ')}]`);
+    throw badArguments(`no leader endpoint given at [${session.endpoints.join(' ')}]`, { reason: 'ctl/no-leader' });
   });
 }
 
@@ -97,8 +97,8 @@ export async function moveLeader(invocation: Invocation): Promise<void> {
 export async function downgrade(invocation: Invocation, action: 'validate' | 'enable' | 'cancel'): Promise<void> {
   const [version = ''] = invocation.args;
   if (action !== 'cancel') {
-    if (invocation.args.length === 0) throw badArguments('TARGET_VERSION not provided');
-    if (invocation.args.length > 1) throw badArguments('too many arguments');
+    if (invocation.args.length === 0) throw badUsage('TARGET_VERSION not provided');
+    if (invocation.args.length > 1) throw badUsage('too many arguments');
     if (version === '') throw badArguments('target version not provided');
   }
   const name = action.toUpperCase() as keyof typeof DowngradeAction;

@@ -4,7 +4,7 @@ import { ExitError, exitCodes, type Invocation } from '../../command-line/comman
 import { goQuote } from '../../command-line/go-text.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
 import { majorityOf } from '../../quorum-text.ts';
-import { badArguments, onlyArgument } from '../arguments.ts';
+import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { readMemberId } from '../member-id.ts';
 import { memberListRendering, membersRendering } from '../output/members.ts';
 import { withSession } from '../session.ts';
@@ -22,7 +22,7 @@ function memberId(invocation: Invocation): Promise<bigint> {
 
 function peerUrls({ flags }: Invocation): string[] {
   const text = flags.text('peer-urls');
-  if (text === '') throw badArguments('member peer urls not provided');
+  if (text === '') throw badArguments('member peer urls not provided', { reason: 'ctl/peer-urls' });
   try {
     parseMemberUrls(text);
   } catch (error) {
@@ -37,10 +37,10 @@ function peerUrls({ flags }: Invocation): string[] {
 export async function add(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   const [newName, ...others] = args;
-  if (newName === undefined) throw badArguments('member name not provided');
+  if (newName === undefined) throw badUsage('member name not provided');
   if (others.length > 0) {
     const urls = args.filter((argument) => /^http/i.test(argument));
-    throw badArguments(`too many arguments${urls.map((url) => `, did you mean --peer-urls=${url}`).join('')}`);
+    throw badUsage(`too many arguments${urls.map((url) => `, did you mean --peer-urls=${url}`).join('')}`);
   }
   const request = { peerUrls: peerUrls(invocation), isLearner: flags.isOn('learner') };
   await withSession(invocation, async (session) => {

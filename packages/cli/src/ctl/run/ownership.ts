@@ -5,7 +5,7 @@ import { services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { endingSignals } from '../../end-on-signals.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 
@@ -40,7 +40,7 @@ async function hold(session: Session, owned: Lock, end: AbortSignal, lostText: s
 
 export async function lock(invocation: Invocation): Promise<void> {
   const [name, ...command] = invocation.args;
-  if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
+  if (name === undefined) throw badUsage('lock takes a lock name argument and an optional command to execute');
   await withSession(invocation, async (session) => {
     const end = endingSignal();
     const ttlSeconds = invocation.flags.integer('ttl');
@@ -97,11 +97,12 @@ export async function elect(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
   const [name, proposal] = args;
   if (name === undefined || args.length > 2) {
-    throw badArguments('elect takes one election name argument and an optional proposal argument');
+    throw badUsage('elect takes one election name argument and an optional proposal argument');
   }
   await withSession(invocation, async (session) => {
     if (proposal !== undefined && flags.isOn('listen')) throw badArguments('proposal given but -l is set');
-    if (proposal === undefined && !flags.isOn('listen')) throw badArguments('no proposal argument but -l not set');
+    if (proposal === undefined && !flags.isOn('listen'))
+      throw badArguments('no proposal argument but -l not set', { reason: 'ctl/proposal' });
     const end = endingSignal();
     const election = session.client.election(name);
     if (proposal === undefined) {

@@ -2,7 +2,7 @@ import { authpb, type etcdserverpb, prefixRangeEnd, services } from '@quorate/ap
 import type { Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
-import { badArguments, onlyArgument } from '../arguments.ts';
+import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
 import { changeAccess, patient } from './auth.ts';
@@ -32,7 +32,7 @@ export async function get(invocation: Invocation): Promise<void> {
 }
 
 export async function list(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('role list command requires no arguments');
+  if (invocation.args.length > 0) throw badUsage('role list command requires no arguments');
   await withSession(invocation, async (session) => {
     const response = await session.call(RoleList, {}, patient);
     const { roles } = response;
@@ -104,7 +104,7 @@ function permissionRange({ flags }: Invocation, [first = '', end]: readonly stri
   }
   if (first === '') return { key: openEnd, rangeEnd: isPrefix || isFromKey ? openEnd : Buffer.alloc(0) };
   if (end !== undefined && (isPrefix || isFromKey)) {
-    throw badArguments(`unexpected endkey argument with --${isPrefix ? 'prefix' : 'from-key'} flag`);
+    throw badUsage(`unexpected endkey argument with --${isPrefix ? 'prefix' : 'from-key'} flag`);
   }
   const key = Buffer.from(first);
   if (isPrefix) return { key, rangeEnd: prefixRangeEnd(key) };
@@ -114,10 +114,10 @@ function permissionRange({ flags }: Invocation, [first = '', end]: readonly stri
 export async function grantPermission(invocation: Invocation): Promise<void> {
   const [name, type, ...keys] = invocation.args;
   if (name === undefined || type === undefined || keys.length === 0) {
-    throw badArguments('role grant command requires role name, permission type, and key [endkey] as its argument');
+    throw badUsage('role grant command requires role name, permission type, and key [endkey] as its argument');
   }
   const permType = (PermissionType as Readonly<Record<string, number>>)[type.toUpperCase()];
-  if (permType === undefined) throw badArguments(`invalid permission type: ${type}`);
+  if (permType === undefined) throw badArguments(`invalid permission type: ${type}`, { reason: 'ctl/permission' });
   const perm = authpb.Permission.create({ permType, ...permissionRange(invocation, keys) });
   await changeAccess(invocation, RoleGrantPermission, { name, perm }, `Role ${name} updated`);
 }
@@ -126,7 +126,7 @@ export async function revokePermission(invocation: Invocation): Promise<void> {
   const [role, ...keys] = invocation.args;
   const [first] = keys;
   if (role === undefined || first === undefined) {
-    throw badArguments('role revoke-permission command requires role name and key [endkey] as its argument');
+    throw badUsage('role revoke-permission command requires role name and key [endkey] as its argument');
   }
   const { key, rangeEnd } = permissionRange(invocation, keys);
   const end = isOpenEnd(rangeEnd) ? '<open ended>' : `${Buffer.from(rangeEnd)})`;

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { type DiskFile, humanBytes, openLocked } from '@quorate/base';
+import { advice, type DiskFile, humanBytes, openLocked } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { hasDigest } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
@@ -22,14 +22,12 @@ export async function save(invocation: Invocation): Promise<void> {
     const { endpoints } = session;
     if (endpoints.length !== 1) {
       const problem = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
-      throw new ExitError(exitCodes.interrupted, problem);
+      throw new ExitError(exitCodes.interrupted, problem, { reason: 'ctl/one-endpoint' });
     }
     const partPath = `${path}.part`;
     const cannotOpen = (error: Error): never => {
-      throw new ExitError(
-        exitCodes.interrupted,
-        `could not open ${partPath} (${error.message.replace(`${partPath}.lock`, partPath)})`,
-      );
+      const problem = error.message.replace(`${partPath}.lock`, partPath);
+      throw new ExitError(exitCodes.interrupted, `could not open ${partPath} (${problem})`, { cause: error });
     };
     const lock = await lockPart(partPath).catch(cannotOpen);
     const stopListening = cleanUpOnSignal(() => {
@@ -53,7 +51,9 @@ export async function save(invocation: Invocation): Promise<void> {
       if (file === undefined) throw error;
       await file.close().catch(() => {});
       await rm(partPath, { force: true });
-      throw session.failure(error, { exitCode: exitCodes.interrupted });
+      // A rename to the current directory does not fail with EISDIR.
+      const isDirectory = path === '.' && (error as NodeJS.ErrnoException).code === 'EBUSY';
+      throw session.failure(error, { exitCode: exitCodes.interrupted }, isDirectory ? advice.EISDIR : undefined);
     } finally {
       stopListening();
       await rm(lock.path, { force: true });

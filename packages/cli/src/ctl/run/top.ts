@@ -1,10 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
 import { PermissionDeniedError } from '@quorate/client';
-import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { jsonLine } from '../../command-line/output.ts';
+import type { Invocation } from '../../command-line/command.ts';
+import { jsonLine, missingFormat } from '../../command-line/output.ts';
 import { redraw } from '../../command-line/screen.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { loadLines, loadOrders, sortedReport } from '../output/load.ts';
@@ -23,15 +23,14 @@ interface TopOptions {
 /** Prints who causes the load of the cluster. Where the members do not tell that, it counts the changes of keys. */
 export async function top(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
-  if (args.length > 1) throw badArguments('top takes one prefix');
+  if (args.length > 1) throw badUsage('top takes one prefix');
   const order = loadOrders.get(flags.text('sort-by').toLowerCase());
   if (order === undefined) throw badArguments(`--sort-by must be one of ${[...loadOrders.keys()].join(', ')}`);
   if (flags.text('separator') === '') throw badArguments('the separator is empty');
   const seconds = Math.max(1, flags.integer('seconds'));
   await withSession(invocation, async (session) => {
     const { format } = session;
-    if (format !== 'simple' && format !== 'json')
-      throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
+    if (format !== 'simple' && format !== 'json') throw missingFormat(format);
     const isLive = program.stdout.isTTY === true && format === 'simple';
     const count = flags.integer('count') || (isLive ? Number.POSITIVE_INFINITY : 1);
     const wantsChanges = args.length > 0 || flags.isSet('separator');

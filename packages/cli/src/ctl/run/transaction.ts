@@ -4,7 +4,7 @@ import { findCommand } from '../../command-line/find-command.ts';
 import { goQuote, goUnquote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
-import { badArguments, parseInteger } from '../arguments.ts';
+import { badUsage, parseInteger } from '../arguments.ts';
 import { delFlags, getFlags, putFlags } from '../commands/key-flags.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import { transactionRendering } from '../output/key-values.ts';
@@ -23,7 +23,7 @@ type RequestOp = etcdserverpb.RequestOp;
  */
 export async function transaction(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
-  if (args.length > 0) throw badArguments('txn command does not accept argument');
+  if (args.length > 0) throw badUsage('txn command does not accept argument');
   const lines = new InputLines(program.stdin);
   const prompt = (text: string): void => {
     if (flags.isOn('interactive')) program.stdout.write(`${text}\n`);
@@ -61,7 +61,8 @@ async function readPart<Item>(lines: InputLines, read: (line: string) => Item | 
   }
 }
 
-const invalidInput = (message: string): ExitError => new ExitError(exitCodes.invalidInput, message);
+const invalidInput = (message: string): ExitError =>
+  new ExitError(exitCodes.invalidInput, message, { reason: 'ctl/txn' });
 
 const results: Readonly<Record<string, number>> = {
   '=': CompareResult.EQUAL,

@@ -1,10 +1,10 @@
 import { printable } from '@quorate/text-formats';
 import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
-import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { badFeature, ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments } from '../arguments.ts';
+import { badUsage } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
 import { checkedInput } from '../transfer/input-file.ts';
@@ -14,7 +14,7 @@ import { writeKeys } from '../transfer/write-keys.ts';
 /** Writes the keys with a prefix to a file or to the output. */
 export async function exportKeys(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
-  if (args.length > 1) throw badArguments('export takes one prefix');
+  if (args.length > 1) throw badUsage('export takes one prefix');
   const format = exportFormat(flags);
   await withSession(invocation, async (session) => {
     const { client } = session;
@@ -28,13 +28,13 @@ export async function exportKeys(invocation: Invocation): Promise<void> {
 function fileKind(text: string): FileKind | undefined {
   const kind = fileKinds.find((one) => one === text);
   if (kind !== undefined || text === '') return kind;
-  throw new ExitError(exitCodes.badFeature, `the kind ${JSON.stringify(text)} is none of ${fileKinds.join(', ')}`);
+  throw badFeature(`the kind ${JSON.stringify(text)} is none of ${fileKinds.join(', ')}`);
 }
 
 /** Writes the keys of a file, or tells with `--dry-run` what it would do. */
 export async function importKeys(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
-  if (args.length > 1) throw badArguments('import takes one file; without it, it reads the input');
+  if (args.length > 1) throw badUsage('import takes one file; without it, it reads the input');
   const options = { kind: fileKind(flags.text('kind')), prefix: bytesOf(flags.text('prefix')) };
   // Keys under another prefix are copies.
   const defaultPolicy = options.prefix.length === 0 ? 'verified' : 'never';
@@ -58,7 +58,7 @@ export async function importKeys(invocation: Invocation): Promise<void> {
       const isFileProblem = error instanceof FileError || (error as NodeJS.ErrnoException).syscall !== undefined;
       if (!isFileProblem) throw session.failure(error);
       const flag = error instanceof FileError && error.suggestedKind ? ` (--kind=${error.suggestedKind})` : '';
-      throw new ExitError(exitCodes.invalidInput, printable((error as Error).message) + flag);
+      throw new ExitError(exitCodes.invalidInput, printable((error as Error).message) + flag, { cause: error });
     }
   });
 }

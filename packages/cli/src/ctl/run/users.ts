@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
 import type { Invocation, Program } from '../../command-line/command.ts';
-import { badArguments, onlyArgument } from '../arguments.ts';
+import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { responseRendering } from '../output/response.ts';
 import { askPassword, passwordFromFile } from '../password.ts';
 import { withSession } from '../session.ts';
@@ -77,7 +77,7 @@ export async function get(invocation: Invocation): Promise<void> {
 }
 
 export async function list(invocation: Invocation): Promise<void> {
-  if (invocation.args.length > 0) throw badArguments('user list command requires no arguments');
+  if (invocation.args.length > 0) throw badUsage('user list command requires no arguments');
   await withSession(invocation, async (session) => {
     const response = await session.call(UserList, {}, patient);
     const simple = response.users.map((user) => `${user}\n`).join('');
@@ -94,7 +94,7 @@ export async function changePassword(invocation: Invocation): Promise<void> {
 
 function userAndRole({ args }: Invocation, problem: string): { readonly user: string; readonly role: string } {
   const [user, role] = args;
-  if (user === undefined || role === undefined || args.length > 2) throw badArguments(problem);
+  if (user === undefined || role === undefined || args.length > 2) throw badUsage(problem);
   return { user, role };
 }
 

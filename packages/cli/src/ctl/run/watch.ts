@@ -14,7 +14,7 @@ import type { FlagValues } from '../../command-line/flag.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, badUsage } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { watchFlags } from '../commands/key-flags.ts';
 import { watchRendering } from '../output/key-values.ts';
@@ -39,13 +39,13 @@ function readTask({ args, argsBeforeDashes, flags }: WatchArguments, environment
   const keys = args.slice(0, argsBeforeDashes);
   const command = args.slice(keys.length);
   if (argsBeforeDashes !== undefined && command.length === 0) {
-    throw badArguments('bad number of arguments (found separator --, but no commands)');
+    throw badUsage('bad number of arguments (found separator --, but no commands)');
   }
   if (environment.length === 0) {
-    if (keys.length === 0) throw badArguments('bad number of arguments');
+    if (keys.length === 0) throw badUsage('bad number of arguments');
     return { keys, command, flags };
   }
-  if (keys.length > 0) throw badArguments('bad number of arguments (found conflicting environment key)');
+  if (keys.length > 0) throw badUsage('bad number of arguments (found conflicting environment key)');
   return { keys: environment, command, flags };
 }
 
@@ -228,7 +228,7 @@ function readLine(words: readonly string[]): WatchArguments {
     const { values: flags, args, argsBeforeDashes } = readFlags(watchFlags, words);
     return { args, argsBeforeDashes, flags };
   } catch (error) {
-    if (error instanceof FlagError) throw badArguments(error.message);
+    if (error instanceof FlagError) throw (error.mistake.kind === 'unknown' ? badArguments : badUsage)(error.message);
     throw error;
   }
 }

@@ -1,7 +1,7 @@
 import { pipeline } from 'node:stream/promises';
 import { shellWord } from '@quorate/text-formats';
 import { Exporter, type ExportFormat, type LeaseOrigin, type LeaseTtls, type StoredKey } from '@quorate/transfer';
-import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { badFeature, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { terminalText } from '../../command-line/output.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
@@ -13,7 +13,7 @@ import { warn } from './write-keys.ts';
 export function exportFormat(flags: FlagValues): ExportFormat {
   const text = flags.text('format');
   if (text === 'json' || text === 'yaml') return text;
-  if (text !== '') throw new ExitError(exitCodes.badFeature, `the format ${JSON.stringify(text)} is not json or yaml`);
+  if (text !== '') throw badFeature(`the format ${JSON.stringify(text)} is not json or yaml`);
   return /\.ya?ml$/i.test(flags.text('output')) ? 'yaml' : 'json';
 }
 

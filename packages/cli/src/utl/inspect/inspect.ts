@@ -5,7 +5,7 @@ import { layoutOf, readInstanceRecord, walExists } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
-import { print, readFormat } from '../../command-line/output.ts';
+import { missingFormat, print, readFormat } from '../../command-line/output.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { consoleLog } from '../console-log.ts';
 import { CountingDisk } from '../counting-disk.ts';
@@ -29,7 +29,7 @@ export async function inspect(invocation: Invocation): Promise<void> {
   const path = args[0] as string;
   const format = readFormat(flags);
   if (format !== 'simple' && format !== 'json') {
-    throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
+    throw missingFormat(format);
   }
   const isJson = format === 'json';
   const bucket = flags.text('bucket');

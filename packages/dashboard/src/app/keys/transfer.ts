@@ -82,11 +82,11 @@ function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
         return BigInt(kvs?.[0]?.lease ?? 0);
       } catch (error) {
         if (isFailure(error, 'compacted')) return 'compacted';
-        if (error instanceof GatewayError && /future revision/.test(error.message)) return 0n;
+        if (error instanceof GatewayError && error.symbol === 'ErrGRPCFutureRev') return 0n;
         throw error;
       }
     },
-    isLeaseMissing: (error) => error instanceof GatewayError && /requested lease not found/.test(error.message),
+    isLeaseMissing: (error) => error instanceof GatewayError && error.symbol === 'ErrGRPCLeaseNotFound',
     isTooLarge: (error) =>
       error instanceof GatewayError && /too many operations|too large|larger than max/i.test(error.message),
   };

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { displayName, fromText, preview } from '../../gateway/bytes.ts';
-import { connectionProblem } from '../../gateway/errors.ts';
+import { isOutage } from '../../gateway/errors.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
 import { DifferenceView } from '../history/difference-view.tsx';
 import { useDashboard } from '../shell/context.ts';
@@ -91,7 +91,7 @@ function Problems({ live }: { readonly live: LiveChanges }) {
   return (
     <>
       {state.status === 'failed' && <ErrorMessage error={state.error} />}
-      {state.status === 'interrupted' && connectionProblem(state.error) && <ErrorMessage error={state.error} />}
+      {state.status === 'interrupted' && isOutage(state.error) && <ErrorMessage error={state.error} />}
       {live.rangeCount.value > watchesMax && (
         <p class="message warning">
           The list has only the first {watchesMax} of {live.rangeCount.value} ranges. Choose a prefix for the others.

@@ -1,5 +1,5 @@
 import { type Failure, isFailure, type Reading, readingOf, type StatusFields } from '@quorate/doctor';
-import { connectionProblem, isFailure as failsWith } from '../../gateway/errors.ts';
+import { isFailure as failsWith, GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import type { StatusResponse } from '../../gateway/messages.ts';
 
@@ -44,10 +44,11 @@ export async function attempt<Result>(
   } catch (error) {
     if (controller.signal.aborted)
       return { problem: `no response within ${timeoutMs / 1_000}s`, isTimeout: true, isRejection: false, error };
+    const outage = error instanceof GatewayError ? error.outage : undefined;
     // The findings name the address themselves, and end the sentence.
-    const problem = connectionProblem(error)?.replace(/^\S+: |\.$/g, '') ?? (error as Error).message;
+    const problem = outage?.problem.replace(/^\S+: |\.$/g, '') ?? (error as Error).message;
     const isRejection = !failsWith(error, 'unreachable');
-    return { problem, isTimeout: problem.endsWith('does not respond'), isRejection, error };
+    return { problem, isTimeout: outage?.isTimeout === true, isRejection, error };
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', abort);

@@ -18,9 +18,9 @@ export async function prepareFirstStart(deps: FirstStartDeps, config: MemberConf
 }
 
 /** @throws CodedError config/start if the text of the initial cluster is invalid */
-export function checkInitialCluster({ initialClusterProblem }: MemberConfig): void {
+export function checkInitialCluster({ initialClusterProblem, initialClusterReason: reason }: MemberConfig): void {
   if (initialClusterProblem !== '')
-    throw new CodedError('config/start', `error setting up initial cluster: ${initialClusterProblem}`);
+    throw new CodedError('config/start', `error setting up initial cluster: ${initialClusterProblem}`, { reason });
 }
 
 async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Promise<FirstStart> {

@@ -55,6 +55,8 @@ function readCluster(text: string): ReadonlyMap<string, readonly string[]> {
   try {
     return parseInitialCluster(text);
   } catch (error) {
-    throw new CodedError('config/start', `error setting up initial cluster: ${(error as Error).message}`);
+    throw new CodedError('config/start', `error setting up initial cluster: ${(error as Error).message}`, {
+      reason: 'config/url',
+    });
   }
 }

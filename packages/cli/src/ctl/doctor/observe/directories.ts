@@ -33,9 +33,10 @@ interface OverviewJson {
  * @throws ExitError if the path is neither
  */
 export async function readDirectory(program: Program, path: string): Promise<Directory | UnusableDirectory> {
-  const rejection = (reason: string) =>
+  const rejection = (reason: string, cause?: unknown) =>
     badArguments(
       `${reason}. Name data directories, or files from "quorate utl inspect -w json"; addresses belong in --endpoints`,
+      { cause },
     );
   try {
     const status = await stat(path);
@@ -45,7 +46,7 @@ export async function readDirectory(program: Program, path: string): Promise<Dir
     return text === '' ? { path, problem: 'it has no data' } : directoryOf(path, JSON.parse(text));
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof TypeError) throw rejection(`${path} has another format`);
-    throw isOperational(error) ? rejection(failureText(error)) : error;
+    throw isOperational(error) ? rejection(failureText(error), error) : error;
   }
 }
 

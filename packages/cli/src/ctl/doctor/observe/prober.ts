@@ -1,9 +1,9 @@
 import { type Method, services } from '@quorate/api';
-import type { Clock } from '@quorate/base';
-import { type CallPolicy, type Client, type Credentials, callPolicies, EtcdError } from '@quorate/client';
+import { advice, type Clock } from '@quorate/base';
+import { type CallPolicy, type Client, type Credentials, callPolicies, UnknownOutcomeError } from '@quorate/client';
 import { type Failure, isFailure, type Reading, readingOf } from '@quorate/doctor';
 import { formatDuration } from '@quorate/text-formats';
-import { describeFailure } from '../../call-failure.ts';
+import { type CallFailure, describeFailure } from '../../call-failure.ts';
 import { type HttpPage, readMetrics, readPage, usesTls } from '../../metrics.ts';
 import type { Session } from '../../session.ts';
 
@@ -13,12 +13,6 @@ const { Status } = services.Maintenance.methods;
 
 /** An error of a member is an observation, so the client does not wait for a better response. */
 const policy: CallPolicy = { ...callPolicies.localRead, isRepeatable: false, acceptsErrors: true };
-
-/** The maintenance service of etcd 3.4 sends these errors without translating them to those of the API. */
-const untranslated = new Map([
-  ['auth: user name is empty', 'ErrGRPCUserEmpty'],
-  ['auth: permission denied', 'ErrGRPCPermissionDenied'],
-]);
 
 /** A member checks the permission for a read only after a majority has confirmed the leader. */
 const rejectionsAfterRead = [
@@ -133,13 +127,13 @@ export class Prober {
   }
 
   private problemOf(error: unknown): CallProblem {
-    const { text, status, hint, isTimeout, isUnreachable } = describeFailure(error);
-    if (isUnreachable) return connectionFailure(status, hint);
+    const failure = describeFailure(error);
+    const { text, hint, symbol, isTimeout, outage } = failure;
+    if (outage?.isUnreachable) return connectionFailure(failure);
     if (isTimeout)
       return { problem: `no response within ${formatDuration(this.timeoutMs)} (--command-timeout)`, isTimeout };
     // The client takes a call that it must not repeat for a write.
-    const problem = text.replace(/^.*the outcome of the write is unknown: /s, '');
-    const symbol = untranslated.get(problem) ?? (error instanceof EtcdError ? error.symbol : undefined);
+    const problem = error instanceof UnknownOutcomeError && error.cause === undefined ? error.problem : text;
     const isDenied = symbol === 'ErrGRPCPermissionDenied';
     if (!isDenied && symbol !== 'ErrGRPCUserEmpty') return { problem, hint, symbol };
     if (this.loginProblem !== undefined) return { problem: `the login has failed (${this.loginProblem})`, symbol };
@@ -148,14 +142,10 @@ export class Prober {
   }
 }
 
-/** Removes the layers that gRPC and the client put around the reason. */
-function connectionFailure(status: string, hint: string | undefined): Failure {
-  if (status.includes('ECONNREFUSED')) return { problem: 'connection refused', hint };
-  const problem = status
-    .replace(/^.*desc = (?:\S+: )?(?:connection error: )?/s, '')
-    .replace(/^"|"$/g, '')
-    .trim();
-  if (status.includes('desc = https:') && /closed|reset/i.test(problem))
-    return { problem, hint: 'The member may want a valid certificate of this client: --cert and --key.' };
-  return { problem, hint, isTimeout: problem.includes('timed out') };
+/** Describes why the only endpoint of a client cannot be reached. */
+function connectionFailure({ outage, hint }: CallFailure): Failure {
+  const { url = '', problem = '', kind } = outage?.endpoints[0] ?? {};
+  if (kind === 'connection/refused') return { problem: 'connection refused', hint };
+  if (kind === 'connection/closed' && url.startsWith('https:')) return { problem, hint: advice['tls/closed'] };
+  return { problem: problem.trim(), hint, isTimeout: kind === 'connection/timeout' };
 }
