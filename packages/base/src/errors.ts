@@ -1,3 +1,5 @@
+import type { Reason } from './advice.ts';
+
 /** The reason why a member must not run with its files. */
 export interface Damage {
   /**
@@ -22,17 +24,20 @@ export type DamageMark = Omit<Damage, 'text'> & { readonly text?: string };
 export class CodedError<Code extends string = string, Data = unknown> extends Error {
   readonly code: Code;
   readonly data: Data | undefined;
+  /** Chooses the advice if the code stands for several mistakes. */
+  readonly reason: Reason | undefined;
   declare readonly damage?: DamageMark;
 
   constructor(
     code: Code,
     message: string,
-    options: { data?: Data; cause?: unknown; damage?: DamageMark | undefined } = {},
+    options: { data?: Data; cause?: unknown; reason?: Reason | undefined; damage?: DamageMark | undefined } = {},
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'CodedError';
     this.code = code;
     this.data = options.data;
+    this.reason = options.reason;
     if (options.damage !== undefined) this.damage = options.damage;
   }
 }

@@ -22,8 +22,8 @@ export const recoverAdvice = {
 /** Adds the way out to an error about damaged files. Other errors stay as they are. */
 export function withAdvice(error: unknown): unknown {
   if (!(error instanceof CodedError) || error.damage === undefined || error.damage.text !== undefined) return error;
-  const { code, message, data, cause } = error;
+  const { code, message, data, cause, reason } = error;
   const finding = /[.?]$/.test(message) ? message : `${message}.`;
   const damage = { ...error.damage, text: findDamage(error)?.text ?? message };
-  return new CodedError(code, `${finding} ${recoverAdvice.repair}`, { data, cause, damage });
+  return new CodedError(code, `${finding} ${recoverAdvice.repair}`, { data, cause, reason, damage });
 }

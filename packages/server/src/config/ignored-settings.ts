@@ -31,7 +31,10 @@ export function replacedByFile(given: RawSettings, environment: Environment, use
   ];
   if (names.length === 0) return [];
   const [verb, object] = names.length === 1 ? ['has', 'this setting'] : ['have', 'these settings'];
-  return [`${listed(names)} ${verb} no effect beside a configuration file. Move ${object} into the file.`];
+  // In the file, the setting would remove the other members at every start.
+  const forces = names.some((name) => name === '--force-new-cluster' || name === 'ETCD_FORCE_NEW_CLUSTER');
+  const advice = forces ? 'To continue from this member, run "quorate recover".' : `Move ${object} into the file.`;
+  return [`${listed(names)} ${verb} no effect beside a configuration file. ${advice}`];
 }
 
 function whyWithoutEffect(flag: Flag, settings: RawSettings): string | undefined {

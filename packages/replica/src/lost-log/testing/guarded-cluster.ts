@@ -74,7 +74,7 @@ class GuardedMember {
         memberId: id,
         replica,
         raftStorage: setup.raftStorage,
-        logStatus: await file.load(),
+        logStatus: kind === 'restored' ? { kind } : await file.load(),
         logStatusFile: file,
         members: () => this.members(),
         firstPeers: [],
