@@ -137,7 +137,11 @@ class AutopilotModel {
   /** It comes last, because a restored cluster no longer has the ids of the flags. */
   private async recover(): Promise<void> {
     const { piloted, others } = this;
-    const kind = pick(piloted.random, ['member', 'snapshot', ...(piloted.members.length < 3 ? [] : ['one' as const])] as const);
+    const kind = pick(piloted.random, [
+      'member',
+      'snapshot',
+      ...(piloted.members.length < 3 ? [] : ['one' as const]),
+    ] as const);
     this.operation = `recover ${kind}`;
     piloted.cluster.trace.add('operator', this.operation);
     await (kind === 'one' ? others.recoverOne() : others.recoverAll(kind));

@@ -130,7 +130,10 @@ export class SecondClusters {
     rotHeader(node);
     void piloted.disturb();
     // The flags of the first member of a grown cluster name no other member.
-    const { url } = pick(piloted.random, piloted.members.filter((other) => other !== node));
+    const { url } = pick(
+      piloted.random,
+      piloted.members.filter((other) => other !== node),
+    );
     await runRecover(piloted, node, { keep: { kind: 'cluster', text: url, url } });
     if (chance(piloted.random, 0.3)) piloted.crashAtDisk(node, 80);
     piloted.cluster.startNode(node);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recoverAdvice } from '@quorate/recovery';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { recoverAdvice } from '@quorate/recovery';
 import { OtherHistories, type OtherHistoriesDeps, type OtherMember } from './other-histories.ts';
 
 function adviceAt(ownRevision: number, revision: number): unknown {
