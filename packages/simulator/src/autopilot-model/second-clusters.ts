@@ -112,7 +112,7 @@ export class SecondClusters {
     cluster.startNode(source);
     for (const node of members.filter((other) => other !== source)) {
       if (chance(random, 0.3)) piloted.replaceVolume(node, history);
-      else if (chance(random, 0.3)) rotHeader(node);
+      else if (chance(random, 0.4)) rotHeader(node);
       await runRecover(piloted, node, { keep: { kind: 'cluster', text: source.url, url: source.url } });
       piloted.assign(node, history);
       if (chance(random, 0.3)) piloted.crashAtDisk(node, 80);
