@@ -2,12 +2,7 @@ import { type CommandTree, lazyModule, type Program } from '../command-line/comm
 import { flag } from '../command-line/flag.ts';
 import { isValueOptional, longFlag } from '../command-line/read-flags.ts';
 import { runCommand } from '../command-line/run-command.ts';
-import { globalFlags } from '../ctl/global-flags.ts';
-
-/** These flags of `quorate ctl` apply when the command asks the cluster to replace the member. */
-export const clientFlags = globalFlags.filter(({ name }) =>
-  ['cacert', 'cert', 'key', 'insecure-skip-tls-verify', 'user', 'password', 'password-file'].includes(name),
-);
+import { clientFlags } from './client-flags.ts';
 
 const flags = [
   flag('yes', 'bool', 'carries out the plan without a question', { short: 'y' }),

@@ -8,7 +8,7 @@ import { FlagValues } from '../command-line/flag.ts';
 import { variableOf } from '../ctl/environment.ts';
 import { globalFlags } from '../ctl/global-flags.ts';
 import { withSession } from '../ctl/session.ts';
-import { clientFlags } from './main.ts';
+import { clientFlags } from './client-flags.ts';
 
 /** A cluster refuses changes of its members for five seconds after a member has connected. */
 const passingSymbols: readonly (ErrorSymbol | undefined)[] = ['ErrGRPCUnhealthy', 'ErrGRPCMemberNotEnoughStarted'];

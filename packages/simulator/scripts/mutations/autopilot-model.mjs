@@ -57,7 +57,7 @@ export const autopilotModel = [
   {
     name: 'former leader forwards its decision',
     why: 'The next leader executes a membership change that the former leader chose with outdated information.',
-    edits: [edit('member/make-autopilot.js', 'proposeAsLeader(change, term,', 'proposeAsLeader(change, undefined,')],
+    edits: [edit('member/make-autopilot.js', 'proposeOnce(change, term,', 'proposeOnce(change, undefined,')],
   },
   {
     name: 'repairs overlap',
