@@ -81,3 +81,15 @@ test('only the paths that the page needs are forwarded', () => {
   for (const url of ['/', '/debug/vars', '/metricsx', '/raft', '/v3', '/v3/../debug/vars', '/v3/%2e%2e/debug/vars'])
     assert.ok(!isForwarded(url), url);
 });
+
+test('the page learns why no endpoint can be reached, and whether the endpoint is silent', async (t) => {
+  const outageOf = async (endpoint: URL) => {
+    const response = await fetch(new URL('/v3/kv/range', await front(t, endpoint)));
+    return ((await response.json()) as { outage: unknown }).outage;
+  };
+  const refused = `${nobody.origin}: connect ECONNREFUSED ${nobody.host}.`;
+  assert.deepEqual(await outageOf(nobody), { problem: refused, isTimeout: false });
+  const silent = await listen(t, () => {});
+  const problem = `${silent.origin}: ${silent.host} does not respond.`;
+  assert.deepEqual(await outageOf(silent), { problem, isTimeout: true });
+});
