@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { run, serverProgram, waitUntil } from '@quorate/harness';
 import { waitFor } from '../support/wait-for.ts';
+import { recoverAndStart } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import { type Site, tryTool } from './site.ts';
 
@@ -78,15 +79,24 @@ export async function examineAsPrinted(site: Site, command: string): Promise<Fin
 }
 
 /** Starts a member as a printed command says, with the flags of the machine in place of the placeholder. */
-export function startAsPrinted(machine: Machine, command = '<its usual flags>'): void {
-  const [before = [], after = []] = command
-    .replaceAll('<its name>', machine.name)
-    .split(/<its \w+ flags>/)
-    .map((part) => part.match(/--\S+/g) ?? []);
-  const { flags } = machine;
-  machine.flags = [...before, ...flags, ...after];
-  machine.start();
-  machine.flags = flags;
+export function startAsPrinted(machine: Machine, command = ''): void {
+  machine.start(...(command.replaceAll('<its name>', machine.name).match(/--\S+/g) ?? []));
+}
+
+/**
+ * Stops a member, runs the `quorate recover` that a step prints, and starts the member as usual.
+ * @param choice replaces the placeholder of `--keep`
+ */
+export async function recoverAsPrinted(
+  machine: Machine,
+  { commands }: Step,
+  choice?: string,
+  ...moreFlags: readonly string[]
+): Promise<void> {
+  const printed =
+    /^quorate recover (.*)<its usual flags>$/.exec(String(commands))?.[1] ?? assert.fail(String(commands));
+  const flags = printed.replace(/(?<=--keep=)(<.*>|FILE|PEER-URL)/, () => choice ?? assert.fail(printed));
+  await recoverAndStart(machine, ...(flags.match(/\S+/g) ?? []), ...moreFlags);
 }
 
 /** Starts a member with the settings that `member add` has printed. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ServerKind, serverKinds, waitUntil } from '@quorate/harness';
+import { waitFor } from '../support/wait-for.ts';
 import {
   codesOf,
   examine,
@@ -9,6 +10,7 @@ import {
   type Finding,
   findingIn,
   moveAside,
+  recoverAsPrinted,
   runPrinted,
   startAsAdded,
   startAsPrinted,
@@ -109,17 +111,27 @@ const restartedMember = (kind: ServerKind): Scenario => ({
   },
 });
 
-/** Follows the steps for a lost majority, in which the other members join by themselves. */
-async function recover(finding: Finding, source: Machine, others: readonly Machine[]): Promise<void> {
-  await killAll([source, ...others]);
-  startAsPrinted(source, stepOf(finding, /^Stop all members/).commands[0]);
+const recoverStep = /^Stop m\d, run/;
+const followStep = /^Let the other members join/;
+
+/** Lets the other members join as a finding says. */
+async function follow(finding: Finding, source: Machine, others: readonly Machine[]): Promise<void> {
   await source.get('key');
-  const [start] = stepOf(finding, /data director\w+ .*aside/).commands;
-  for (const machine of others) {
-    moveAside(machine);
-    startAsPrinted(machine, start);
-  }
-  await expectOneCluster([source, ...others]);
+  for (const machine of others) await recoverAsPrinted(machine, stepOf(finding, followStep), source.peerUrl);
+}
+
+/** Follows the steps for a lost majority. */
+async function recover(finding: Finding, source: Machine, others: readonly Machine[]): Promise<void> {
+  await recoverAsPrinted(source, stepOf(finding, recoverStep));
+  await follow(finding, source, others);
+}
+
+/** Starts an etcd member that was added as a learner, and promotes it as the doctor says. */
+async function startAndPromote(site: Site, machine: Machine, source: Machine, added: string): Promise<void> {
+  moveAside(machine);
+  startAsAdded(machine, added);
+  const [promote = ''] = stepOf(await whenFound([source], 'learner-not-promoted'), /^Promote/).commands;
+  await runPrinted(site, promote);
 }
 
 /** Changes the value of one key in the databases, so that it ends with the digit of each member. */
@@ -140,10 +152,9 @@ async function restoreSecondSide(site: Site, machines: Three): Promise<Finding> 
   await damageValues(machines, [0, 1, 2]);
   const finding = await whenFound(machines, 'hash-mismatch');
   for (const command of stepOf(finding, /the data of each side/).commands) await runPrinted(site, command);
+  const file = join(site.directory, `member-${await idOf(second)}.db`);
   await killAll(machines);
-  const restore = stepOf(finding, /restores one side/).commands.find((one) => one.includes(`--name=${second.name}`));
-  moveAside(second);
-  await runPrinted(site, String(restore).replace('<its data directory>', second.dataDir));
+  await recoverAsPrinted(second, stepOf(finding, /saved file/), file);
   await startAll([second]);
   return finding;
 }
@@ -168,6 +179,7 @@ const adviceScenarios: readonly Scenario[] = [
       await second.get('key');
       await killAll([first, third]);
       await recover(await whenFound([second], 'majority-lost'), second, [first, third]);
+      await expectOneCluster([first, second, third]);
     },
   },
   {
@@ -183,6 +195,7 @@ const adviceScenarios: readonly Scenario[] = [
       ).commands;
       await runPrinted(site, inspect.replace('DATA_DIR', third.dataDir).replace('NAME', third.name));
       await recover(findingIn(await examineAsPrinted(site, again), 'cluster-unreachable'), third, [first, second]);
+      await expectOneCluster(machines);
     },
   },
   {
@@ -195,7 +208,7 @@ const adviceScenarios: readonly Scenario[] = [
       const finding = await whenFound([second, third], 'member-down');
       await runPrinted(site, stepOf(finding, /gone for good/).commands[0] ?? '');
       moveAside(first);
-      startAsPrinted(first, stepOf(finding, /data is lost/).commands[0]);
+      await recoverAsPrinted(first, stepOf(finding, /data is lost/));
       await expectOneCluster(machines);
     },
   },
@@ -204,11 +217,7 @@ const adviceScenarios: readonly Scenario[] = [
     async run(site) {
       const machines = await grow(site);
       const [first, second, third] = machines;
-      const [start] = stepOf(await restoreSecondSide(site, machines), /each other voter aside/).commands;
-      for (const machine of [first, third]) {
-        moveAside(machine);
-        startAsPrinted(machine, start?.replace('<peer URLs of that member>', second.peerUrl));
-      }
+      await follow(await restoreSecondSide(site, machines), second, [first, third]);
       await expectOneCluster(machines);
       for (const machine of machines) assert.equal(await machine.get('differs'), 'original-1');
     },
@@ -219,10 +228,10 @@ const adviceScenarios: readonly Scenario[] = [
     async run(site) {
       const machines = await startWithoutAutopilot(site, 'etcd34');
       const [first, second, third] = machines;
-      stepOf(await restoreSecondSide(site, machines), /member add NAME --peer-urls=URLS/);
+      stepOf(await restoreSecondSide(site, machines), /"member add --learner"/);
       for (const machine of [first, third]) {
-        moveAside(machine);
-        startAsAdded(machine, await ctl(second, 'member', 'add', machine.name, `--peer-urls=${machine.peerUrl}`));
+        const added = await ctl(second, 'member', 'add', '--learner', machine.name, `--peer-urls=${machine.peerUrl}`);
+        await startAndPromote(site, machine, second, added);
         assert.equal(await machine.get('differs'), 'original-1');
       }
       await expectOneCluster(machines);
@@ -237,12 +246,11 @@ const adviceScenarios: readonly Scenario[] = [
       const [first, , third] = machines;
       await addLearner(site, first);
       await damageValues(machines, [0, 0, 1]);
-      const { steps } = await whenFound(machines, 'hash-mismatch');
-      let output = '';
-      for (const command of steps.flatMap(({ commands }) => commands)) output = await runPrinted(site, command);
-      await third.kill();
-      moveAside(third);
-      startAsAdded(third, output);
+      const finding = await whenFound(machines, 'hash-mismatch');
+      const replace = stepOf(finding, /^Replace m3/);
+      for (const { commands } of finding.steps.filter((step) => step !== replace))
+        for (const command of commands) await runPrinted(site, command);
+      await recoverAsPrinted(third, replace);
       assert.equal(await third.get('differs'), 'original-0');
       await expectOneCluster(machines);
     },
@@ -258,7 +266,7 @@ const adviceScenarios: readonly Scenario[] = [
       await second.put('key', 'value');
       const finding = await whenFound([second, third], 'member-down');
       moveAside(first);
-      startAsPrinted(first, stepOf(finding, /data is lost/).commands[0]);
+      await recoverAsPrinted(first, stepOf(finding, /data is lost/));
       await expectOneCluster(machines);
       assert.equal((await learner.status())?.isLearner, true);
     },
@@ -270,10 +278,8 @@ const adviceScenarios: readonly Scenario[] = [
       const learner = await addLearner(site, machines[0]);
       await learner.kill();
       const finding = await whenFound(machines, 'member-down');
-      const [remove = '', add = ''] = stepOf(finding, /without --autopilot/).commands;
-      await runPrinted(site, remove);
       moveAside(learner);
-      startAsAdded(learner, await runPrinted(site, add));
+      await recoverAsPrinted(learner, stepOf(finding, /data is lost/));
       await whenHealthy(machines);
       assert.equal((await learner.status())?.isLearner, true);
     },
@@ -288,11 +294,14 @@ const adviceScenarios: readonly Scenario[] = [
         await addLearner(site, first);
         await third.kill();
         await first.put('key', 'value');
-        const finding = await whenFound([first, second], 'member-down');
-        const [remove = '', add = ''] = stepOf(finding, /data is lost/).commands;
-        await runPrinted(site, remove);
+        const step = stepOf(await whenFound([first, second], 'member-down'), /data is lost/);
         moveAside(third);
-        startAsAdded(third, await runPrinted(site, add));
+        if (kind === 'quorate') await recoverAsPrinted(third, step);
+        else {
+          const [remove = '', add = ''] = step.commands;
+          await runPrinted(site, remove);
+          startAsAdded(third, await runPrinted(site, add));
+        }
         await expectOneCluster(machines);
       },
     }),
@@ -305,21 +314,46 @@ const adviceScenarios: readonly Scenario[] = [
       const learner = await addLearner(site, first);
       await second.get('key');
       await killAll([first, third, learner]);
-      const finding = await whenFound([second], 'majority-lost');
-      await second.kill();
-      startAsPrinted(second, stepOf(finding, /^Stop all members/).commands[0]);
+      await recover(await whenFound([second], 'majority-lost'), second, [first, third, learner]);
+      await expectOneCluster(machines);
+      await waitUntil('a learner that serves', TIMEOUT_MS, () => learner.isHealthy());
+      assert.equal((await learner.status())?.isLearner, true);
+    },
+  },
+  {
+    name: 'the advice of the doctor recovers a cluster of etcd34 from a lost majority',
+    needs: ['etcd34'],
+    async run(site) {
+      const machines = await startWithoutAutopilot(site, 'etcd34');
+      const [first, second, third] = machines;
       await second.get('key');
-      for (const add of finding.steps.flatMap(({ commands }) => commands).filter((one) => one.includes('member add'))) {
-        const machine = site.machines.find(({ name }) => add.endsWith(name)) as Machine;
-        moveAside(machine);
-        startAsAdded(machine, await runPrinted(site, add));
-        if (machine === learner) continue;
-        const [promote = ''] = stepOf(await whenFound([second], 'learner-not-promoted'), /^Promote/).commands;
-        await runPrinted(site, promote);
+      await killAll([first, third]);
+      const finding = await whenFound([second], 'majority-lost');
+      await recover(finding, second, []);
+      for (const add of stepOf(finding, followStep).commands) {
+        const machine = [first, third].find(({ name }) => add.endsWith(name)) ?? assert.fail(add);
+        await startAndPromote(site, machine, second, await runPrinted(site, add));
       }
       await expectOneCluster(machines);
     },
   },
+  ...(['etcd34', 'etcd37'] as const).map(
+    (kind): Scenario => ({
+      name: `the advice of the doctor recovers a cluster of ${kind} from its learner`,
+      needs: [kind],
+      async run(site) {
+        const machines = await startWithoutAutopilot(site, kind);
+        const learner = await addLearner(site, machines[0]);
+        await learner.waitForRange('a read', { key: Buffer.from('key'), serializable: true, revision: 2 }, TIMEOUT_MS);
+        await killAll(machines);
+        const step = await waitFor('the advice for the learner', TIMEOUT_MS, async () =>
+          (await examine([learner])).flatMap(({ steps }) => steps).find(({ text }) => /stop the learner/.test(text)),
+        );
+        await recoverAsPrinted(learner, step, learner.dataDir);
+        await expectOneCluster([learner]);
+      },
+    }),
+  ),
 ];
 
 /**
@@ -349,18 +383,13 @@ const instanceScenarios: readonly Scenario[] = [
       const [real, empty] = await mountFirstVolume(machines);
       await whenFound(machines, 'history-mismatch');
       const findings = await examine(machines);
-      assert.doesNotMatch(JSON.stringify(findings), /member remove|its usual flags/);
+      assert.doesNotMatch(JSON.stringify(findings), /member remove|--keep=http/);
       const finding = findingIn(findings, 'history-mismatch');
       assert.ok(finding.summary.includes(`${empty} at m2 and m3; instance ${real} at m1`), finding.summary);
       await killAll(others);
-      const join = stepOf(finding, /--join/).details?.find((detail) => detail.includes(real));
-      for (const machine of others) {
-        moveAside(machine);
-        startAsPrinted(machine, `<its usual flags> ${join}`);
-      }
-      stepOf(finding, /--force-new-cluster/);
-      await first.kill();
-      first.start('--force-new-cluster');
+      assert.ok(stepOf(finding, /^Decide/).details?.some((one) => one.endsWith(`${real}: ${first.peerUrl}`)));
+      await recoverAsPrinted(first, stepOf(finding, /no majority left/), first.dataDir);
+      await follow(finding, first, others);
       await expectOneCluster(machines);
       await whenHealthy(machines);
     },

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import type { Machine } from './machine.ts';
 
@@ -31,14 +30,30 @@ export function rotValue({ dataDir }: Machine, value: string): void {
   writeFileSync(path, text.replaceAll(value, value.toUpperCase()), 'latin1');
 }
 
-/**
- * Follows an advice literally: stops the member, runs the command `mv` if there is one, and starts it with the flag
- * `--join`.
- */
-export async function followAdvice(machine: Machine, advice: string): Promise<void> {
-  const [move, join] = [/`(mv .+?)`/, /`(--join=.+?)`/].map((pattern) => pattern.exec(advice)?.[1]);
-  assert.ok(join !== undefined, `no flag --join is in: ${advice}`);
+/** Returns the flags of the command `quorate recover` that an advice quotes. */
+function advisedFlags(advice: string): string[] {
+  const flags = /[`"]quorate recover([^`"]*)[`"]/.exec(advice)?.[1] ?? assert.fail(`no command is in: ${advice}`);
+  return flags.match(/\S+/g) ?? [];
+}
+
+/** Stops the member, runs `quorate recover`, and starts the member as usual. Returns the output of the command. */
+export async function recoverAndStart(machine: Machine, ...flags: readonly string[]): Promise<string> {
   await machine.stop();
-  if (move !== undefined) execFileSync('sh', ['-c', move]);
-  machine.start(join);
+  const output = await machine.recover(...flags);
+  machine.start();
+  return output;
+}
+
+export const followAdvice = (machine: Machine, advice: string): Promise<string> =>
+  recoverAndStart(machine, ...advisedFlags(advice));
+
+/** Follows an advice whose command asks for a choice, and repeats the command with the flag that has this effect. */
+export async function followChoice(
+  machine: Machine,
+  advice: string,
+  effect: 'continues with that directory' | 'joins that cluster',
+): Promise<string> {
+  await machine.stop();
+  const { stdout } = await machine.tryRecover(['--yes', ...advisedFlags(advice)]);
+  return recoverAndStart(machine, new RegExp(`(--keep=\\S+) ${effect}`).exec(stdout)?.[1] ?? assert.fail(stdout));
 }

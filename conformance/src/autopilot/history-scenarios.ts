@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { execFileSync, execSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { waitFor } from '../support/wait-for.ts';
-import { copyCount, followAdvice, mount, unmount } from './files.ts';
+import { copyCount, followAdvice, followChoice, mount, unmount } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import {
@@ -62,9 +62,15 @@ async function remount(machine: Machine): Promise<void> {
   machine.start();
 }
 
-async function expectValue(machines: readonly Machine[], value: string): Promise<void> {
+/** @param recovered only these members have set their files aside */
+async function expectValue(
+  machines: readonly Machine[],
+  value: string,
+  recovered: readonly Machine[] = [],
+): Promise<void> {
   await whenWhole(machines);
-  for (const machine of machines) assert.deepEqual([await machine.get('key'), copyCount(machine)], [value, 0]);
+  for (const machine of machines)
+    assert.deepEqual([await machine.get('key'), copyCount(machine)], [value, recovered.includes(machine) ? 1 : 0]);
 }
 
 async function mountOneByOne(machines: Three): Promise<void> {
@@ -112,8 +118,8 @@ async function chooseTheirHistory(site: Site): Promise<void> {
   const machines = await site.found();
   await bootWithoutVolumes(machines);
   await remount(machines[0]);
-  await followAdvice(machines[0], await expectOtherHistory(machines[0]));
-  await expectValue(machines, 'from the empty cluster');
+  await followChoice(machines[0], await expectOtherHistory(machines[0]), 'joins that cluster');
+  await expectValue(machines, 'from the empty cluster', [machines[0]]);
 }
 
 async function chooseOwnHistory(site: Site): Promise<void> {
@@ -121,16 +127,13 @@ async function chooseOwnHistory(site: Site): Promise<void> {
   const [first, ...others] = machines;
   await bootWithoutVolumes(machines);
   await remount(first);
-  assert.match(await expectOtherHistory(first), /stop them.*start this member once with `--force-new-cluster`/);
-  await killAll(machines);
-  first.start('--force-new-cluster');
+  const next = await followChoice(first, await expectOtherHistory(first), 'continues with that directory');
   assert.equal(await first.get('key'), 'real');
   for (const machine of others) {
-    machine.start();
-    await followAdvice(machine, await expectOtherHistory(machine));
+    await followAdvice(machine, next);
     assert.equal(await machine.get('key'), 'real');
   }
-  await expectValue(machines, 'real');
+  await expectValue(machines, 'real', others);
 }
 
 /** etcd has no instance id, so nothing but the keys tells its empty cluster from the real one. */
@@ -153,12 +156,14 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   await remount(first);
   const advice = await first.expectLog(/changes nothing|moves the files/);
   assert.doesNotMatch(advice, /moves the files/);
-  await first.stop();
-  execSync(/`(rm .+?)`/.exec(advice)?.[1] ?? assert.fail(advice));
-  await killAll(others);
+  assert.match(advice, /give them the right ones/);
+  await killAll(machines);
   for (const machine of others) mount(machine);
-  await startAll(machines);
-  await expectValue(machines, 'real');
+  for (const machine of machines) machine.start();
+  assert.equal(await machines[1].get('key'), 'real');
+  // Nothing proves that etcd has the right directories now, so the member still waits for a choice.
+  await followChoice(first, await first.expectLog(/changes nothing.*no instance id/), 'joins that cluster');
+  await expectValue(machines, 'real', [first]);
 }
 
 /** The majority goes back to older copies of its directories, which have the instance id too. */
@@ -176,9 +181,9 @@ async function outvotedByOldImages(site: Site): Promise<void> {
   }
   for (let i = 0; i < 30; i++) await machines[1].put('other', 'from the old images');
   newest.start();
-  assert.match(await newest.expectLog(/changes nothing|moves the files/), /has writes that the others lack/);
-  await killAll(machines);
-  newest.start('--force-new-cluster');
+  const advice = await newest.expectLog(/changes nothing|moves the files/);
+  assert.match(advice, /has writes that the others lack/);
+  await followChoice(newest, advice, 'continues with that directory');
   assert.equal(await newest.get('key'), 'real');
 }
 

@@ -2,7 +2,16 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandOf, run, type ServerKind, toolProgram, waitUntil } from '@quorate/harness';
-import { codesOf, type Finding, findingIn, moveAside, runPrinted, startAsAdded, stepOf } from './doctor-advice.ts';
+import {
+  codesOf,
+  type Finding,
+  findingIn,
+  moveAside,
+  recoverAsPrinted,
+  runPrinted,
+  startAsAdded,
+  stepOf,
+} from './doctor-advice.ts';
 import { damageValues } from './doctor-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
@@ -185,6 +194,7 @@ const droppedWrites: Scenario = {
     const machines = await startEtcd(site, 'etcd34');
     const [first, second, third] = machines;
     await swap(third, machines);
+    const thirdId = await idOf(third);
     for (const words of ['user add root:secret', 'user grant-role root root', 'role add app'])
       await ctl(first, ...words.split(' '));
     // etcd before 3.4.25 accepts this range, and Quorate refuses the entry.
@@ -199,14 +209,14 @@ const droppedWrites: Scenario = {
     assert.deepEqual(finding.steps[0]?.details, ['"acknowledged": missing at m1 and m2']);
     for (const command of stepOf(finding, /the data of each side/).commands)
       await runPrinted(site, command.replace('--user=root', root));
+    const file = join(site.directory, `member-${thirdId}.db`);
     await killAll(machines);
-    for (const machine of machines) moveAside(machine);
-    const restore = stepOf(finding, /restores one side/).commands.find((one) => one.includes('--name=m3'));
-    await runPrinted(site, String(restore).replace('<its data directory>', third.dataDir));
-    third.start();
+    await recoverAsPrinted(third, stepOf(finding, /saved file/), file);
+    await ctl(third, root, 'get', 'acknowledged');
+    const follow = stepOf(finding, /that run Quorate/);
     for (const machine of [first, second]) {
       machine.kind = third.kind;
-      startAsAdded(machine, await ctl(third, root, 'member', 'add', machine.name, `--peer-urls=${machine.peerUrl}`));
+      await recoverAsPrinted(machine, follow, third.peerUrl, root);
       assert.match(await ctl(machine, root, 'get', 'acknowledged'), /value/);
     }
     const repaired = await examine(first, root, '--move');

@@ -61,7 +61,8 @@ async function joinWrongCluster(site: Site): Promise<void> {
   const advice = await expectRefusal(staging, /another --initial-cluster-token/);
   assert.equal((await ctl(first, 'member', 'list')).trim().split('\n').length, 3);
   staging.flags = [...site.autopilotFlags, '--initial-cluster-token=production'];
-  await followAdvice(staging, advice);
+  await staging.stop();
+  staging.start(/`(--join=.+?)`/.exec(advice)?.[1] ?? assert.fail(advice));
   await whenWhole([...machines, staging]);
 }
 
@@ -84,9 +85,7 @@ async function rejoinAfterForce(site: Site): Promise<void> {
   const [first, second, third] = machines;
   await second.put('key', 'value');
   await Promise.all([first.kill(), third.kill()]);
-  assert.match(await second.expectLog(/waits for a majority/), /once with --force-new-cluster/);
-  await second.stop();
-  second.start('--force-new-cluster');
+  await followAdvice(second, await second.expectLog(/waits for a majority/));
   await second.put('key', 'later');
   for (const machine of [first, third]) {
     machine.start();
@@ -102,11 +101,11 @@ async function waitDuringForce(site: Site): Promise<void> {
   await second.put('key', 'value');
   await third.kill();
   await replaceMachine(first, first.flags);
-  await expectRefusal(first, /once with --force-new-cluster/);
+  const advice = await expectRefusal(first, /If a majority is lost/);
   await killAll([first, second]);
   first.start();
   await expectRefusal(first, /has belonged to a cluster/);
-  second.start('--force-new-cluster');
+  await followAdvice(second, advice);
   assert.equal(await first.get('key'), 'value');
 }
 
@@ -140,5 +139,5 @@ export const strangerScenarios: readonly Scenario[] = [
   },
   { name: 'the advice after a lost majority brings a grown cluster back', run: rejoinAfterForce },
   { name: 'the advice after a refused --force-new-cluster lets the member join again', run: rejoinAfterRefusedForce },
-  { name: 'a wiped first member founds no cluster while the operator forces the last one', run: waitDuringForce },
+  { name: 'a wiped first member founds no cluster while the operator recovers the last one', run: waitDuringForce },
 ];

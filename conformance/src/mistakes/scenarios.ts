@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
-import { type Child, type RunningServer, type ServerKind, waitUntil } from '@quorate/harness';
+import { type Child, type RunningServer, run, type ServerKind, serverProgram, waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { countKeys, flagsOf, putKeys, runTool, startTool, TIMEOUT_MS } from './support.ts';
@@ -34,6 +34,18 @@ async function expectFailure(member: ClusterMember, pattern: RegExp): Promise<st
   return child.stderr;
 }
 
+/** Runs `quorate recover` with the flags of the last start of the member. */
+async function recover(member: ClusterMember, exit: number, ...flags: string[]): Promise<string> {
+  const program = serverProgram('quorate');
+  assert.ok(program.found);
+  const words = (member.server as RunningServer).child.process.spawnargs;
+  const usual = words.slice(words.indexOf(`--data-dir=${member.dataDir}`));
+  const args = [...program.args, 'recover', '--yes', ...flags, ...usual];
+  const result = await run(program.command, args, { timeoutMs: TIMEOUT_MS });
+  assert.equal(result.exit, exit, result.stdout + result.stderr);
+  return result.stdout;
+}
+
 const losses: Record<string, (directory: string) => void> = {
   'directory is deleted': (directory) => rmSync(directory, { recursive: true, maxRetries: 3 }),
   'directory is replaced by a copy': (directory) => {
@@ -62,7 +74,7 @@ async function forceAfterKill(cluster: Cluster): Promise<void> {
 }
 
 /** Damages the files of the only member, and runs the command that the refusal names. */
-async function followAdvice(cluster: Cluster, damage: (directory: string) => void): Promise<void> {
+async function followAdvice(cluster: Cluster, damage: (directory: string) => void, needsBackup = false): Promise<void> {
   const [member] = cluster.members as Members;
   const { dataDir, endpoint } = member;
   await putKeys(member, 'key', 30, 1000);
@@ -70,13 +82,10 @@ async function followAdvice(cluster: Cluster, damage: (directory: string) => voi
   await member.stop();
   damage(dataDir);
   member.start();
-  const log = await expectFailure(member, /quorate ctl member add node1/);
-  const command = /`quorate utl (.+?)`/.exec(log)?.[1] as string;
-  await runTool(
-    'etcdutl',
-    ...command.replace('BACKUP', `${dataDir}.db`).replace('NEW_DIRECTORY', `${dataDir}.new`).split(' '),
-  );
-  restart(member, `--data-dir=${dataDir}.new`);
+  await expectFailure(member, /`quorate recover`/);
+  if (needsBackup) assert.match(await recover(member, 1), /add --keep=FILE/);
+  await recover(member, 0, ...(needsBackup ? [`--keep=${dataDir}.db`] : []));
+  member.start();
   assert.equal(await countKeys(member, 'key'), 30);
 }
 
@@ -121,8 +130,27 @@ async function wipeFollower(cluster: Cluster): Promise<void> {
   await wiped.kill();
   wiped.removeData();
   wiped.start();
-  await expectFailure(wiped, /start with --initial-cluster-state=existing/);
+  await expectFailure(wiped, /has run before.*`quorate recover`/);
+}
+
+async function startAsExisting(cluster: Cluster): Promise<void> {
+  const [wiped] = cluster.members as Members;
+  await wipeFollower(cluster);
   restart(wiped, '--initial-cluster-state=existing');
+  assert.equal(await countKeys(wiped, 'key'), 20);
+}
+
+/** The other member has no majority alone, so the command sends the operator there first. */
+async function recoverOneOfTwo(cluster: Cluster): Promise<void> {
+  const [wiped, other] = cluster.members as Members;
+  await wipeFollower(cluster);
+  assert.match(await recover(wiped, 1), /recover that member first, and then add --keep=PEER-URL/);
+  await other.kill();
+  await recover(other, 0);
+  other.start();
+  assert.equal(await countKeys(other, 'key'), 20);
+  await recover(wiped, 0, `--keep=${other.peerUrl}`);
+  wiped.start();
   assert.equal(await countKeys(wiped, 'key'), 20);
 }
 
@@ -137,10 +165,13 @@ async function startOldImage(cluster: Cluster): Promise<void> {
   member.removeData();
   renameSync(`${member.dataDir}.image`, member.dataDir);
   member.start();
-  await expectFailure(member, new RegExp(`tocommit.*quorate ctl member remove ${BigInt(member.id).toString(16)}`));
+  await expectFailure(member, /tocommit.*`quorate recover`/);
   member.start();
   await expectFailure(member, /an earlier start has found that the log is too short/);
-  await cluster.replace(member);
+  // etcd has no instance id that proves a common history, so the command asks for a choice.
+  const choices = leader.kind === 'quorate' ? '' : await recover(member, 1);
+  await recover(member, 0, ...(choices.match(/--keep=\S+(?= joins that cluster)/) ?? []));
+  member.start();
   assert.equal(await countKeys(member, 'key'), 20);
 }
 
@@ -211,7 +242,7 @@ export function singleScenarios(kind: ServerKind): Scenario[] {
       followAdvice(cluster, cutLog),
     ),
     scenario('the refusal of a missing database names a command that works', (cluster) =>
-      followAdvice(cluster, (directory) => rmSync(`${directory}/member/snap/db`)),
+      followAdvice(cluster, (directory) => rmSync(`${directory}/member/snap/db`), true),
     ),
     scenario('a second save to one file is refused', saveTwice),
     scenario('a wiped founder stays out of the cluster that it has forgotten', wipeFounder),
@@ -230,8 +261,9 @@ export function clusterScenarios(kind: ServerKind, others: ServerKind): Scenario
         wipeBesideLaggingMember(cluster, state),
       ),
     ),
-    scenario('a wiped follower gets its data back', wipeFollower),
-    scenario('a wiped member of two gets its data back', wipeFollower, [kind, others]),
+    scenario('a wiped follower gets its data back', startAsExisting),
+    scenario('a wiped member of two gets its data back', startAsExisting, [kind, others]),
+    scenario('the advice for a wiped member of two brings it back', recoverOneOfTwo, [kind, others]),
     scenario('a restored member stays out of the old cluster', restoreOneMember),
     scenario('a member from an old image stays stopped until it is replaced', startOldImage),
   ];
