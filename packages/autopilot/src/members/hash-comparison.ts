@@ -90,29 +90,30 @@ export class HashComparison {
     this.dueMs = clock.nowMs() + pauseMs;
   }
 
-  /**
-   * @throws CodedError member/inconsistent if a majority has other keys twice; its data is `ahead` if this member has
-   * more revisions
-   */
+  /** @throws CodedError member/inconsistent if a majority has other keys twice */
   async check(): Promise<Verdict> {
     const { clock, log } = this.deps;
-    let { verdict, details } = await this.compare();
+    let { verdict, details, isAhead } = await this.compare();
     if (verdict === 'outvoted') {
       await delay(clock, this.options.electionMs / 10);
-      ({ verdict, details } = await this.compare());
+      ({ verdict, details, isAhead } = await this.compare());
     }
     if (verdict === 'outvoted')
       throw new CodedError(
         'member/inconsistent',
         `the keys of this member differ from those of a majority: ${details}`,
-        { damage: { kind: details.includes('fewer revisions' satisfies Finding) ? 'ahead' : 'different' } },
+        { damage: { kind: isAhead === true ? 'ahead' : 'different' } },
       );
     const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
     if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { details, majority });
     return verdict;
   }
 
-  private async compare(): Promise<{ readonly verdict: Verdict; readonly details: string }> {
+  private async compare(): Promise<{
+    readonly verdict: Verdict;
+    readonly details: string;
+    readonly isAhead?: boolean;
+  }> {
     const { member, log } = this.deps;
     if (!(await member.catchUp())) return { verdict: 'unknown', details: '' };
     const { voters, version } = member.cluster;
@@ -138,7 +139,11 @@ export class HashComparison {
       findings[i] === 'same' || findings[i] === 'unknown' ? [] : `${memberIdText(id)} has ${findings[i]}`,
     );
     const at = details.length === 0 ? '' : `at revision ${currentRevision}, `;
-    return { verdict: judgeHashes(findings), details: at + details.join(', ') };
+    return {
+      verdict: judgeHashes(findings),
+      details: at + details.join(', '),
+      isAhead: findings.includes('fewer revisions'),
+    };
   }
 
   private pass(): void {

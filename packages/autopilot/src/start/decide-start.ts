@@ -160,7 +160,7 @@ const conditions = { empty: 'has no data', damaged: 'has damaged data', starting
 function conditionOf(peer: Peer): string {
   if (peer.kind === 'member') return peer.status === undefined ? 'runs' : `runs at entry ${peer.status.appliedIndex}`;
   if (peer.kind !== 'silent') return conditions[peer.kind];
-  return peer.problem.includes('status 404') ? 'is no peer URL' : `does not respond (${peer.problem})`;
+  return peer.httpStatus === 404 ? 'is no peer URL' : `does not respond (${peer.problem})`;
 }
 
 const describe = (peers: readonly Peer[]): string => peers.map((peer) => `; ${peer.url} ${conditionOf(peer)}`).join('');

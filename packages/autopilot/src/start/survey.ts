@@ -1,4 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
+import type { CodedError } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Instance, instanceFromText } from '@quorate/storage';
 import type { AutopilotClient, MemberStatus, WaitingStatus } from '../protocol.ts';
@@ -18,7 +19,7 @@ export interface MemberPeer {
 export type Peer =
   | MemberPeer
   | (WaitingStatus & { readonly url: string })
-  | { readonly kind: 'silent'; readonly url: string; readonly problem: string };
+  | { readonly kind: 'silent'; readonly url: string; readonly problem: string; readonly httpStatus?: unknown };
 
 export const runningOf = (peers: readonly Peer[]): MemberPeer[] => peers.filter((peer) => peer.kind === 'member');
 
@@ -50,6 +51,6 @@ async function ask({ peerClient, client, timeoutMs }: SurveyDeps, url: string): 
     const { clusterId, members, instance = '' } = await peerClient.members(url, timeoutMs);
     return { kind: 'member', url, status, clusterId, members, instance: instanceFromText(instance) };
   } catch (error) {
-    return { kind: 'silent', url, problem: (error as Error).message };
+    return { kind: 'silent', url, problem: (error as Error).message, httpStatus: (error as CodedError).data };
   }
 }

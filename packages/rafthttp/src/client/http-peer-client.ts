@@ -189,7 +189,8 @@ function post(url: string, path: string, headers: PeerRequest['headers'], body: 
 }
 
 function checkStatus(reply: PeerResponse): PeerResponse {
-  if (reply.status !== 200) throw badResponse(`status ${reply.status}: ${errorText(reply.body)}`);
+  if (reply.status !== 200)
+    throw new CodedError('peer/bad-answer', `status ${reply.status}: ${errorText(reply.body)}`, { data: reply.status });
   return reply;
 }
 
