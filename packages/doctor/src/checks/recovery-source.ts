@@ -48,9 +48,8 @@ export function compareMembers(context: Context): Comparison {
   ];
   const [metrics] = view.responders.flatMap(({ now }) => metricsOf(now) ?? []);
   const program = metrics && (metrics.isQuorate ? 'quorate' : 'etcd');
-  // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the
-  // committed part.
-  const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
+  // Only the log shows the last acknowledged writes, and `quorate recover` keeps all of it.
+  const isByLog = all.every(({ directory }) => directory !== undefined);
   const doubtOf = (one: Candidate) => Number(!isDiskKnown(one) && hasSlowDisk(context, one.id));
   const byData = (a: Candidate, b: Candidate) =>
     isByLog ? byLog(a, b) || byCommit(a, b) : doubtOf(a) - doubtOf(b) || byCommit(a, b) || byLog(a, b);

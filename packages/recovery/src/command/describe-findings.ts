@@ -1,6 +1,15 @@
 import { memberIdText } from '@quorate/state-machine';
 import { describeInstance } from '@quorate/storage';
-import { type Copy, damageOf, type Findings, nameAt, type OtherMember, withData } from './findings.ts';
+import {
+  type Copy,
+  damageOf,
+  type Findings,
+  isAlive,
+  isSameCluster,
+  nameAt,
+  type OtherMember,
+  withData,
+} from './findings.ts';
 
 type Row = readonly [name: string, value: string];
 
@@ -69,9 +78,14 @@ function describeOther({ others }: Findings, other: OtherMember): string {
   const { url } = other;
   if (other.kind !== 'running') return `${url} ${other.problem}`;
   if (!withData(others).includes(other)) return `${url} runs without data`;
-  const { hasMajority, revision, last, instance, objection } = other;
+  const { hasMajority, revision, last, instance } = other;
+  const group = withData(others).filter((one) => isSameCluster(one, other));
+  // Only the member that has formed a cluster from its files can prove whose history the cluster continues.
+  const isProven =
+    instance?.id !== undefined && group.some((one) => one.instance?.origin === 'forced' && one.objection === undefined);
+  const objection = isProven ? undefined : other.objection;
   const facts = [
-    `${url} runs ${hasMajority ? 'with' : 'without'} a majority`,
+    hasMajority ? `${url} runs with a majority` : `${url} runs${isAlive(group) ? '' : ' without a majority'}`,
     ...(revision === undefined ? [] : [`revision ${revision}`]),
     ...(last === undefined ? [] : [`entry ${last.index} of term ${last.term}`]),
     ...(instance?.id === undefined ? [] : [`instance ${instance.id}`]),

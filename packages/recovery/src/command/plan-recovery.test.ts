@@ -5,6 +5,7 @@ import { CodedError } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
 import type { DatabaseOverview } from '../directory/database-overview.ts';
 import type { Contents } from '../directory/read-contents.ts';
+import { describeFindings } from './describe-findings.ts';
 import type { Copy, Findings, OtherMember, RunningMember } from './findings.ts';
 import { planRecovery } from './plan-recovery.ts';
 
@@ -52,10 +53,14 @@ const damaged = copy({
   members: [],
 });
 
-function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {
+function findingsOf(own: Copy, others: readonly OtherMember[]): Findings {
   const ownUrls = [urlOf(1)];
   const flags = { name: 'm1', ownUrls, advertisedUrls: ownUrls, names: new Map(), learnersMax: 1, replaces: false };
-  const verdict = planRecovery({ ...flags, own, others, compared: [], earlierCopies: [], choice: undefined, ...more });
+  return { ...flags, own, others, compared: [], earlierCopies: [], choice: undefined };
+}
+
+function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {
+  const verdict = planRecovery({ ...findingsOf(own, others), ...more });
   const text = verdict.kind === 'plan' ? [verdict.summary, ...verdict.losses].join('\n') : verdict.reason;
   return { ...verdict, text: `${verdict.kind}: ${text}` };
 }
@@ -91,6 +96,23 @@ test('a learner stays a learner, and a voter joins as a voter only where the oth
   assert.deepEqual(replacementIn(member(1, { isLearner: true }), member(2)), [true, false]);
   assert.deepEqual(replacementIn(member(1), member(2), member(3), learner), [false, false]);
   assert.equal(replacementIn(member(2), learner), 'refused');
+});
+
+test('a learner waits while a voter that joins has the only seat for a learner', () => {
+  const own = copy({ members: [member(1, { isLearner: true }), member(2)] });
+  const members = [member(2), member(3), member(4, { isLearner: true })];
+  const verdict = plan(own, [running(2, { hasMajority: true, members })]);
+  assert.match(verdict.text, /^refused: The cluster has no room for another learner/);
+  assert.equal(verdict.kind === 'refused' && verdict.mayPass, true);
+});
+
+test('the report calls neither a cluster of etcd 3.4 a minority, nor the members of one cluster two histories', () => {
+  const report = (...others: RunningMember[]) => describeFindings(findingsOf(copy(), others), 0).join('\n');
+  assert.match(report(running(2), running(3)), /without a majority/);
+  assert.doesNotMatch(report(running(2), running(3), running(4)), /without a majority/);
+  const joined = running(3, { instance: { origin: 'forced', id: 'b' }, objection: 'another instance' });
+  assert.doesNotMatch(report(running(2, { instance: { origin: 'forced', id: 'b' } }), joined), /another instance/);
+  assert.match(report(running(2, { instance: { origin: 'forced', id: 'c' } }), joined), /another instance/);
 });
 
 test('files give way to another history only by choice, and the plan says if that history has no keys', () => {

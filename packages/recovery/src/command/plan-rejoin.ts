@@ -49,14 +49,14 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
     return { ...base, summary: `${joining}. The autopilot does that at the next start` };
   const added = former === undefined || isStarted(former) ? undefined : former;
   const learners = rest.filter(({ isLearner }) => isLearner);
-  const hasRoom = learners.length < learnersMax;
+  const hasRoom = learners.length < learnersMax || former?.isLearner === true;
   // A new voter counts for the majority before it runs.
-  if (added === undefined && !hasRoom && rest.length - learners.length < 2) {
+  if (added === undefined && !hasRoom && (wasLearner || rest.length - learners.length < 2)) {
     const names = listed(learners.map(nameOfMember));
     const reason = `The cluster has no room for another learner. Start ${names}, and repeat the command when that is a voter.`;
     return refused(reason, true);
   }
-  const isLearner = added?.isLearner ?? (hasRoom || wasLearner);
+  const isLearner = added?.isLearner ?? hasRoom;
   // A learner that has never started may be the seat from an interrupted recovery.
   const promotes = isLearner && (added === undefined ? !wasLearner : ownerOf(own)?.isLearner !== true);
   const removed = added === undefined ? former : undefined;
