@@ -17,3 +17,11 @@ test('a JSON text may have only the given number of values', () => {
   assert.ok(parseJson('{"a":[1,2,{}]}', 0, 5));
   assert.throws(() => parseJson('{"a":[1,2,{}]}', 0, 4), /more than 4 values/);
 });
+
+test('the fields in an unknown group count, and cannot hide the fields after the group', () => {
+  const [open, close, compare] = [0x7b, 0x7c, 0x0a];
+  const nested = Uint8Array.from([...Array(20).fill(open), ...Array(20).fill(close)]);
+  assert.deepEqual([hasTooManyFields(TxnRequest, nested, 40), hasTooManyFields(TxnRequest, nested, 39)], [false, true]);
+  const afterMalformed = Uint8Array.from([open, compare, 1, 0xff, close, ...Array(40).fill([compare, 0]).flat()]);
+  assert.equal(hasTooManyFields(TxnRequest, afterMalformed, 39), true);
+});

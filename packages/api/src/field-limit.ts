@@ -9,9 +9,9 @@ const levelsPerWeight = 32;
 const depthMax = 1100;
 
 /**
- * Returns whether an encoded message has more than `fieldsMax` fields, including those of its sub-messages. It
- * allocates nothing, whereas a decoder needs about a hundred bytes for each field of two bytes. A malformed message
- * counts up to its first error.
+ * Returns whether an encoded message has more than `fieldsMax` fields, including those of its sub-messages and
+ * groups. It allocates nothing, whereas a decoder needs about a hundred bytes for each field of two bytes. A malformed
+ * message counts up to its first error.
  */
 export function hasTooManyFields(
   codec: Pick<AnyMessageCodec, 'fields'>,
@@ -20,11 +20,17 @@ export function hasTooManyFields(
 ): boolean {
   let left = fieldsMax;
   const count = ({ fields }: Pick<AnyMessageCodec, 'fields'>, start: number, end: number, depth: number): void => {
-    for (let position = start; position < end && left >= 0; ) {
+    for (let position = start, groups = 0; position < end && left >= 0; ) {
       const tag = readTag(bytes, position, end);
-      position = skipField(bytes, cursor.position, end, tag);
+      const type = tag & 7;
       left -= 1 + Math.floor(depth / levelsPerWeight);
-      if ((tag & 7) !== WireType.bytes) continue;
+      if (type === WireType.groupStart || type === WireType.groupEnd) {
+        groups += type === WireType.groupStart ? 1 : -1;
+        position = cursor.position;
+        continue;
+      }
+      position = skipField(bytes, cursor.position, end, tag);
+      if (type !== WireType.bytes || groups > 0) continue;
       // skipField has stored the start of the content in the cursor.
       const content = cursor.position;
       const field = fields.find(({ number }) => number === tag >>> 3);

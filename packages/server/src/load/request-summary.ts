@@ -44,6 +44,8 @@ export class RequestSummary {
         this.end = this.start + length;
         return true;
       }
+      // A group can hold any number of fields.
+      if ((tag & 7) === WireType.groupStart && message.length > lightBytesMax) break;
       position = skipField(message, cursor.position, end, tag);
     }
     this.end = this.start;

@@ -36,8 +36,10 @@ export function registerHealth(server: GrpcServer, member: MemberContext, status
       isWatching = true;
       const request = decodeRequest(call, healthpb.HealthCheckRequest, bytes);
       if (request === undefined) return;
+      // The stream must not keep the name, which may be long.
+      const isKnown = knownServices.has(request.service);
       const sendStatus = () => {
-        const message = knownServices.has(request.service) ? current() : { status: servingStatus.serviceUnknown };
+        const message = isKnown ? current() : { status: servingStatus.serviceUnknown };
         writeMessage(call, healthpb.HealthCheckResponse, healthpb.HealthCheckResponse.create(message));
       };
       sendStatus();

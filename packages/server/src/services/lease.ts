@@ -1,5 +1,5 @@
 import { canonicalEncoding, type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { messageOf, nextUint64, type Random } from '@quorate/base';
+import { messageOf, nextUint64, type Random, type Steps } from '@quorate/base';
 import {
   type ApplyResult,
   type Identity,
@@ -14,6 +14,7 @@ import type { Recheck } from './access.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { KeepAliveStream } from './keep-alive.ts';
 import type { LeaderLeases } from './leader-leases.ts';
+import { finishResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall, refuseStream } from './preconditions.ts';
 import { grantAttributes, leaseAttributes } from './request-spans.ts';
@@ -95,8 +96,21 @@ class RevokeOutcome extends CallOutcome<UnaryCall, MemberContext> {
   }
 }
 
-/** A list of leases reveals which keys exist, so the caller needs the permission to read those keys. */
+/** The cost of a list grows with the number of leases, so many calls must not run in one turn. */
 function serveLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
+  const steps = (function* (): Steps<void> {
+    replyLeases(call, member, source);
+    yield;
+  })();
+  member.access.asUser(call, () => {
+    finishResponse(call, member.slices, steps, { bytes: 0 }).catch((error: unknown) =>
+      call.fail(GrpcStatus.Unknown, messageOf(error)),
+    );
+  });
+}
+
+/** A list of leases reveals which keys exist, so the caller needs the permission to read those keys. */
+function replyLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
   const { access } = member;
   let ids: readonly bigint[] | undefined;
   const check = (identity: Identity) => {
