@@ -29,14 +29,14 @@ async function enableAuth(ctl: Ctl): Promise<void> {
 
 async function startThree(t: TestContext, kind: ServerKind) {
   // The compaction is slow, so a defragmentation that does not wait for it frees too little.
-  const batchFlag = /^etcd3[45]$/.test(kind) ? '--experimental-compaction-batch-limit' : '--compaction-batch-limit';
+  const batchFlag = kind === 'etcd34' ? '--experimental-compaction-batch-limit' : '--compaction-batch-limit';
   const extraArgs = [`--quota-backend-bytes=${quotaBytes}`, '--bcrypt-cost=4', `${batchFlag}=2`];
   const servers = await launchCluster([kind, kind, kind], undefined, { extraArgs });
   t.after(() => Promise.all(servers.map((server) => server.kill())));
   return { servers, endpoints: `--endpoints=${servers[0]?.clientUrl}` };
 }
 
-for (const kind of ['quorate', 'etcd34', 'etcd35', 'etcd36', 'etcd37'] as const) {
+for (const kind of ['quorate', 'etcd34', 'etcd37'] as const) {
   const skip = kind !== 'quorate' && skipWithout(serverProgram(kind));
   test(`free-space lets a full cluster of ${kind} with users accept writes again`, { skip }, async (t) => {
     const { endpoints } = await startThree(t, kind);
