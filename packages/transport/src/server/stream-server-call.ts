@@ -193,6 +193,8 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
         if (!reader.compressed || this.connection.decompressTurns.hasTime)
           this.deliver(reader.message, reader.compressed);
         else this.deliverInTurn(copyBytes(reader.message));
+        // An open stream must not keep its last message.
+        reader.release();
       } else {
         const problem = prefixProblem(result, reader.length, this.connection.limits.messageBytesMax);
         this.abandon(problem.code, problem.message);
