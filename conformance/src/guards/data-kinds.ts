@@ -94,6 +94,11 @@ const builders: Readonly<Record<string, RequestKind['build']>> = {
     count: 320,
     connections: 32,
   }),
+  'unread ranges with long requests': (random) => {
+    const rangeEnd = join(rangeOf(SMALL_VALUES).key, repeatTo(Buffer.of(0xff), WRITE_BYTES));
+    const request = grpc(random.pick([Range, RangeStream]), { ...rangeOf(SMALL_VALUES), rangeEnd });
+    return { ...request, isUnread: true, count: 512, connections: 8 };
+  },
   'unread ranges in JSON': (random) => ({
     ...json(Range, { ...rangeOf(LARGE_VALUES), limit: 32 }, random),
     isUnread: true,

@@ -237,6 +237,21 @@ test('a slow handler pauses the body', async () => {
   assert.deepEqual([exchange.bodyPaused, setup.watchRequests.length], [false, 20]);
 });
 
+test('a body with many empty requests takes many turns, and waits for a slow handler', async () => {
+  const setup = start();
+  const exchange = open(setup, 'POST', '/v3/watch');
+  await waitForCalls();
+  exchange.feed('{}'.repeat(20_000));
+  await waitForCalls();
+  assert.ok(setup.watchRequests.length > 0 && setup.watchRequests.length < 2000, `${setup.watchRequests.length}`);
+  setup.watches[0]?.pause();
+  for (let turn = 0; turn < 200; turn++) await nextTurn();
+  assert.equal(exchange.bodyPaused, true);
+  setup.watches[0]?.resume();
+  while (setup.watchRequests.length < 20_000) await nextTurn();
+  assert.equal(exchange.bodyPaused, false);
+});
+
 test('bodies and responses count against the budget of the connection, and wait while it is used up', async () => {
   const setup = start();
   const exchange = new FakeExchange('POST', '/v3/kv/range');

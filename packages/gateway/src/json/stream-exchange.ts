@@ -6,8 +6,9 @@ import { ResponseLines } from './response-lines.ts';
 import { readRequest } from './unary-exchange.ts';
 import { ValueSplitter } from './value-splitter.ts';
 
-/** A frame of a WebSocket can have a hundred thousand requests. */
+/** A frame of a WebSocket can have millions of requests. */
 const bytesPerTurn = 64 * 1024;
+const requestsPerTurn = 256;
 
 /** Serves a method with a stream of responses. Each message is sent immediately as one line. */
 export function serveStream(call: GatewayCall, request: HttpRequest, response: HttpResponse): void {
@@ -66,6 +67,7 @@ function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream,
   let isBodyOver = false;
   let state: 'idle' | 'reading' | 'ended' = 'idle';
   let isPaused = false;
+  let requests = 0;
   const pauseFor = <Result>(promise: Promise<Result>) => {
     if (!isPaused) body.pause();
     isPaused = true;
@@ -77,6 +79,7 @@ function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream,
         if (start > 0) await pauseFor(call.slices.next());
         const { values, isInvalid } = splitter.push(chunk.subarray(start, start + bytesPerTurn));
         for (const value of values) {
+          if (++requests % requestsPerTurn === 0) await pauseFor(call.slices.next());
           const parsing = parseRequest(call, value);
           const parsed = parsing instanceof Promise ? await pauseFor(parsing) : parsing;
           if (parsed instanceof GrpcStatusError) return finish();

@@ -74,7 +74,7 @@ const readPut: RequestReader = (summary, message) => {
 };
 
 const readRange: RequestReader = (summary, message) => {
-  summary.isLight = !summary.select(message, 0, message.length, 2);
+  summary.isLight = message.length <= lightBytesMax && !summary.select(message, 0, message.length, 2);
   summary.select(message, 0, message.length, 1);
 };
 

@@ -19,7 +19,7 @@ import type { MemberContext } from './member-context.ts';
 import { refuseCall, refuseStream } from './preconditions.ts';
 import { grantAttributes, leaseAttributes } from './request-spans.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, replyMessage } from './responses.ts';
+import { decodeRequest, failCall, replyChunks, replyMessage } from './responses.ts';
 
 /** The dependencies of the lease service, besides the member. */
 export interface LeaseSource {
@@ -33,6 +33,9 @@ export interface LeaseSource {
 }
 
 const methods = services.Lease.methods;
+const leasesPerStep = 512;
+/** The memory for one lease in a list: its place in the array of ids, and its encoding. */
+const listedLeaseBytes = 20;
 
 /** Serves etcdserverpb.Lease. Only the leader can renew leases and report their remaining TTL. */
 export function registerLease(server: GrpcServer, member: MemberContext, source: LeaseSource): void {
@@ -96,34 +99,37 @@ class RevokeOutcome extends CallOutcome<UnaryCall, MemberContext> {
   }
 }
 
-/** The cost of a list grows with the number of leases, so many calls must not run in one turn. */
 function serveLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
-  const steps = (function* (): Steps<void> {
-    replyLeases(call, member, source);
-    yield;
-  })();
   member.access.asUser(call, () => {
-    finishResponse(call, member.slices, steps, { bytes: 0 }).catch((error: unknown) =>
+    const size = { bytes: 0 };
+    finishResponse(call, member.slices, replyLeases(call, member, source, size), size).catch((error: unknown) =>
       call.fail(GrpcStatus.Unknown, messageOf(error)),
     );
   });
 }
 
 /** A list of leases reveals which keys exist, so the caller needs the permission to read those keys. */
-function replyLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
+function* replyLeases(
+  call: UnaryCall,
+  member: MemberContext,
+  source: LeaseSource,
+  size: { bytes: number },
+): Steps<void> {
   const { access } = member;
-  let ids: readonly bigint[] | undefined;
-  const check = (identity: Identity) => {
-    const error = access.checkUser(identity);
-    if (error !== undefined) return error;
-    ids = source.expiry.list();
-    return access.permissions.checkKeysOfLeases(identity, ids);
-  };
-  access.admit(call, check, () => {
-    const leases = (ids ?? source.expiry.list()).map((id) => etcdserverpb.LeaseStatus.create({ id }));
-    const response = etcdserverpb.LeaseLeasesResponse.create({ header: makeHeader(member), leases });
-    replyMessage(call, etcdserverpb.LeaseLeasesResponse, response);
-  });
+  const { LeaseLeasesResponse, LeaseStatus } = etcdserverpb;
+  const chunks = [LeaseLeasesResponse.encode({ header: makeHeader(member), leases: [] })];
+  const ids = source.expiry.list();
+  size.bytes = ids.length * listedLeaseBytes;
+  for (let start = 0; start < ids.length; start += leasesPerStep) {
+    const some = ids.slice(start, start + leasesPerStep);
+    const error = access.authorize(call, (identity) => access.permissions.checkKeysOfLeases(identity, some));
+    if (error !== undefined) return failCall(call, error);
+    chunks.push(
+      LeaseLeasesResponse.encode({ header: undefined, leases: some.map((id) => LeaseStatus.create({ id })) }),
+    );
+    yield;
+  }
+  replyChunks(call, chunks);
 }
 
 function serveTimeToLive(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: LeaseSource): void {

@@ -17,7 +17,7 @@ import type { MemberContext } from './member-context.ts';
 import { refuseCall } from './preconditions.ts';
 import { EncodedKeyValues, replyEncoded, replyGet, replyShortRange } from './range-response.ts';
 import { rangeAttributes, streamedRangeAttributes } from './request-spans.ts';
-import { decodeRequest, failCall, writeMessage } from './responses.ts';
+import { decodeRequest, failCall, shortRequestBytes, writeMessage } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of range requests, besides the member. */
@@ -158,9 +158,12 @@ function serveRangeStream(call: StreamCall, bytes: Uint8Array, member: MemberCon
     return;
   }
   member.spans?.begin(call, 'range_streaming', request, streamedRangeAttributes);
+  const heldBytes = bytes.length > shortRequestBytes ? bytes.length : 0;
   const stream = () => {
     admitRange(call, request, member, (recheck) => {
-      streamRange(call, request, source, member, recheck).catch((error: unknown) => failRange(call, member, error));
+      streamRange(call, request, heldBytes, source, member, recheck).catch((error: unknown) =>
+        failRange(call, member, error),
+      );
     });
   };
   if (request.serializable) stream();
@@ -175,10 +178,12 @@ const keysPerSlice = 1024;
 /**
  * Sends the range in chunks, divided as in etcd. Only the last chunk has a header, count and more; it may have
  * key-values too. So one key more than a chunk needs must be read before the chunk is sent.
+ * @param heldBytes the size of a long request, which stays in memory until the client has read the range
  */
 async function streamRange(
   call: StreamCall,
   request: etcdserverpb.RangeRequest,
+  heldBytes: number,
   source: RangeSource,
   member: MemberContext,
   recheck: Recheck | undefined,
@@ -195,7 +200,7 @@ async function streamRange(
   const chunkBytesMax = Math.min(16 * source.requestBytesMax, member.memory.responseBytes / 8);
   for (let done = false; ; ) {
     while (!done && pending.length <= chunkKeys && (pending.length < 2 || pendingBytes < chunkBytesMax)) {
-      call.budget?.reserve(call.queuedBytes + pendingBytes + reader.sortedBytes);
+      call.budget?.reserve(heldBytes + call.queuedBytes + pendingBytes + reader.sortedBytes);
       await whenCapacity(call.budget);
       const keys = reader.isPreparing ? keysPerSlice : Math.min(keysPerSlice, chunkKeys + 1 - pending.length);
       done = await member.slices.run(() => metered(call, () => reader.step(keys)));
@@ -225,7 +230,7 @@ async function streamRange(
     pendingBytes -= size;
     if (size < source.requestBytesMax / 2) chunkKeys *= 2;
     else if (size > source.requestBytesMax * 2) chunkKeys = Math.max(1, chunkKeys >> 1);
-    const isOpen = await sendChunk(call, { header: undefined, kvs, more: false, count: 0 }, member);
+    const isOpen = await sendChunk(call, { header: undefined, kvs, more: false, count: 0 }, heldBytes, member);
     if (!isOpen) {
       reader.close();
       return;
@@ -237,26 +242,27 @@ async function streamRange(
     return;
   }
   const { more, count, revision } = reader.result;
-  const isOpen = await sendChunk(call, { header: source.header.encode(revision), kvs: pending, more, count }, member);
-  if (isOpen) call.end();
+  const last = { header: source.header.encode(revision), kvs: pending, more, count };
+  if (await sendChunk(call, last, heldBytes, member)) call.end();
 }
 
 /** Sends a chunk and waits until the stream accepts the next one. Returns false when the call was cancelled. */
 async function sendChunk(
   call: StreamCall,
   chunk: etcdserverpb.RangeResponseRaw,
+  heldBytes: number,
   member: MemberContext,
 ): Promise<boolean> {
   const canWrite = metered(call, () => {
     const rangeResponse = etcdserverpb.RangeResponseRaw.encode(chunk);
     return writeMessage(call, etcdserverpb.RangeStreamResponseRaw, { rangeResponse });
   });
-  call.budget?.reserve(call.queuedBytes);
+  call.budget?.reserve(heldBytes + call.queuedBytes);
   await new Promise<void>((resolve) => {
     call.onCancel(resolve);
     if (canWrite) member.clock.defer(resolve);
     else call.onDrain(resolve);
   });
-  call.budget?.reserve(call.queuedBytes);
+  call.budget?.reserve(heldBytes + call.queuedBytes);
   return !call.cancelled;
 }

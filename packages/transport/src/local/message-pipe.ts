@@ -19,6 +19,9 @@ export class SharedMessage {
   }
 }
 
+/** Empty messages take memory too, so a pipe is also full with this many messages. */
+const messagesMax = 4096;
+
 /**
  * One direction of a local stream. Messages wait for a later turn, as they would in a socket, so a writer never runs
  * the reader's code.
@@ -50,7 +53,7 @@ export class MessagePipe {
 
   /**
    * @param message the pipe owns it from then on
-   * @returns false if more bytes than the high-water mark are queued
+   * @returns false if the pipe is full
    */
   write(message: Uint8Array | SharedMessage): boolean {
     if (this.state !== 'open') return true;
@@ -62,7 +65,7 @@ export class MessagePipe {
 
   /** Returns what `write` would return now. If it is false, `onDrain` follows. */
   hasCapacity(): boolean {
-    if (this.bytes <= this.highWaterBytes) return true;
+    if (this.bytes <= this.highWaterBytes && this.messages.length <= messagesMax) return true;
     this.needsDrain = true;
     return false;
   }
@@ -119,7 +122,7 @@ export class MessagePipe {
       else this.onShared(message);
     }
     if (this.state === 'closed') return;
-    if (this.needsDrain && this.bytes * 2 <= this.highWaterBytes) {
+    if (this.needsDrain && this.bytes * 2 <= this.highWaterBytes && this.messages.length * 2 <= messagesMax) {
       this.needsDrain = false;
       this.onDrain?.();
     }

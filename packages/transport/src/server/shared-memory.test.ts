@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { ManualClock } from '@quorate/base/testing';
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameType, Http2Code } from '../http2/constants.ts';
-import { openCall, unaryRequest } from '../testing/raw-frames.ts';
+import { frame, message, openCall, unaryRequest } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 import { SharedMemory } from './shared-memory.ts';
 
@@ -119,4 +122,26 @@ test('a response whose length has no place in the prefix fails', () => {
   harness.feed(unaryRequest(1, '/t.T/Get', new Uint8Array(1)));
   harness.clock.settle();
   assert.deepEqual([codes, harness.framesOf(FrameType.data)], [[GrpcStatus.resourceExhausted], []]);
+});
+
+test('an open stream does not keep its last message', async () => {
+  const harness = ServerHarness.start();
+  const buffers: WeakRef<ArrayBufferLike>[] = [];
+  harness.server.registerStream('/t.T/Open', (call) =>
+    call.onMessage(({ buffer }) => buffers.push(new WeakRef(buffer))),
+  );
+  const bytes = message(new Uint8Array(40_000));
+  harness.feed(openCall(1, '/t.T/Open'));
+  for (let at = 0; at < bytes.length; at += 16_000) {
+    harness.feed(frame(FrameType.data, 0, 1, bytes.subarray(at, at + 16_000)));
+  }
+  // A weak reference keeps its target until the end of the turn.
+  await setImmediate();
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  assert.deepEqual(
+    buffers.map((buffer) => buffer.deref()?.byteLength),
+    [undefined],
+  );
+  harness.server.close();
 });
