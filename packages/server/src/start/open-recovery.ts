@@ -9,7 +9,7 @@ import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
 import { sha1, sha256 } from './digests.ts';
-import { ownerOf } from './directory-owner.ts';
+import { nearestOwnerOf, ownerOf } from './directory-owner.ts';
 import { hostResolver } from './host-resolver.ts';
 import { readJoinToken } from './join-token.ts';
 import { openPeerTls } from './open-tls.ts';
@@ -35,7 +35,7 @@ export async function openRecovery(
     sha256,
     modifiedMs,
     isSameFile,
-    disk: new NodeDisk({ owner: (await ownerOf(member)) ?? (await ownerOf(root)) }),
+    disk: new NodeDisk({ owner: (await ownerOf(member)) ?? (await nearestOwnerOf(root)) }),
     random: new NodeRandom(),
     metrics: noMetrics,
     resolver: hostResolver,
