@@ -1,4 +1,4 @@
-import type { Clock, LogFields, Logger, Metrics } from '@quorate/base';
+import { type Clock, type LogFields, type Logger, type Metrics, RateLimitedLogger } from '@quorate/base';
 
 /** The names are values of the label `action`, which the dashboard knows too. */
 const actions = {
@@ -25,15 +25,14 @@ export interface ActionLogDeps {
   readonly metrics: Metrics;
 }
 
-const repeatMs = 10_000;
-
 /** Reports what the autopilot does, and why it waits. */
 export class ActionLog {
   private readonly deps: ActionLogDeps;
-  private readonly warnedMs = new Map<string, number>();
+  private readonly warnings: RateLimitedLogger;
 
   constructor(deps: ActionLogDeps) {
     this.deps = deps;
+    this.warnings = new RateLimitedLogger(deps.clock, deps.logger);
   }
 
   record(action: Action, reason: string, fields: LogFields = {}): void {
@@ -50,9 +49,6 @@ export class ActionLog {
 
   /** Logs a lasting condition at most every ten seconds. `text` must be a constant. */
   warn(text: string, fields: LogFields): void {
-    const { clock, logger } = this.deps;
-    if (clock.nowMs() - (this.warnedMs.get(text) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
-    this.warnedMs.set(text, clock.nowMs());
-    logger.warn(`autopilot ${text}`, fields);
+    this.warnings.warn('', `autopilot ${text}`, fields);
   }
 }

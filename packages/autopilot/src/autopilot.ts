@@ -95,7 +95,7 @@ export class Autopilot {
       const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused };
       void this.guarded(() => awaitPromotion(deps, this.options).then(resolve));
     });
-    await Promise.all([comparison.passed, promotion]);
+    await Promise.all([comparison.passed.promise, promotion]);
   }
 
   /**

@@ -34,3 +34,16 @@ export function delay(clock: Clock, delayMs: number): Promise<void> {
     clock.setTimer(delayMs, resolve);
   });
 }
+
+/** Waits for `promise` at most `timeoutMs` milliseconds. After that, `onTimeout` returns the result or throws. */
+export function withTimeout<Value>(
+  clock: Clock,
+  timeoutMs: number,
+  promise: Promise<Value>,
+  onTimeout: () => Value,
+): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(timeoutMs, () => Promise.resolve().then(onTimeout).then(resolve, reject));
+    promise.then(resolve, reject).then(() => timer.cancel());
+  });
+}

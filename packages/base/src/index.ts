@@ -7,6 +7,7 @@ export * from './bytes.ts';
 export { CleanupStack } from './cleanup-stack.ts';
 export * from './clock.ts';
 export * from './crc32c.ts';
+export { Deferred } from './deferred.ts';
 export * from './disk.ts';
 export * from './errors.ts';
 export { Fifo } from './fifo.ts';

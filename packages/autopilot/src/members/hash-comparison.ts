@@ -1,5 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
-import { CodedError, delay } from '@quorate/base';
+import { CodedError, Deferred, delay } from '@quorate/base';
 import { fetchPeerHash, type PeerHash } from '@quorate/rafthttp';
 import { compareVersions, hashKeys, type KeyHashResult, memberIdText } from '@quorate/state-machine';
 import type { ActionLog } from '../actions.ts';
@@ -30,8 +30,7 @@ export class HashComparison {
   /** The result of the last comparison. It is `agrees` in a cluster that cannot compare. */
   verdict: Verdict = 'unknown';
   /** Resolves when the first comparison has found no majority with other keys. */
-  readonly passed: Promise<void>;
-  private onPassed = () => {};
+  readonly passed = new Deferred();
   /** The member does not pass until a majority has its keys. */
   private needsMajority = false;
   private dueMs = Number.NEGATIVE_INFINITY;
@@ -45,9 +44,6 @@ export class HashComparison {
   constructor(deps: HashComparisonDeps, options: AutopilotOptions) {
     this.deps = deps;
     this.options = options;
-    this.passed = new Promise((resolve) => {
-      this.onPassed = resolve;
-    });
   }
 
   /**
@@ -82,7 +78,7 @@ export class HashComparison {
     this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
     const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
     if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;
-    if (verdict === 'agrees' || !this.needsMajority) this.onPassed();
+    if (verdict === 'agrees' || !this.needsMajority) this.passed.resolve();
     const pauseMs =
       verdict === 'agrees'
         ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
@@ -148,7 +144,7 @@ export class HashComparison {
 
   private pass(): void {
     this.verdict = 'agrees';
-    this.onPassed();
+    this.passed.resolve();
   }
 
   private async hashOwn(revision: number): Promise<KeyHashResult | undefined> {

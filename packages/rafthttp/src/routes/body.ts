@@ -1,4 +1,4 @@
-import { type Clock, CodedError, concatBytes } from '@quorate/base';
+import { type Clock, CodedError, concatBytes, withTimeout } from '@quorate/base';
 
 /**
  * Returns the chunks of a body. Throws `peer/stalled` if the next chunk does not arrive in time. The time that the
@@ -12,7 +12,7 @@ export async function* withStallTimeout(
   const chunks = body[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const next = await nextWithin(clock, chunks.next(), stallMs);
+      const next = await withTimeout(clock, stallMs, chunks.next(), stall);
       if (next.done === true) return;
       yield next.value;
     }
@@ -22,20 +22,8 @@ export async function* withStallTimeout(
   }
 }
 
-function nextWithin<Value>(clock: Clock, next: Promise<Value>, stallMs: number): Promise<Value> {
-  return new Promise((resolve, reject) => {
-    const timer = clock.setTimer(stallMs, () => reject(new CodedError('peer/stalled', 'i/o timeout')));
-    next.then(
-      (value) => {
-        timer.cancel();
-        resolve(value);
-      },
-      (error: unknown) => {
-        timer.cancel();
-        reject(error);
-      },
-    );
-  });
+function stall(): never {
+  throw new CodedError('peer/stalled', 'i/o timeout');
 }
 
 /**

@@ -1,5 +1,5 @@
 import { membersJson } from '@quorate/api';
-import { CodedError, hasCode, messageOf } from '@quorate/base';
+import { CodedError, hasCode, messageOf, withTimeout } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
@@ -148,13 +148,8 @@ export class MemberRoutes {
         if (hasCode(error, 'peer/not-found')) ttlById.set(id, 0);
       }
     };
-    return new Promise((resolve) => {
-      const timer = this.context.clock.setTimer(renewTogetherMs, () => resolve(ttlById));
-      Promise.all(ids.map(renew)).then(() => {
-        timer.cancel();
-        resolve(ttlById);
-      });
-    });
+    const renewed = Promise.all(ids.map(renew)).then(() => ttlById);
+    return withTimeout(this.context.clock, renewTogetherMs, renewed, () => ttlById);
   }
 
   /** POST /leases/internal */

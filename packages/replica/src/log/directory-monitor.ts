@@ -1,4 +1,4 @@
-import { type Clock, CodedError, type Timer } from '@quorate/base';
+import { type Clock, CodedError, PeriodicTask } from '@quorate/base';
 import type { DataDirectory, Wal } from '@quorate/storage';
 import type { GuardedDisk } from './guarded-disk.ts';
 
@@ -19,36 +19,26 @@ const intervalMs = 1_000;
  */
 export class DirectoryMonitor {
   private readonly deps: DirectoryMonitorDeps;
-  /** It is undefined after the stop. */
-  private timer: Timer | undefined;
+  private readonly task: PeriodicTask;
+  private isStopped = false;
   private failure: unknown;
 
   constructor(deps: DirectoryMonitorDeps) {
     this.deps = deps;
+    // The check has reported its failure.
+    this.task = new PeriodicTask(deps.clock, intervalMs, () => this.check().catch(() => this.task.stop()));
   }
 
   start(): void {
     this.deps.disk.guard = () => this.check();
-    this.schedule();
+    this.task.start();
   }
 
   stop(): void {
-    this.timer?.cancel();
-    this.timer = undefined;
+    this.task.stop();
+    this.isStopped = true;
     // The check needs the open files. A member that has lost them must not change the directory while it stops.
     if (this.failure === undefined) this.deps.disk.guard = undefined;
-  }
-
-  private schedule(): void {
-    this.timer = this.deps.clock.setTimer(intervalMs, () => {
-      this.check().then(
-        () => {
-          if (this.timer !== undefined) this.schedule();
-        },
-        // The check has reported it.
-        () => {},
-      );
-    });
   }
 
   private async check(): Promise<void> {
@@ -62,7 +52,7 @@ export class DirectoryMonitor {
       );
     } catch (error) {
       // After the stop the files may be closed.
-      if (this.timer === undefined && this.failure === undefined) return;
+      if (this.isStopped && this.failure === undefined) return;
       if (this.failure === undefined) {
         this.failure = error;
         this.deps.onFatal(error);

@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@quorate/api';
-import { type Clock, CodedError, type Counter, type Logger, type Timer } from '@quorate/base';
+import { CodedError, type Counter, delay, type Timer } from '@quorate/base';
 import type { AppliedEntries, InitialElectionTickAdvanceOptions, RaftStatus, RoleStatus } from '@quorate/replica/core';
 import { InitialElectionTickAdvance } from '@quorate/replica/core';
 import type { Identity, LeaseCheckpoint, LeaseExpiry } from '@quorate/state-machine';
@@ -11,9 +11,6 @@ import { LeaderTransfer, type LeaderTransferDeps } from './leader-transfer.ts';
 import type { MemberPart } from './member-part.ts';
 
 export interface LeadershipDeps extends LeaderTransferDeps {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly memberId: bigint;
   readonly expiry: LeaseExpiry;
   readonly streams: OpenStreams;
   readonly peers: ClusterPeers;
@@ -111,7 +108,7 @@ export class Leadership implements MemberPart {
     else if (isSoleVoter()) logger.info('skipped leadership transfer for single voting member cluster', fields);
     else if (this.deps.successors().length === 0)
       logger.warn('leadership transfer failed', { ...fields, error: 'unhealthy cluster' });
-    else if (await this.moveToSuccessor()) await this.pause(announceHeartbeats * this.options.heartbeatMs);
+    else if (await this.moveToSuccessor()) await delay(this.deps.clock, announceHeartbeats * this.options.heartbeatMs);
   }
 
   /** The chosen member may begin to stop or to stall at the same time. The next one is then chosen. */
@@ -124,12 +121,6 @@ export class Leadership implements MemberPart {
       if (await this.transfer.move(chosen, endMs - clock.nowMs(), isHopeless)) return true;
     }
     return false;
-  }
-
-  private pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.deps.clock.setTimer(ms, resolve);
-    });
   }
 
   /**

@@ -1,5 +1,5 @@
 import { etcdserverpb, membershippb } from '@quorate/api';
-import type { Clock, Logger, Timer } from '@quorate/base';
+import { type Clock, Deferred, type Logger, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
@@ -41,15 +41,12 @@ export class Publisher {
   private sinceMs: number | undefined;
   private retryTimer: Timer | undefined;
   private waitTimer: Timer | undefined;
-  private resolvePublished: () => void = () => {};
+  private readonly publication = new Deferred();
   /** Resolves once the entry with the name and client URLs is applied. */
-  readonly published: Promise<void>;
+  readonly published = this.publication.promise;
 
   constructor(deps: PublisherDeps) {
     this.deps = deps;
-    this.published = new Promise((resolve) => {
-      this.resolvePublished = resolve;
-    });
   }
 
   /** Starts to log warnings while no leader becomes known. */
@@ -138,7 +135,7 @@ export class Publisher {
       applied: () => {
         logger.info('published local member to cluster through raft', { ...this.fields(), 'cluster-id': clusterId });
         this.isPublished = true;
-        this.resolvePublished();
+        this.publication.resolve();
       },
       failed: this.failed,
     };

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
+import { CleanupStack, type Clock, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
@@ -185,32 +185,26 @@ function startProcessMetrics({ logger, metrics }: Platform, cleanup: CleanupStac
  */
 class FatalErrorReporter {
   /** Rejects with the error. */
-  private readonly rejection: Promise<never>;
-  private reject: (error: unknown) => void = () => {};
+  private readonly failure = new Deferred();
   private isReported = false;
   private readonly onFatal: (error: unknown) => void;
 
   constructor(onFatal: (error: unknown) => void) {
     this.onFatal = onFatal;
-    this.rejection = new Promise((_, reject) => {
-      this.reject = reject;
-    });
-    // After the start nothing handles the rejection, and an unhandled one would end the process.
-    this.rejection.catch(() => {});
   }
 
   /** Waits for a step of the start, unless the member fails or the caller aborts the start. */
   async race(step: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
-    const abort = () => this.reject(signal?.reason);
+    const abort = () => this.failure.reject(signal?.reason);
     if (signal?.aborted) abort();
     signal?.addEventListener('abort', abort);
-    await Promise.race([step, this.rejection]).finally(() => signal?.removeEventListener('abort', abort));
+    await Promise.race([step, this.failure.promise]).finally(() => signal?.removeEventListener('abort', abort));
   }
 
   readonly report = (error: unknown): void => {
     if (this.isReported) return;
     this.isReported = true;
-    this.reject(error);
+    this.failure.reject(error);
     this.onFatal(error);
   };
 }

@@ -1,13 +1,22 @@
 import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { mock, test } from 'node:test';
-import { crc32c, type Disk, hasCode, MemoryDisk, nextBelow, nextTurn, type Random, SeededRandom } from '@quorate/base';
+import {
+  crc32c,
+  Deferred,
+  type Disk,
+  hasCode,
+  MemoryDisk,
+  nextBelow,
+  nextTurn,
+  type Random,
+  SeededRandom,
+} from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
 import type { Backend, BackendReader } from './backend.ts';
 import { type BackendOptions, openBackend } from './bbolt-backend.ts';
 import { BucketId, bucketNames, type PlainBucketId } from './bucket-id.ts';
-import { Deferred } from './deferred.ts';
 import { createMemoryBackend, loadMemoryBackend } from './memory-backend.ts';
 import { encodeRevisionKey } from './revision-key.ts';
 

@@ -2,6 +2,7 @@ import {
   assert,
   type Clock,
   CodedError,
+  Deferred,
   type Disk,
   hasCode,
   type Logger,
@@ -31,7 +32,6 @@ import { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
 import { CommittedReader, readCommitted } from './committed-reader.ts';
 import { removeCompactCopy } from './compact-copy.ts';
-import { Deferred } from './deferred.ts';
 import { Defragmenter } from './defragmenter.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
 import { revisionCode } from './revision-run.ts';

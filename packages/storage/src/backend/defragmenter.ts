@@ -1,4 +1,4 @@
-import { type Clock, CodedError, type Logger } from '@quorate/base';
+import { type Clock, CodedError, Deferred, type Logger } from '@quorate/base';
 import type { DatabaseDeps, DatabaseOptions } from '@quorate/bbolt';
 import { replaceFile } from '../datadir/replace-file.ts';
 import type { BackendErrorCode } from './backend.ts';
@@ -6,7 +6,6 @@ import type { BackendHost } from './backend-host.ts';
 import type { BackendMetrics } from './backend-metrics.ts';
 import { CompactCopy } from './compact-copy.ts';
 import { databaseSizeFields } from './database-size-fields.ts';
-import { Deferred } from './deferred.ts';
 
 /**
  * Commits pause after a round that has copied no more than this: the next round is then as short as an ordinary commit.

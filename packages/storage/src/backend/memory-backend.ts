@@ -1,4 +1,4 @@
-import { assert, type Clock, CodedError, type Disk, latin1FromBytes } from '@quorate/base';
+import { assert, type Clock, CodedError, Deferred, type Disk, latin1FromBytes } from '@quorate/base';
 import type {
   Backend,
   BackendErrorCode,
@@ -10,7 +10,6 @@ import type {
 } from './backend.ts';
 import { hashBackend } from './backend-hash.ts';
 import { type BucketId, BucketId as Id, type PlainBucketId } from './bucket-id.ts';
-import { Deferred } from './deferred.ts';
 import { MemoryContent } from './memory-content.ts';
 import { imageOf, loadInto } from './memory-image.ts';
 import { revisionCode } from './revision-run.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import type { LogFields, Logger } from '@quorate/base';
+import { Deferred, type LogFields, type Logger } from '@quorate/base';
 import { parseTarget } from './parse-target.ts';
-import { deferred, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
+import { openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
 import { errorReply, type Fault, tag } from './testing/mock-s3.ts';
 
 const small = Buffer.from('content');
@@ -24,7 +24,7 @@ describe('a versioned bucket', { timeout: 30_000 }, () => {
   async function setUp(t: TestContext) {
     const s3 = await startMock(t);
     const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
-    const logged = deferred();
+    const logged = new Deferred();
     const log = (level: string) => (message: string, fields?: LogFields) => {
       lines.push({ level, message, fields });
       logged.resolve();

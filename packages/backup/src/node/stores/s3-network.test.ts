@@ -5,10 +5,11 @@ import fs from 'node:fs';
 import { describe, it, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { Deferred } from '@quorate/base';
 import { proxyFor } from './proxy-settings.ts';
 import type { S3Limits } from './s3-limits.ts';
 import { findSendQueue } from './send-queue.ts';
-import { deferred, issueCertificate, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
+import { issueCertificate, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
 import { type Link, startLink, startProxy } from './testing/mock-network.ts';
 
 const KiB = 1024;
@@ -44,7 +45,7 @@ describe('a slow link with TLS', () => {
   it('carries a single PUT while the buffer of its socket drains, but not if the peer is away', { skip }, async (t) => {
     const { s3, store } = await openOverLink(t, {}, { timeoutMs: 200, bytesPerTimeout: 1 });
     // The buffers of loopback have no fixed size, so the test edits the kernel's table instead.
-    const queue = { bytes: 1016, retransmissions: 0, drained: deferred() };
+    const queue = { bytes: 1016, retransmissions: 0, drained: new Deferred() };
     t.mock.method(fs.promises, 'readFile', async (file: string) => {
       if (queue.retransmissions === 0 && --queue.bytes === 1000) queue.drained.resolve();
       const fields = ` 01 ${queue.bytes.toString(16)}:0 01:0 ${queue.retransmissions} `;

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { describe, it, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
-import { silentLogger } from '@quorate/base';
+import { Deferred, silentLogger } from '@quorate/base';
 import type { S3Client, S3Request } from './s3-client.ts';
 import { defaultS3Limits } from './s3-limits.ts';
 import { partsMax, upload } from './s3-upload.ts';
-import { deferred, inChunks, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
+import { inChunks, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
 import { errorReply, type Fault, tag } from './testing/mock-s3.ts';
 
 const small = Buffer.from('content');
@@ -216,7 +216,7 @@ describe('a multipart upload', () => {
 
   it('stops reading its content while two parts are in flight', async (t) => {
     const { s3, store } = await setUp(t);
-    const [bothArrived, released] = [deferred(), deferred()];
+    const [bothArrived, released] = [new Deferred(), new Deferred()];
     const hold: Fault = (serve) => {
       if (s3.requestsOf('UploadPart').length === 2) bothArrived.resolve();
       return released.promise.then(serve);

@@ -1,16 +1,11 @@
 import { type Signal, signal } from '@preact/signals';
+import { Deferred } from '@quorate/base';
 import { toText } from '../../gateway/bytes.ts';
 import { GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 
 /** Why the page asks for a login. */
 export type LoginReason = 'required' | 'expired';
-
-interface OpenRequest {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
 
 /** Returns the user that a JWT names. The result is empty for other tokens. */
 function userOfToken(token: string): string {
@@ -30,18 +25,12 @@ export class Session {
   /** Counts the sign-outs. What was shown before one must disappear. */
   readonly signOuts: Signal<number> = signal(0);
   readonly asksFor: Signal<LoginReason | undefined> = signal(undefined);
-  private request: OpenRequest | undefined;
+  private request: Deferred | undefined;
 
   /** Shows the login and resolves after it. */
   readonly login = (): Promise<void> => {
     if (this.request === undefined) {
-      let resolve = () => {};
-      let reject: (error: unknown) => void = () => {};
-      const promise = new Promise<void>((onResolve, onReject) => {
-        resolve = onResolve;
-        reject = onReject;
-      });
-      this.request = { promise, resolve, reject };
+      this.request = new Deferred();
       this.asksFor.value = this.user.value === '' ? 'required' : 'expired';
     }
     return this.request.promise;
@@ -69,7 +58,7 @@ export class Session {
     this.signOuts.value++;
   }
 
-  private finish(settle: (request: OpenRequest) => void): void {
+  private finish(settle: (request: Deferred) => void): void {
     const { request } = this;
     this.request = undefined;
     this.asksFor.value = undefined;

@@ -1,4 +1,4 @@
-import type { Timer } from '@quorate/base';
+import { withTimeout } from '@quorate/base';
 import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
@@ -65,12 +65,7 @@ export class InstanceHandler implements InstanceSource {
 
   private async catchUpInTime(): Promise<boolean> {
     const { clock, raft, catchUp } = this.deps;
-    if (raft.leader === 0n) return false;
-    let timer: Timer | undefined;
-    const late = new Promise<boolean>((resolve) => {
-      timer = clock.setTimer(this.electionMs, () => resolve(false));
-    });
-    return Promise.race([catchUp(), late]).finally(() => timer?.cancel());
+    return raft.leader !== 0n && withTimeout(clock, this.electionMs, catchUp(), () => false);
   }
 
   private standingOf(id: bigint): InstanceReport['standing'] {

@@ -1,4 +1,4 @@
-import { type Clock, type Logger, latin1FromBytes, latin1ToBytes, type Timer, utf8ToBytes } from '@quorate/base';
+import { type Clock, type Logger, latin1FromBytes, latin1ToBytes, PeriodicTask, utf8ToBytes } from '@quorate/base';
 import { type Cluster, compareVersions } from '@quorate/state-machine';
 import { type Backend, BucketId, MetaKey } from '@quorate/storage';
 import { etcdVersion } from '../../version.ts';
@@ -42,31 +42,22 @@ export interface StorageVersionDeps {
  */
 export class StorageVersion {
   private readonly deps: StorageVersionDeps;
-  private timer: Timer | undefined;
-  private isStopped = false;
+  private readonly task: PeriodicTask;
   /** A downgrade waits for a snapshot of at least this index. */
   private downgradeIndex: number | undefined;
 
   constructor(deps: StorageVersionDeps) {
     this.deps = deps;
+    this.task = new PeriodicTask(deps.clock, updateIntervalMs, () => this.update());
   }
 
   start(): void {
     this.update();
-    this.scheduleUpdate();
+    this.task.start();
   }
 
   stop(): void {
-    this.isStopped = true;
-    this.timer?.cancel();
-  }
-
-  private scheduleUpdate(): void {
-    if (this.isStopped) return;
-    this.timer = this.deps.clock.setTimer(updateIntervalMs, () => {
-      this.update();
-      this.scheduleUpdate();
-    });
+    this.task.stop();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { membershippb } from '@quorate/api';
-import type { Clock, Logger, Timer } from '@quorate/base';
+import { type Clock, type Logger, PeriodicTask, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Version, type MemberInfo } from '@quorate/state-machine';
 import { type EntryProposals, RequestField } from '../../replica/proposals.ts';
@@ -40,7 +40,7 @@ export class VersionMonitor {
   private readonly deps: VersionMonitorDeps;
   private readonly options: VersionMonitorOptions;
   private timer: Timer | undefined;
-  private downgradeTimer: Timer | undefined;
+  private readonly downgradeCheck: PeriodicTask;
   private isChecking = false;
   private isProposing = false;
   private isStopped = false;
@@ -52,17 +52,18 @@ export class VersionMonitor {
   constructor(deps: VersionMonitorDeps, options: VersionMonitorOptions) {
     this.deps = deps;
     this.options = options;
+    this.downgradeCheck = new PeriodicTask(deps.clock, options.downgradeCheckMs, () => this.checkDowngrade());
   }
 
   start(): void {
     this.scheduleCheck(checkIntervalMs);
-    if (this.options.downgradeCheckMs > 0) this.scheduleDowngradeCheck();
+    if (this.options.downgradeCheckMs > 0) this.downgradeCheck.start();
   }
 
   stop(): void {
     this.isStopped = true;
     this.timer?.cancel();
-    this.downgradeTimer?.cancel();
+    this.downgradeCheck.stop();
   }
 
   /**
@@ -150,13 +151,6 @@ export class VersionMonitor {
       const bytes = membershippb.ClusterVersionSetRequest.encode(request);
       proposals.propose(RequestField.clusterVersionSet, bytes, outcome);
     }
-  }
-
-  private scheduleDowngradeCheck(): void {
-    if (this.isStopped) return;
-    this.downgradeTimer = this.deps.clock.setTimer(this.options.downgradeCheckMs, () => {
-      this.checkDowngrade().finally(() => this.scheduleDowngradeCheck());
-    });
   }
 
   /** Ends a downgrade when all members run its target. */

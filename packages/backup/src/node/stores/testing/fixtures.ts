@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { type Logger, silentLogger } from '@quorate/base';
+import { Deferred, type Logger, silentLogger } from '@quorate/base';
 import { Authority } from '@quorate/tls/testing';
 import type { BackupStore } from '../../../backup-store.ts';
 import type { Env } from '../aws-profile.ts';
@@ -77,18 +77,10 @@ export async function* inChunks(content: Buffer, chunkBytes: number): AsyncGener
     yield chunk.subarray(0, content.copy(chunk, 0, start));
 }
 
-export function deferred(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
-}
-
 /** Returns content that stops after `first` until `resume()` is called. */
 export function pausedContent(first: Uint8Array) {
-  const paused = deferred();
-  const resumed = deferred();
+  const paused = new Deferred();
+  const resumed = new Deferred();
   async function* content(): AsyncGenerator<Uint8Array> {
     yield first;
     paused.resolve();
