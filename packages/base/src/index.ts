@@ -16,6 +16,7 @@ export { type Interval, IntervalTree, openEnd } from './interval-tree.ts';
 export * from './little-endian.ts';
 export { isFileAt, type LockRequest, openLocked } from './locked-file.ts';
 export * from './logger.ts';
+export { lowerBound } from './lower-bound.ts';
 export * from './memory-disk.ts';
 export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';

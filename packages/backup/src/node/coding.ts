@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRaw } from 'node:zlib';
 import { CodedError, messageOf } from '@quorate/base';
+import { sha256 } from '@quorate/base/node';
 import type { Decoding, Encoding, Transform } from '../coding.ts';
 import { damaged } from '../errors.ts';
 
@@ -10,11 +11,6 @@ import { damaged } from '../errors.ts';
 const level = 1;
 /** zlib then returns to the main thread about once for each block. */
 const chunkSize = 256 * 1024;
-
-function sha256(): ReturnType<Encoding['sha256']> {
-  const hash = createHash('sha256');
-  return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
-}
 
 /** Passes a stream through one of age, and ends the source with it. */
 function throughAge(convert: (input: ReadableStream<Uint8Array>) => Promise<ReadableStream<Uint8Array>>): Transform {

@@ -20,6 +20,7 @@ import {
   writeDatabase,
 } from '@quorate/backup/parts';
 import { messageOf, noMetrics, silentLogger } from '@quorate/base';
+import { sha256 } from '@quorate/base/node';
 import { restoreDirectoryName } from '@quorate/storage';
 import { restoreSnapshot } from 'quorate/parts';
 import type { Invocation } from '../command-line/command.ts';
@@ -27,7 +28,6 @@ import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { cleanUpOnSignal } from '../end-on-signals.ts';
 import { localTime } from '../local-time.ts';
-import { sha256 } from '../sha256.ts';
 import { layoutOfFlags, newMemberOf } from '../utl/new-member-flags.ts';
 import { momentOf, planText, type Source, wantsJson, withSource } from './source.ts';
 

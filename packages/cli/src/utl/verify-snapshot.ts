@@ -1,8 +1,8 @@
 import type { Clock, Disk } from '@quorate/base';
+import { sha256 } from '@quorate/base/node';
 import type { Database } from '@quorate/bbolt';
 import { BucketId, bucketNameBytes, verifySnapshotDigest } from '@quorate/storage';
 import { ExitError, exitCodes } from '../command-line/command.ts';
-import { sha256 } from '../sha256.ts';
 import { type LockedDatabase, openDatabase } from './database-file.ts';
 
 /**

@@ -1,3 +1,5 @@
+import { lowerBound } from '@quorate/base';
+
 const chunkLengthMax = 512;
 
 interface Chunk<Entry> {
@@ -100,15 +102,4 @@ export class SortedEntries<Entry> {
     }
     return low;
   }
-}
-
-/** Returns the index of the first key that is not smaller. */
-function lowerBound(keys: readonly string[], key: string): number {
-  let [low, high] = [0, keys.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

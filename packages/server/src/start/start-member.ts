@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, type Clock, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -24,7 +24,6 @@ import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { withContainerLimit } from './container-limit.ts';
-import { sha1, sha256 } from './digests.ts';
 import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard, usesV8 } from './heap-guard.ts';

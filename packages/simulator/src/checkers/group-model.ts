@@ -1,5 +1,5 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { equalBytes, latin1FromBytes } from '@quorate/base';
+import { equalBytes, latin1FromBytes, lowerBound } from '@quorate/base';
 import type { KeyValueRequest, KeyValueResponse } from '../history/history.ts';
 import { applyRequest } from '../model/key-value-model.ts';
 import { emptyKeys, initialState, type Keys, type ModelRequest, type ModelState } from '../model/state.ts';
@@ -126,7 +126,7 @@ export class GroupModel implements SequentialModel<GroupState, GroupOperation> {
   private unknown(state: GroupState, request: ModelRequest, from: number): readonly GroupState[] {
     const states: GroupState[] = [];
     const end = this.isComplete ? Math.min(this.nextKnown(state), state.revision + 2) : this.nextKnown(state);
-    for (let i = this.lowerBound(Math.max(from, state.revision + 1)); i < this.free.length; i++) {
+    for (let i = lowerBound(this.free, Math.max(from, state.revision + 1)); i < this.free.length; i++) {
       const revision = this.free[i] as number;
       if (revision >= end) break;
       const { events, state: after } = applyRequest(this.stateAt(revision - 1, state.keys), request, noPastKeys);
@@ -154,18 +154,6 @@ export class GroupModel implements SequentialModel<GroupState, GroupOperation> {
 
   private stateAt(revision: number, keys: Keys): ModelState {
     return { ...initialState, revision, keys, leases: this.leases };
-  }
-
-  /** Returns the position of the first free revision that is not below the given one. */
-  private lowerBound(revision: number): number {
-    let low = 0;
-    let high = this.free.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.free[middle] as number) < revision) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
 

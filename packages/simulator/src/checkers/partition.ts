@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
-import { latin1FromBytes } from '@quorate/base';
+import { latin1FromBytes, lowerBound } from '@quorate/base';
 import type { KeyValueRequest } from '../history/history.ts';
 
 interface Interval {
@@ -61,33 +61,21 @@ export class Partition {
 
   /** Returns the group of a key that a request or `others` contains. */
   groupOfKey(key: string): number {
-    return this.find(this.lowerBound(key));
+    return this.find(lowerBound(this.keys, key));
   }
 
   private uniteAll(intervals: readonly Interval[]): void {
     const [first] = intervals;
     if (first === undefined) return;
-    const index = this.lowerBound(latin1FromBytes(first.key));
+    const index = lowerBound(this.keys, latin1FromBytes(first.key));
     for (const { key, rangeEnd } of intervals) {
-      const start = this.lowerBound(latin1FromBytes(key));
+      const start = lowerBound(this.keys, latin1FromBytes(key));
       this.unite(index, start);
       if (rangeEnd.length === 0) continue;
       const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-      const end = isOpen ? this.keys.length : this.lowerBound(latin1FromBytes(rangeEnd));
+      const end = isOpen ? this.keys.length : lowerBound(this.keys, latin1FromBytes(rangeEnd));
       for (let i = start + 1; i < end; i++) this.unite(i, start);
     }
-  }
-
-  /** Returns the position of the first key that is not below the given one. */
-  private lowerBound(key: string): number {
-    let low = 0;
-    let high = this.keys.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.keys[middle] as string) < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 
   private find(index: number): number {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { sha1, sha256 } from '@quorate/base/node';
 import type { TraceListener } from '@quorate/simulated-io';
 import { runSteps } from '@quorate/simulated-io/node';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
@@ -11,11 +12,8 @@ export function makeSimulationDeps(onTrace?: TraceListener): SimulationDeps {
       const hash = createHash('sha256');
       return { update: (text) => void hash.update(text), finish: () => hash.digest('hex') };
     },
-    sha1: (bytes) => createHash('sha1').update(bytes).digest(),
-    sha256: () => {
-      const hash = createHash('sha256');
-      return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
-    },
+    sha1,
+    sha256,
     ...(onTrace === undefined ? {} : { onTrace }),
   };
 }

@@ -1,3 +1,5 @@
+import { lowerBound } from '@quorate/base';
+
 /** A record takes these bytes in its page besides the KeyValue: its revision and the header of a leaf element. */
 export const recordOverheadBytes = 17 + 16;
 /** Two marks are at least this many bytes apart, so the marks need a thousandth of the size of the history. */
@@ -60,7 +62,7 @@ export class SupersededRecords {
   }
 
   compact(revision: number): void {
-    const count = firstAtLeast(this.markRevisions, revision + 1);
+    const count = lowerBound(this.markRevisions, revision + 1);
     this.compactedBytes = this.markTotals[count - 1] ?? this.compactedBytes;
     this.markRevisions.splice(0, count);
     this.markTotals.splice(0, count);
@@ -75,7 +77,7 @@ export class SupersededRecords {
    */
   revisionLeaving(bytesMax: number): number | undefined {
     if (this.bytes <= Math.max(bytesMax, 0)) return undefined;
-    return this.markRevisions[firstAtLeast(this.markTotals, this.totalBytes - bytesMax)] ?? this.lastRevision;
+    return this.markRevisions[lowerBound(this.markTotals, this.totalBytes - bytesMax)] ?? this.lastRevision;
   }
 
   private add(revision: number, bytes: number): void {
@@ -88,16 +90,4 @@ export class SupersededRecords {
     this.totalBytes += bytes;
     this.unmarkedBytes += bytes;
   }
-}
-
-/** Returns the index of the first element that is at least `value`, or the length of the list. */
-function firstAtLeast(ascending: readonly number[], value: number): number {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] as number) < value) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

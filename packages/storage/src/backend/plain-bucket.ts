@@ -1,4 +1,4 @@
-import { latin1ToBytes } from '@quorate/base';
+import { latin1ToBytes, lowerBound } from '@quorate/base';
 
 /** Holds the pairs of one small bucket in a hash map. It sorts the keys (latin1) when a caller walks over them. */
 export class PlainBucket {
@@ -54,16 +54,4 @@ export class PlainBucket {
 /** Compares strings as the bytes that they stand for. */
 export function compareLatin1(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
-}
-
-/** Returns the index of the first element of the sorted `keys` that is not less than `key`. */
-export function lowerBound(keys: readonly string[], key: string): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((keys[middle] as string) < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
