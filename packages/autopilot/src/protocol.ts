@@ -3,7 +3,7 @@
  * texts, and a member list is etcd's JSON in a text.
  */
 import { checkPeerUrls, decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
-import { CodedError, utf8ToBytes } from '@quorate/base';
+import { attempt, CodedError, utf8ToBytes } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
 
@@ -90,11 +90,7 @@ function invalid(what: string): never {
 }
 
 function parseFields(text: string): Fields {
-  try {
-    return { ...JSON.parse(text) };
-  } catch {
-    return invalid('JSON');
-  }
+  return attempt(() => ({ ...JSON.parse(text) })) ?? invalid('JSON');
 }
 
 const textOf = (fields: Fields, key: string): string => (typeof fields[key] === 'string' ? fields[key] : invalid(key));

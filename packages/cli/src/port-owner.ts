@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { attempt } from '@quorate/base';
 
 /** The state of a listening socket in /proc/net/tcp. */
 const listening = '0A';
@@ -15,6 +16,7 @@ export function listenerInode(table: string, port: number): string | undefined {
 
 /** Returns the process that listens on a TCP port. It works only on Linux, for processes that this user may see. */
 export function portOwner(port: number): { readonly name: string; readonly pid: number } | undefined {
+  // A process may end at any time, and those of other users are not readable.
   for (const file of ['/proc/net/tcp', '/proc/net/tcp6']) {
     const inode = attempt(() => listenerInode(readFileSync(file, 'latin1'), port));
     if (inode === undefined) continue;
@@ -30,13 +32,4 @@ export function portOwner(port: number): { readonly name: string; readonly pid: 
 function hasSocket(pid: string, inode: string): boolean {
   const descriptors = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
   return descriptors.some((fd) => attempt(() => readlinkSync(`/proc/${pid}/fd/${fd}`)) === `socket:[${inode}]`);
-}
-
-/** A process may end at any time, and those of other users are not readable. */
-function attempt<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

@@ -1,3 +1,5 @@
+import { attempt } from '@quorate/base';
+
 /**
  * Bytes as a string with one character for each byte. Keys and values are held in this form: it compares like bytes,
  * works as a key of a Map, and `atob` and `btoa` convert it.
@@ -28,11 +30,7 @@ export function fromText(text: string): ByteString {
 
 /** Returns undefined if the bytes are not valid UTF-8. */
 export function toText(string: ByteString): string | undefined {
-  try {
-    return decoder.decode(toBytes(string));
-  } catch {
-    return undefined;
-  }
+  return attempt(() => decoder.decode(toBytes(string)));
 }
 
 /** Returns a name for people. Bytes that are not UTF-8 become `\xNN`. */

@@ -1,4 +1,4 @@
-import { CodedError, utf8FromBytes } from '@quorate/base';
+import { attempt, CodedError, utf8FromBytes } from '@quorate/base';
 import { formatTime, parseTime } from '@quorate/text-formats';
 import type { PeerHash, PeerVersion } from '../peer-client.ts';
 
@@ -29,11 +29,7 @@ export function hashRequestJson(revision: number): string {
 
 /** Returns the requested revision, or undefined if the request is invalid. */
 export function parseHashRequest(body: Uint8Array): number | undefined {
-  try {
-    return optionalCount(parseObject(body), 'revision');
-  } catch {
-    return undefined;
-  }
+  return attempt(() => optionalCount(parseObject(body), 'revision'));
 }
 
 export function hashJson(result: PeerHash & { readonly currentRevision: number }): string {

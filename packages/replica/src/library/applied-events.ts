@@ -1,4 +1,4 @@
-import { copyBytes } from '@quorate/base';
+import { attempt, copyBytes } from '@quorate/base';
 import type { Applied, Codec } from './api.ts';
 import type { Item } from './format/items.ts';
 import { decodeValue, loadResult, type StoredResult } from './format/values.ts';
@@ -39,11 +39,7 @@ export class AppliedEvents {
 
   /** Only the caller of `propose` gets the error of a result that cannot be copied. */
   private resultOf(stored: StoredResult): unknown {
-    try {
-      return loadResult(this.codec, stored);
-    } catch {
-      return undefined;
-    }
+    return attempt(() => loadResult(this.codec, stored));
   }
 
   /** A listener may throw or call the replica, so it does not run inside the loop. */

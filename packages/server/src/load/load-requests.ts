@@ -1,5 +1,5 @@
 import { decodeBase64, type LoadRequest, loadLimits, type SizesRequest } from '@quorate/api';
-import { CodedError, latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import { attempt, CodedError, latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import type { PrefixSizesOptions } from '@quorate/state-machine';
 import type { LoadQuery } from './load-counter.ts';
 
@@ -9,12 +9,8 @@ export const invalidRequest = (problem: string) => new CodedError('load/invalid-
 
 /** Parses a JSON object. An empty text is an empty object, as in the gateway. @throws CodedError */
 export function parseFields<Request>(text: string): Fields<Request> {
-  let value: unknown;
-  try {
-    value = JSON.parse(text.trim() || '{}');
-  } catch {
-    throw invalidRequest('the request is not JSON');
-  }
+  const value: unknown = attempt(() => JSON.parse(text.trim() || '{}'));
+  if (value === undefined) throw invalidRequest('the request is not JSON');
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     throw invalidRequest('the request is not a JSON object');
   return value;

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { attempt } from '@quorate/base';
 import type { MetricsRegistry } from '@quorate/telemetry';
 
 const kibibyte = 1024;
@@ -6,20 +7,12 @@ const kibibyte = 1024;
 const unlimited = 2 ** 64;
 
 function readProc(name: string): string {
-  try {
-    return readFileSync(`/proc/self/${name}`, 'latin1');
-  } catch {
-    // Only Linux has this file.
-    return '';
-  }
+  // Only Linux has this file.
+  return attempt(() => readFileSync(`/proc/self/${name}`, 'latin1')) ?? '';
 }
 
 function openFiles(): number {
-  try {
-    return readdirSync('/proc/self/fd').length;
-  } catch {
-    return 0;
-  }
+  return attempt(() => readdirSync('/proc/self/fd').length) ?? 0;
 }
 
 /** Returns the soft limit of the process. */

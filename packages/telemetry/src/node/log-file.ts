@@ -2,6 +2,7 @@ import { type BigIntStats, closeSync, constants, fstatSync, mkdirSync, openSync,
 import { stat } from 'node:fs/promises';
 import { constants as system } from 'node:os';
 import { dirname, resolve } from 'node:path';
+import { attempt } from '@quorate/base';
 import { nonBlockingFlags, writeFileInBackground, writeSome } from './descriptor.ts';
 import type { BackgroundTarget } from './line-queue.ts';
 
@@ -125,19 +126,11 @@ function makeFolderOf(path: string): void {
 
 /** Returns undefined if the path cannot be reached, for any reason. */
 function statOf(path: string): BigIntStats | undefined {
-  try {
-    return statSync(path, exact);
-  } catch {
-    return undefined;
-  }
+  return attempt(() => statSync(path, exact));
 }
 
 /** Returns whether an open file still has a name. */
 function isLinked(descriptor: number): boolean {
-  try {
-    return fstatSync(descriptor).nlink > 0;
-  } catch {
-    // A network file system reports a deleted file as an error.
-    return false;
-  }
+  // A network file system reports a deleted file as an error.
+  return attempt(() => fstatSync(descriptor).nlink > 0) ?? false;
 }

@@ -6,6 +6,7 @@ import {
   type PeerCertificate,
   type SecureContextOptions,
 } from 'node:tls';
+import { attempt } from '@quorate/base';
 import { pem } from './certificate-writer.ts';
 import { type AnchorProblem, chainProblem } from './chain-rules.ts';
 import { isValidFor } from './client-certificate.ts';
@@ -112,11 +113,7 @@ interface Block {
 
 function readBlock({ label, bytes }: PemBlock): Block {
   const block = { text: pem(label, bytes), hasTrustSettings: label === trustedLabel };
-  try {
-    return { ...block, certificate: new ParsedCertificate(bytes) };
-  } catch {
-    return { ...block, certificate: undefined };
-  }
+  return { ...block, certificate: attempt(() => new ParsedCertificate(bytes)) };
 }
 
 /**

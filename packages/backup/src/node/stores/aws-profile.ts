@@ -1,7 +1,7 @@
 import fs from 'node:fs/promises';
 import os from 'node:os';
 import path from 'node:path';
-import { encodingOf, messageOf } from '@quorate/base';
+import { attempt, encodingOf, messageOf } from '@quorate/base';
 import type { StoreSettings } from '../../backup-store.ts';
 import { targetError } from './store-error.ts';
 
@@ -58,12 +58,8 @@ async function readSections(env: Env, variableName: string, defaultName: string)
 }
 
 function homeOf(env: Env): string {
-  try {
-    return variable(env, process.platform === 'win32' ? 'USERPROFILE' : 'HOME') ?? os.homedir();
-  } catch {
-    // The user of a container may have no entry in /etc/passwd.
-    return '';
-  }
+  // The user of a container may have no entry in /etc/passwd.
+  return variable(env, process.platform === 'win32' ? 'USERPROFILE' : 'HOME') ?? attempt(() => os.homedir()) ?? '';
 }
 
 function parseSections(text: string): Map<string, Section> {

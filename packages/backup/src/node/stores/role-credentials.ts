@@ -1,6 +1,6 @@
 // The providers of the AWS SDK are not used: they read `process.env` instead of the store's variables, and `close()`
 // could not stop them.
-import { messageOf } from '@quorate/base';
+import { attempt, messageOf } from '@quorate/base';
 import { type AwsProfile, type Env, readTextFile, variable } from './aws-profile.ts';
 import { type IssuedCredentials, withLifetime } from './credentials-cache.ts';
 import { type HttpClient, type HttpRequest, readText } from './http-client.ts';
@@ -150,12 +150,8 @@ function parseCredentials({ text, timeMs }: Answer): IssuedCredentials {
 }
 
 function fieldsOf(json: string): Record<string, unknown> {
-  try {
-    return JSON.parse(json) ?? {};
-  } catch {
-    // The parser's message would quote the secrets.
-    return {};
-  }
+  // The parser's message would quote the secrets.
+  return attempt(() => JSON.parse(json)) ?? {};
 }
 
 function isHeaderValue(value: unknown): value is string {

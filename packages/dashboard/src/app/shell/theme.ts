@@ -1,4 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
+import { attempt } from '@quorate/base';
 
 export const themes = ['system', 'light', 'dark'] as const;
 export type Theme = (typeof themes)[number];
@@ -33,9 +34,5 @@ export class ThemeChoice {
 }
 
 function readStored(window: Window): string | null {
-  try {
-    return window.localStorage.getItem(storageName);
-  } catch {
-    return null;
-  }
+  return attempt(() => window.localStorage.getItem(storageName)) ?? null;
 }

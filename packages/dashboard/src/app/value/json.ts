@@ -1,4 +1,5 @@
 import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quorate/api';
+import { attempt } from '@quorate/base';
 
 /**
  * A JSON value that keeps its numbers as they are written, because 64-bit integers do not fit into those of JavaScript.
@@ -20,11 +21,7 @@ function nodeOf(value: JsonValue): JsonNode {
 
 /** Returns undefined if the text is not JSON, or nested too deeply to show it. */
 export function parseJson(text: string): JsonNode | undefined {
-  try {
-    return nodeOf(parseJsonDocument(text, Number.POSITIVE_INFINITY));
-  } catch {
-    return undefined;
-  }
+  return attempt(() => nodeOf(parseJsonDocument(text, Number.POSITIVE_INFINITY)));
 }
 
 /** Formats a value with two spaces for each level. */

@@ -1,5 +1,5 @@
 /* The request and the response of /quorate/instance, as JSON (docs/spec/peer-protocol.md#instance). */
-import { CodedError } from '@quorate/base';
+import { attempt, CodedError } from '@quorate/base';
 import type { EntrySample } from '@quorate/recovery';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
 import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
@@ -50,12 +50,7 @@ function invalid(what: string): never {
 }
 
 function decode(text: string): [Introduction, Readonly<Record<string, unknown>>] {
-  let fields: Readonly<Record<string, unknown>>;
-  try {
-    fields = { ...JSON.parse(text) };
-  } catch {
-    return invalid('JSON');
-  }
+  const fields: Readonly<Record<string, unknown>> = attempt(() => ({ ...JSON.parse(text) })) ?? invalid('JSON');
   const read = <Value>(key: string, parse: (text: string) => Value | undefined): Value =>
     (typeof fields[key] === 'string' ? parse(fields[key]) : undefined) ?? invalid(key);
   const ids = { clusterId: read('clusterId', memberIdFromText), memberId: read('memberId', memberIdFromText) };
