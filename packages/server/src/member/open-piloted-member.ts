@@ -7,7 +7,7 @@ import type { AutopilotConfig } from '../config/autopilot-config.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { checkForceHasData, inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
-import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
+import { type FirstStart, joiningStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
@@ -72,13 +72,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
     const { id: memberId, clusterId, instance, members, isForming } = identity;
     const founder = isFounder && isForming ? await describeFounder() : undefined;
     if (founder?.memberId === memberId && founder.clusterId === clusterId) return { ...founder, instance };
-    return {
-      memberId,
-      clusterId,
-      instance,
-      bootstrap: undefined,
-      firstPeers: members.filter(({ id }) => id !== memberId),
-    };
+    return joiningStart(memberId, members, identity);
   };
   return start.open(state, async (identity) => {
     let member: Member | undefined;

@@ -2,7 +2,7 @@ import { CodedError } from '@quorate/base';
 import { type DirectoryState, hasLog, type InspectionDeps, inspectDirectory, type Join } from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
-import type { FirstStart } from './first-start-contract.ts';
+import { type FirstStart, joiningStart } from './first-start-contract.ts';
 import { otherPeerUrls } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { checkDatabaseVersion } from './newer-data.ts';
@@ -39,14 +39,5 @@ export function checkForceHasData(state: DirectoryState, config: MemberConfig): 
 
 /** Returns the identity that a recovery has got from the cluster. */
 export function firstStartOfSeat(join: Join | undefined): FirstStart | undefined {
-  if (join?.seat === undefined) return undefined;
-  const { clusterId, instance } = join;
-  const { memberId, members } = join.seat;
-  return {
-    memberId,
-    clusterId,
-    instance,
-    bootstrap: undefined,
-    firstPeers: members.filter(({ id }) => id !== memberId),
-  };
+  return join?.seat && joiningStart(join.seat.memberId, join.seat.members, join);
 }

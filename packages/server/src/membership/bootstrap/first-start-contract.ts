@@ -27,3 +27,13 @@ export interface FirstStart {
   /** The instance of the cluster, if the caller has chosen one. */
   readonly instance?: Instance | undefined;
 }
+
+/** Returns the first start of a member that an existing cluster lists among `members`. */
+export function joiningStart(
+  memberId: bigint,
+  members: readonly MemberInfo[],
+  { clusterId, instance }: Pick<FirstStart, 'clusterId' | 'instance'>,
+): FirstStart {
+  const firstPeers = members.filter(({ id }) => id !== memberId);
+  return { memberId, clusterId, instance, bootstrap: undefined, firstPeers };
+}
