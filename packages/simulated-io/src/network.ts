@@ -61,6 +61,21 @@ export class Network {
     if (kind !== 'delay') this.healedMs.set(link, Math.max(untilMs, this.healedMs.get(link) ?? 0));
   }
 
+  /** Cuts both directions of each link between two groups. */
+  cutBetween(
+    some: readonly { name: string }[],
+    others: readonly { name: string }[],
+    kind: CutKind,
+    untilMs: number,
+  ): void {
+    for (const one of some) {
+      for (const other of others) {
+        this.cut(one.name, other.name, kind, untilMs);
+        this.cut(other.name, one.name, kind, untilMs);
+      }
+    }
+  }
+
   /**
    * Runs an action right after `from` has sent this number of further messages, whether they arrive or not; 0 for the
    * next one.

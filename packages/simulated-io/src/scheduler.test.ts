@@ -1,24 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@quorate/base';
-import { EventQueue } from './event-queue.ts';
 import { runSteps } from './node/run-steps.ts';
 import { between } from './random-sources.ts';
 import { Scheduler } from './scheduler.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
-test('events run by time, and those with equal times in insertion order', () => {
+test('events run by time, and those with equal times in insertion order', async () => {
   const random = new SeededRandom(1);
-  const queue = new EventQueue();
+  const scheduler = new Scheduler(runSteps);
+  const found: [number, number][] = [];
   const expected: [number, number][] = [];
   for (let order = 0; order < 2_000; order++) {
     const atMs = Math.floor(between(random, 0, 300));
     expected.push([atMs, order]);
-    queue.push({ atMs, order, run: () => {}, cancelled: false });
+    scheduler.at(atMs, () => found.push([scheduler.nowMs, order]));
   }
   expected.sort(([a, i], [b, j]) => a - b || i - j);
-  const found: [number, number][] = [];
-  for (let event = queue.pop(); event !== undefined; event = queue.pop()) found.push([event.atMs, event.order]);
+  await scheduler.run(() => false, 300);
   assert.deepEqual(found, expected);
 });
 

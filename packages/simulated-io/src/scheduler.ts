@@ -1,5 +1,4 @@
-import type { Timer } from '@quorate/base';
-import { EventQueue } from './event-queue.ts';
+import { MinHeap, type Timer } from '@quorate/base';
 
 /**
  * Runs `step` repeatedly until it returns false. All promises that a step settled continue before the next step. The
@@ -7,9 +6,17 @@ import { EventQueue } from './event-queue.ts';
  */
 export type RunSteps = (step: () => boolean) => Promise<void>;
 
+interface Scheduled {
+  readonly atMs: number;
+  /** Events of the same time run in the order in which they were scheduled. */
+  readonly order: number;
+  readonly run: () => void;
+  cancelled: boolean;
+}
+
 /** The simulated time, which advances only from one event to the next. */
 export class Scheduler {
-  private readonly queue = new EventQueue();
+  private readonly queue = new MinHeap<Scheduled>(({ order }) => order);
   private readonly runSteps: RunSteps;
   private order = 0;
   private timeMs = 0;
@@ -28,7 +35,7 @@ export class Scheduler {
   /** Runs a callback once at this time, or next when the time has passed. */
   at(atMs: number, run: () => void): Timer {
     const event = { atMs: Math.max(atMs, this.timeMs), order: this.order++, run, cancelled: false };
-    this.queue.push(event);
+    this.queue.push(event.atMs, event);
     return {
       cancel: () => {
         event.cancelled = true;
@@ -57,12 +64,11 @@ export class Scheduler {
 
   /** Runs the next event. When it is later than the limit, time stops at the limit. */
   private step(limitMs: number): boolean {
-    for (;;) {
+    while (this.queue.size > 0) {
       const event = this.queue.pop();
-      if (event === undefined) return false;
       if (event.cancelled) continue;
       if (event.atMs > limitMs) {
-        this.queue.push(event);
+        this.queue.push(event.atMs, event);
         this.timeMs = limitMs;
         return false;
       }
@@ -71,5 +77,6 @@ export class Scheduler {
       event.run();
       return true;
     }
+    return false;
   }
 }

@@ -53,3 +53,7 @@ export class SimulatedClock implements Clock {
     this.nodeProcess.at(this.nodeProcess.scheduler.nowMs + deferMs, callback);
   }
 }
+
+/** Returns the exact clock of a process that never pauses or ends. */
+export const steadyClock = (scheduler: Scheduler): Clock =>
+  new SimulatedClock({ scheduler, at: (atMs, run) => scheduler.at(atMs, run) }, { rate: 1, wallOffsetMs: 0 });

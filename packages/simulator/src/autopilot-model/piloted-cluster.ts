@@ -150,10 +150,8 @@ export class PilotedCluster {
       cluster.trace.add('nemesis', `${kind} ${node.name}`);
       const others = cluster.nodes.filter((other) => other !== node);
       const how = pick(random, ['drop', 'clog'] as const);
-      for (const { name } of kind === 'isolate' ? others : kind === 'link' ? [pick(random, others)] : []) {
-        network.cut(node.name, name, how, untilMs);
-        network.cut(name, node.name, how, untilMs);
-      }
+      const unreachable = kind === 'isolate' ? others : kind === 'link' ? [pick(random, others)] : [];
+      network.cutBetween([node], unreachable, how, untilMs);
       if (kind === 'pause') node.pause(untilMs);
       else if (kind === 'crash') node.crash('by the nemesis');
       else if (kind === 'crash at the disk') this.crashAtDisk(node, 30);

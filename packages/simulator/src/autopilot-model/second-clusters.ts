@@ -1,5 +1,5 @@
 import { concatBytes, nextBelow } from '@quorate/base';
-import { between, chance, pick, SimulatedClock, type SimulatedDisk, sourceOf } from '@quorate/simulated-io';
+import { between, chance, pick, type SimulatedDisk, sourceOf, steadyClock } from '@quorate/simulated-io';
 import { instancePath, layoutOf, readInstanceRecord, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';
@@ -47,10 +47,7 @@ export class SecondClusters {
     const token = pick(random, ['etcd-cluster', 'etcd-cluster', 'a new token']);
     const initialCluster = members.map(({ name, url }) => ({ name, peerUrls: [url] }));
     const { scheduler, deps } = cluster;
-    const clock = new SimulatedClock(
-      { scheduler, at: (atMs, run) => scheduler.at(atMs, run) },
-      { rate: 1, wallOffsetMs: 0 },
-    );
+    const clock = steadyClock(scheduler);
     piloted.continueWith(history, members);
     const before = await this.inTurn(async (node) => {
       const { disk } = piloted.replaceVolume(node, history);

@@ -1,7 +1,6 @@
 import { etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
 import { concatBytes, latin1FromBytes, type Random, utf8ToBytes } from '@quorate/base';
-import { between, chance, pick, SimulatedClock, sourceOf } from '@quorate/simulated-io';
-import { ClientProcess } from '../clients/client-process.ts';
+import { between, chance, pick, sourceOf, steadyClock } from '@quorate/simulated-io';
 import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
 import { SimulatedCluster } from '../cluster/simulated-cluster.ts';
@@ -80,24 +79,14 @@ export class Operator {
   private crash(): Promise<void> {
     const { cluster } = this.model;
     const node = pick(this.random, cluster.nodes);
-    return this.fault((_untilMs, forMs) => {
-      cluster.planRecovery(node, 'synced', forMs);
-      node.crash('planned');
-    });
+    return this.fault((_untilMs, forMs) => cluster.crashNode(node, 'synced', forMs));
   }
 
   /** Separates one member, or all of them, from the other members. */
   private partition(): Promise<void> {
     const { nodes, network } = this.model.cluster;
     const isolated = chance(this.random, 0.5) ? nodes : [pick(this.random, nodes)];
-    return this.fault((untilMs) => {
-      for (const one of isolated) {
-        for (const other of nodes) {
-          network.cut(one.name, other.name, 'drop', untilMs);
-          network.cut(other.name, one.name, 'drop', untilMs);
-        }
-      }
-    });
+    return this.fault((untilMs) => network.cutBetween(isolated, nodes, 'drop', untilMs));
   }
 
   /** Also checks that a client of this member finds another one within a second. */
@@ -183,7 +172,7 @@ export class Operator {
       ),
     );
     if (backup !== undefined) {
-      const clock = new SimulatedClock(new ClientProcess(scheduler), { rate: 1, wallOffsetMs: 0 });
+      const clock = steadyClock(scheduler);
       const initialCluster = cluster.nodes.map((node) => ({ name: node.name, peerUrls: [node.url] }));
       for (const node of cluster.nodes) {
         await restoreNode({ ...deps, disk: node.disk.disk, clock, random }, backup.bytes, {

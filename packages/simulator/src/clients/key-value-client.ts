@@ -1,5 +1,5 @@
 import { type AnyMethod, type etcdserverpb, type Method, services } from '@quorate/api';
-import { nextBelow, utf8FromBytes } from '@quorate/base';
+import { utf8FromBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -54,7 +54,7 @@ export class KeyValueClient {
 
   private drawNode(): SimulatedNode {
     const { nodes, random } = this.deps;
-    return nodes[nextBelow(random, nodes.length)] as SimulatedNode;
+    return pick(random, nodes);
   }
 
   /** Sends this number of requests with pauses between them, or fewer when `isOver` returns true. */

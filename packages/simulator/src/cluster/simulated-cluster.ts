@@ -209,6 +209,13 @@ export class SimulatedCluster {
     this.recoveries.set(node, { mode, downMs });
   }
 
+  /** Crashes a node if it runs, and restarts it after `downMs`. */
+  crashNode(node: SimulatedNode, mode: CrashMode, downMs: number): void {
+    if (!node.isAlive) return;
+    this.planRecovery(node, mode, downMs);
+    node.crash('planned');
+  }
+
   /** Stops the node until {@link startNode}. */
   stopNode(node: SimulatedNode): void {
     this.stoppedNodes.add(node);

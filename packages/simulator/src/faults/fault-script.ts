@@ -29,7 +29,7 @@ export function withScripts(scenario: Scenario, scripts: readonly FaultScript[])
   };
 }
 
-function withFlags(own: readonly string[], flags: Readonly<Record<string, string | number>>): string[] {
+export function withFlags(own: readonly string[], flags: Readonly<Record<string, string | number>>): string[] {
   const kept = own.filter((flag) => !Object.keys(flags).some((name) => flag.startsWith(`--${name}=`)));
   return [...kept, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
 }

@@ -1,5 +1,4 @@
 import { type Message, MessageType } from '@quorate/raft';
-import type { CutKind } from '@quorate/simulated-io';
 import { rootLogin, type Users } from '../clients/users.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -18,7 +17,7 @@ export class Nemesis {
   private readonly cluster: SimulatedCluster;
   private readonly seed: number;
   private readonly faults: Scenario['faults'];
-  private readonly clients: readonly string[];
+  private readonly clients: readonly { name: string }[];
   private remaining: number;
   private isHealed = false;
   private readonly admin: Admin;
@@ -40,7 +39,7 @@ export class Nemesis {
     this.cluster = cluster;
     this.seed = scenario.seed;
     this.faults = scenario.faults;
-    this.clients = clients;
+    this.clients = clients.map((name) => ({ name }));
     this.remaining = scenario.faults.length;
     const login = scenario.hasUsers ? rootLogin : undefined;
     this.admin = new Admin(cluster, login, recorder);
@@ -116,9 +115,9 @@ export class Nemesis {
         network.cut(this.node(fault.from).name, this.node(fault.to).name, fault.how, untilMs, fault.extraDelayMs);
         return;
       case 'partition': {
-        const inside = fault.nodes.map((index) => this.node(index).name);
-        const outside = nodes.map(({ name }) => name).filter((name) => !inside.includes(name));
-        this.cutBetween(inside, outside, fault.how, untilMs);
+        const inside = fault.nodes.map((index) => this.node(index));
+        const outside = nodes.filter((node) => !inside.includes(node));
+        network.cutBetween(inside, outside, fault.how, untilMs);
         return;
       }
       case 'isolate-leader': {
@@ -144,13 +143,13 @@ export class Nemesis {
         return;
       }
       case 'clients-cut':
-        this.cutBetween([this.node(fault.node).name], this.clients, fault.how, untilMs);
+        network.cutBetween([this.node(fault.node)], this.clients, fault.how, untilMs);
         return;
       case 'crash':
-        this.crash(this.node(fault.node), fault);
+        cluster.crashNode(this.node(fault.node), fault.mode, fault.downMs);
         return;
       case 'crash-all':
-        for (const node of nodes) this.crash(node, fault);
+        for (const node of nodes) cluster.crashNode(node, fault.mode, fault.downMs);
         return;
       case 'crash-at': {
         const node = this.node(fault.node);
@@ -161,7 +160,7 @@ export class Nemesis {
       }
       case 'crash-at-send': {
         const node = this.node(fault.node);
-        network.runAfterSends(node.name, fault.messages, () => this.crash(node, fault));
+        network.runAfterSends(node.name, fault.messages, () => cluster.crashNode(node, fault.mode, fault.downMs));
         return;
       }
       case 'disk-error':
@@ -265,21 +264,6 @@ export class Nemesis {
         });
         return;
       default:
-    }
-  }
-
-  private crash(node: SimulatedNode, { mode, downMs }: Extract<Fault, { mode: string }>): void {
-    if (!node.isAlive) return;
-    this.cluster.planRecovery(node, mode, downMs);
-    node.crash('planned');
-  }
-
-  private cutBetween(some: readonly string[], others: readonly string[], how: CutKind, untilMs: number): void {
-    for (const one of some) {
-      for (const other of others) {
-        this.cluster.network.cut(one, other, how, untilMs);
-        this.cluster.network.cut(other, one, how, untilMs);
-      }
     }
   }
 }

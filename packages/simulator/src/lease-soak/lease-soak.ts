@@ -4,6 +4,7 @@ import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { AlarmClient } from '../faults/alarm-client.ts';
+import { withFlags } from '../faults/fault-script.ts';
 import type { LeaderChange, LeaseSoakPlan } from '../scenario.ts';
 import type { SoakLease } from './check-lease-soak.ts';
 
@@ -63,14 +64,9 @@ export class LeaseSoak {
   private async restartAll(): Promise<void> {
     const { cluster, plan } = this;
     const gates = plan.hasCheckpoints ? ',LeaseCheckpoint=true,LeaseCheckpointPersist=true' : '';
-    const isOther = (flag: string) => Object.keys(leaseSoakFlags).some((name) => flag.startsWith(`--${name}=`));
     for (const node of cluster.nodes) {
-      node.flags = [
-        ...node.flags
-          .filter((flag) => !isOther(flag))
-          .map((flag) => (flag.startsWith('--feature-gates=') ? `${flag}${gates}` : flag)),
-        ...Object.entries(leaseSoakFlags).map(([name, value]) => `--${name}=${value}`),
-      ];
+      const own = node.flags.map((flag) => (flag.startsWith('--feature-gates=') ? `${flag}${gates}` : flag));
+      node.flags = withFlags(own, leaseSoakFlags);
     }
     this.crashAll();
     while (!cluster.isSettled()) await cluster.scheduler.delay(retryMs);
@@ -80,12 +76,7 @@ export class LeaseSoak {
   }
 
   private crashAll(): void {
-    const { cluster } = this;
-    for (const node of cluster.nodes) {
-      if (!node.isAlive) continue;
-      cluster.planRecovery(node, 'synced', downMs);
-      node.crash('planned');
-    }
+    for (const node of this.cluster.nodes) this.cluster.crashNode(node, 'synced', downMs);
   }
 
   /**

@@ -23,27 +23,7 @@ export const usage = `npm run sim -- [options]
 Exit code: 0 without violations, 1 with violations, 2 for invalid options.`;
 
 /** The options of the command line. */
-export interface Options {
-  readonly client: boolean;
-  readonly replica: boolean;
-  readonly autopilot: boolean;
-  readonly backup: boolean;
-  readonly slow: boolean;
-  readonly limits: boolean;
-  readonly seeds: number;
-  readonly from: number;
-  readonly minutes: number | undefined;
-  readonly seed: number | undefined;
-  readonly scenario: string | undefined;
-  readonly everyCrash: number | undefined;
-  readonly script: ScriptName | undefined;
-  readonly operations: number;
-  readonly jobs: number;
-  readonly trace: boolean;
-  readonly stop: boolean;
-  readonly out: string;
-  readonly help: boolean;
-}
+export type Options = Readonly<ReturnType<typeof readOptions>>;
 
 const options = {
   replica: { type: 'boolean', default: false },
@@ -68,7 +48,7 @@ const options = {
 } as const;
 
 /** @throws an error whose message is for the user */
-export function readOptions(args: readonly string[]): Options {
+export function readOptions(args: readonly string[]) {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');

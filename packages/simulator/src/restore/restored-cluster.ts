@@ -1,6 +1,6 @@
 import type { Method } from '@quorate/api';
 import { nextBelow } from '@quorate/base';
-import { SimulatedClock, sourceOf } from '@quorate/simulated-io';
+import { sourceOf, steadyClock } from '@quorate/simulated-io';
 import { makeBootstrap } from '@quorate/state-machine';
 import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import { rootLogin } from '../clients/users.ts';
@@ -50,10 +50,7 @@ export class RestoredCluster {
       for (const node of cluster.nodes) cluster.startNode(node);
       if (await this.isSettled()) {
         await checkRestoredCluster(check, true);
-        for (const node of cluster.nodes) {
-          cluster.planRecovery(node, 'torn', pauseMs);
-          node.crash('planned');
-        }
+        for (const node of cluster.nodes) cluster.crashNode(node, 'torn', pauseMs);
         if (await this.isSettled()) await checkRestoredCluster(check, false);
       }
     } catch (error) {
@@ -72,8 +69,7 @@ export class RestoredCluster {
     const { scheduler, nodes, deps } = cluster;
     const { bumpRevision } = plan;
     const initialCluster = nodes.map(({ name, url }) => ({ name, peerUrls: [url] }));
-    const host = { scheduler, at: (atMs: number, callback: () => void) => scheduler.at(atMs, callback) };
-    const clock = new SimulatedClock(host, { rate: 1, wallOffsetMs: 0 });
+    const clock = steadyClock(scheduler);
     for (const node of nodes) {
       const { name, disk } = node;
       const random = sourceOf(seed, `restore ${name}`);

@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
-import { equalBytes } from '@quorate/base';
-import { SimulatedClock } from '@quorate/simulated-io';
+import { concatBytes, equalBytes } from '@quorate/base';
+import { steadyClock } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
 import { ClientStream } from '../clients/client-stream.ts';
 import { type Login, RpcClient } from '../clients/rpc-client.ts';
@@ -46,16 +46,12 @@ export class SnapshotSaver {
       cluster.trace.add('admin', `snapshot of ${member}: ${typeof received === 'string' ? received : 'corrupted'}`);
       return;
     }
-    const bytes = concatenate(received.chunks);
+    const bytes = concatBytes(received.chunks);
     const checksumProblem = this.checksumError(bytes);
     if (checksumProblem !== undefined) return this.reportViolation(member, checksumProblem);
     try {
       const database = bytes.subarray(0, bytes.length - digestBytes);
-      const clock = new SimulatedClock(
-        { scheduler: cluster.scheduler, at: (atMs, callback) => cluster.scheduler.at(atMs, callback) },
-        { rate: 1, wallOffsetMs: 0 },
-      );
-      const content = await readDatabase(clock, database);
+      const content = await readDatabase(steadyClock(cluster.scheduler), database);
       const isSameProcess = node.processNumber === processNumber;
       const { revisionMax } = received;
       this.snapshots.push({ member, bytes, revisionMin: isSameProcess ? revisionMin : 0, revisionMax, content });
@@ -114,14 +110,4 @@ export class SnapshotSaver {
       if (pauseMs > 0) scheduler.after(readBeforePauseMs, () => stream.pauseReading(pauseMs));
     });
   }
-}
-
-function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(chunks.reduce((size, chunk) => size + chunk.length, 0));
-  let position = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, position);
-    position += chunk.length;
-  }
-  return bytes;
 }

@@ -12,10 +12,8 @@ const syncMsMax = 5_000;
 const slowElectionMsMax = 60_000;
 
 function isolate({ cluster }: TrialContext, node: SimulatedNode, how: 'drop' | 'delay', untilMs: number) {
-  for (const { name } of cluster.nodes.filter((other) => other !== node)) {
-    cluster.network.cut(name, node.name, how, untilMs);
-    cluster.network.cut(node.name, name, how, untilMs);
-  }
+  const others = cluster.nodes.filter((other) => other !== node);
+  cluster.network.cutBetween(others, [node], how, untilMs);
 }
 
 /** The leader fails while a client of a follower has writes, a read and calls about a lease in flight. */
