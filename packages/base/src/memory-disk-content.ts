@@ -92,10 +92,6 @@ export class MemoryContent {
     return this.current.size;
   }
 
-  get unsyncedChanges(): number {
-    return this.changes.length;
-  }
-
   /** Identifies everything changed so far, for {@link syncUpTo}. */
   get mark(): number {
     return this.firstChange + this.changes.length;

@@ -2,7 +2,7 @@ import { type etcdserverpb, services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { sourceOf } from '@quorate/simulated-io';
 import { checkAlarms } from './checkers/alarms.ts';
-import { checkHistory, type HistoryStatistics } from './checkers/check-history.ts';
+import { checkHistory } from './checkers/check-history.ts';
 import { DurableMessages } from './checkers/durable-messages.ts';
 import { checkExclusion } from './checkers/exclusion.ts';
 import { checkLeases } from './checkers/leases.ts';
@@ -49,7 +49,6 @@ export interface RunResult {
   readonly traceLines: number;
   readonly history: History;
   readonly violations: readonly Violation[];
-  readonly statistics: HistoryStatistics;
   /** The simulated duration. */
   readonly durationMs: number;
   readonly events: number;
@@ -407,7 +406,6 @@ class Run {
     const log = agreement.log();
     const causes = { damaged: cluster.suspectNodes.memberIds, hasQuota: hasQuota(scenario) };
     const history: History = { operations, watches, mirrors: this.views, log };
-    const checked = checkHistory(history);
     const violations = [
       ...cluster.violations,
       ...agreement.violations,
@@ -419,14 +417,13 @@ class Run {
       ...checkPermissions(this.restrictedOperations, this.users.changes),
       ...checkTokens(this.tokenUses, this.users.tokenUserChanges),
       ...checkSnapshots(nemesis.snapshotSaver.snapshots, log),
-      ...checked.violations,
+      ...checkHistory(history).violations,
     ];
     return {
       traceHash: trace.finish(),
       traceLines: trace.lines,
       history,
       violations,
-      statistics: checked.statistics,
       durationMs: scheduler.nowMs,
       events: scheduler.events,
       faults: nemesis.counts,

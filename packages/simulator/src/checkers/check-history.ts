@@ -19,20 +19,13 @@ export interface HistoryReport {
   readonly statistics: HistoryStatistics;
 }
 
-/** Counts what a run contained, so that the reader can judge what the run has tested. */
+/** Counts what a history contained, so that a test can tell what it has covered. */
 export interface HistoryStatistics {
   readonly operations: number;
-  readonly rejected: number;
   readonly unknown: number;
-  readonly watches: number;
   readonly events: number;
-  readonly entries: number;
-  readonly revisions: number;
-  /** The number of key groups that were checked separately, and of those whose check was not decided. */
-  readonly groups: number;
+  /** The number of key groups whose check was not decided. */
   readonly undecidedGroups: number;
-  readonly excludedGroups: number;
-  readonly orderSteps: number;
 }
 
 const orderStepsMax = 300_000;
@@ -56,16 +49,9 @@ export function checkHistory(history: History, options: CheckOptions = {}): Hist
     violations,
     statistics: {
       operations: history.operations.length,
-      rejected: count('rejected'),
       unknown: count('unknown'),
-      watches: history.watches.length,
       events,
-      entries: history.log.length,
-      revisions: replay.revision,
-      groups: order.groups,
       undecidedGroups: order.undecided,
-      excludedGroups: order.excluded,
-      orderSteps: order.steps,
     },
   };
 }

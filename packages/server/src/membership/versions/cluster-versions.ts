@@ -1,34 +1,24 @@
-import type { Clock, Logger } from '@quorate/base';
-import type { PeerClient } from '@quorate/rafthttp';
 import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
-import { type Cluster, compareVersions } from '@quorate/state-machine';
+import { compareVersions } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberPart } from '../../member/member-part.ts';
-import type { EntryProposals } from '../../replica/proposals.ts';
 import { minorVersion } from '../../version.ts';
 import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
 import type { Candidate } from '../instance/candidate.ts';
 import { Publisher, type PublisherDeps } from '../publisher.ts';
 import { versionPollTimeoutMs } from './member-versions.ts';
 import { StorageVersion } from './storage-version.ts';
-import { VersionMonitor } from './version-monitor.ts';
+import { VersionMonitor, type VersionMonitorDeps } from './version-monitor.ts';
 
-export interface ClusterVersionsDeps {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly proposals: EntryProposals;
+export interface ClusterVersionsDeps extends VersionMonitorDeps {
   readonly reads: PublisherDeps['reads'];
-  readonly cluster: Cluster;
   readonly backend: () => Backend;
-  readonly peerClient: Pick<PeerClient, 'version'>;
   readonly snapshotter: { readonly index: number; force(): void };
-  readonly memberId: bigint;
   readonly clusterId: bigint;
   /** Tells whether the member may publish its attributes. */
   readonly mayPublish: () => boolean;
   readonly firstCandidate: () => Candidate | undefined;
-  readonly isLeader: () => boolean;
   readonly appliedIndex: () => number;
 }
 

@@ -118,11 +118,6 @@ export class KeyIndex {
     return copy;
   }
 
-  /** Writes the key at `position` and returns the position after it. */
-  copyKey(id: number, target: Uint8Array, position: number): number {
-    return this.records.slab.copyTo(this.records.int(id, RecordInt.keyRef), this.keyLength(id), target, position);
-  }
-
   /**
    * Adds a put of a key that {@link find} did not find.
    * @returns the id of the key
@@ -175,11 +170,6 @@ export class KeyIndex {
     });
     if (!hasSpace) finishSteps(this.growTable());
     return found;
-  }
-
-  /** Adds a tombstone that is read from the backend. It may be the first record of its key. */
-  restoreTombstone(key: Uint8Array, start: number, end: number, main: number, sub: number): number {
-    return this.restorePut(key, start, end, main, sub, 0, 0);
   }
 
   /**
