@@ -23,6 +23,7 @@ import { Admin } from './faults/admin.ts';
 import { AlarmClient } from './faults/alarm-client.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { hasQuota, maintainQuota } from './faults/quota.ts';
+import { hasResolved } from './has-resolved.ts';
 import type {
   GuardedWrite,
   History,
@@ -266,15 +267,11 @@ class Run {
 
   private async setUpUsers(): Promise<void> {
     if (!this.scenario.hasUsers) return;
-    let isDone = false;
     const setUp = async () => {
       await this.users.setUp();
       if (hasTokenUser(this.scenario)) await this.users.addTokenUser();
     };
-    void setUp().then(() => {
-      isDone = true;
-    });
-    await this.until(() => isDone, startLimitMs, 'users were not created');
+    await this.until(hasResolved(setUp()), startLimitMs, 'users were not created');
   }
 
   private startBackgroundClient(client: { run(isOver: () => boolean): Promise<void> }): void {
@@ -316,14 +313,8 @@ class Run {
     if (scenario.trial === undefined) return;
     cluster.observer = new DurableMessages(cluster);
     const trial = new Trial(cluster, scenario.trial, scenario.seed);
-    let isOver = false;
-    void trial
-      .run()
-      .catch((error: unknown) => this.reportViolation('liveness', String(error)))
-      .then(() => {
-        isOver = true;
-      });
-    await this.until(() => isOver, workLimitMs, 'the trial did not finish');
+    const work = trial.run().catch((error: unknown) => this.reportViolation('liveness', String(error)));
+    await this.until(hasResolved(work), workLimitMs, 'the trial did not finish');
     this.leases.push(...trial.client.leases);
   }
 
@@ -331,11 +322,7 @@ class Run {
     const { scenario, cluster } = this;
     if (this.hasViolation || scenario.leaseSoak === undefined) return;
     const leaseSoak = new LeaseSoak(cluster, scenario.leaseSoak, scenario.hasUsers ? rootLogin : undefined);
-    let isOver = false;
-    void leaseSoak.run().then(() => {
-      isOver = true;
-    });
-    await this.until(() => isOver, leaseSoakLimitMs, 'leases did not expire');
+    await this.until(hasResolved(leaseSoak.run()), leaseSoakLimitMs, 'leases did not expire');
     this.soakLeases.push(...leaseSoak.leases);
     await this.until(() => cluster.isSettled(), healLimitMs, 'no healthy cluster');
   }

@@ -6,6 +6,7 @@ import type { ModelResult } from '../client-model/run-client-model.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { hasResolved } from '../has-resolved.ts';
 import { DataFaults, marker } from './data-faults.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
 import { SecondClusters } from './second-clusters.ts';
@@ -49,13 +50,10 @@ class AutopilotModel {
     const { piloted } = this;
     const { cluster } = piloted;
     const { violations } = cluster;
-    let isOver = false;
-    void this.work()
-      .catch((error: Error) => piloted.check('simulator', false, String(error.stack)))
-      .then(() => {
-        isOver = true;
-      });
-    const hasEnded = await cluster.scheduler.run(() => isOver || violations.length > 0, limitMs);
+    const isOver = hasResolved(
+      this.work().catch((error: Error) => piloted.check('simulator', false, String(error.stack))),
+    );
+    const hasEnded = await cluster.scheduler.run(() => isOver() || violations.length > 0, limitMs);
     piloted.check('liveness', hasEnded, `not whole after the operation ${this.operation}: ${cluster.describe()}`);
     return { violations, checks: piloted.checks };
   }

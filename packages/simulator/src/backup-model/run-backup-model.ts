@@ -2,6 +2,7 @@ import { nextBelow } from '@quorate/base';
 import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
+import { hasResolved } from '../has-resolved.ts';
 import { BackupCheckers } from './backup-checkers.ts';
 import { BackupWorld, type Machine, retentionMs, snapshotIntervalMs } from './backup-world.ts';
 import type { ModelCluster } from './model-cluster.ts';
@@ -37,15 +38,10 @@ class BackupModel {
   async run(): Promise<ModelResult> {
     const { world } = this;
     const { scheduler, violations, checks } = world;
-    let isOver = false;
     const fail = (error: Error) => world.check('simulator', false, () => String(error.stack));
     void this.write().catch(fail);
-    void this.work()
-      .catch(fail)
-      .then(() => {
-        isOver = true;
-      });
-    const hasEnded = await scheduler.run(() => isOver || violations.length > 0, limitMs);
+    const isOver = hasResolved(this.work().catch(fail));
+    const hasEnded = await scheduler.run(() => isOver() || violations.length > 0, limitMs);
     world.check('liveness', hasEnded, () => 'the operations do not end');
     return { violations, checks };
   }

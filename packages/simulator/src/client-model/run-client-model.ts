@@ -1,5 +1,6 @@
 import { chance, pick, sourceOf } from '@quorate/simulated-io';
 import { SimulatedCluster, type SimulationDeps } from '../cluster/simulated-cluster.ts';
+import { hasResolved } from '../has-resolved.ts';
 import type { Violation } from '../history/history.ts';
 import type { Scenario } from '../scenario.ts';
 import { defaultScenario } from '../scenario-file.ts';
@@ -32,13 +33,8 @@ export async function runClientModel(seed: number, deps: SimulationDeps): Promis
   const flags = Array.from({ length: members }, () => ['--heartbeat-interval=100', '--election-timeout=500']);
   const scenario: Scenario = { ...defaultScenario(members), seed, members, flags };
   const model = new Model(new SimulatedCluster(scenario, deps));
-  let isOver = false;
-  run(model, scenario)
-    .catch((error: Error) => model.check('simulator', false, String(error.stack)))
-    .finally(() => {
-      isOver = true;
-    });
-  model.check('liveness', await model.cluster.scheduler.run(() => isOver, limitMs), 'the run does not end');
+  const work = run(model, scenario).catch((error: Error) => model.check('simulator', false, String(error.stack)));
+  model.check('liveness', await model.cluster.scheduler.run(hasResolved(work), limitMs), 'the run does not end');
   return { violations: [...model.violations, ...model.cluster.violations], checks: model.checks };
 }
 

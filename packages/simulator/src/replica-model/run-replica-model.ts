@@ -4,6 +4,7 @@ import { type SimulatedHost, SimulatedReplicas } from '@quorate/replica/simulati
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
+import { hasResolved } from '../has-resolved.ts';
 import type { Violation } from '../history/history.ts';
 import { ListMachines } from './list-machines.ts';
 
@@ -71,13 +72,10 @@ class ReplicaModel {
   }
 
   async run(): Promise<ModelResult> {
-    let isOver = false;
-    void this.work()
-      .catch((error: Error) => this.check('simulator', false, String(error.stack)))
-      .then(() => {
-        isOver = true;
-      });
-    const hasEnded = await this.cluster.scheduler.run(() => isOver || this.violations.length > 0, limitMs);
+    const isOver = hasResolved(
+      this.work().catch((error: Error) => this.check('simulator', false, String(error.stack))),
+    );
+    const hasEnded = await this.cluster.scheduler.run(() => isOver() || this.violations.length > 0, limitMs);
     const statuses = JSON.stringify(this.cluster.hosts.map(({ replica }) => replica?.status()));
     this.check('liveness', hasEnded, `no end after the operation ${this.operation}: ${statuses}`);
     return { violations: this.violations, checks: this.checks };
