@@ -120,6 +120,23 @@ test('of two voters, the wiped member votes for the other member and gets the da
   assert.deepEqual([wiped.values, await wiped.storedStatus()], [[7], { kind: 'complete' }]);
 });
 
+test('of two voters, the wiped member votes for its former leader without waiting for the end of the lease', async () => {
+  const { cluster, leader } = await startCluster(2);
+  const withoutEntries = (message: Message) => (message.type === MsgApp ? undefined : message);
+  cluster.onTheWay = withoutEntries;
+  const wiped = await cluster.start(2n);
+  await cluster.run(6);
+  // The leader gets no responses and steps down, while its heartbeats still renew the lease.
+  cluster.onTheWay = (message) => (message.from === 2n ? undefined : withoutEntries(message));
+  for (let i = 0; i < 30 && leader.replica.isLeader; i++) await cluster.run(0.1);
+  assert.deepEqual([cluster.leaders(), wiped.guard?.isRecovering], [[0n, 1n], true]);
+
+  cluster.onTheWay = withoutEntries;
+  leader.replica.withNode((node) => node.campaign());
+  await cluster.run(0.2);
+  assert.ok(leader.replica.isLeader);
+});
+
 test('a member whose log lacks acknowledged entries fails, marks the log as stale, and sends nothing more', async () => {
   const { cluster } = await startCluster();
   const old = await cluster.start(3n, 'complete');

@@ -257,7 +257,7 @@ export class LostLogGuard {
     // Of two voters, each has all committed entries, and needs the vote of the other.
     const voters = this.lists.others().filter(({ isLearner }) => !isLearner);
     if (voters.length === 0 || voters.some(({ id }) => id !== from)) return false;
-    // Raft gets no ticks, so the lease of its last leader would never expire.
+    // Only the candidate can have been the last leader, so the vote need not wait for the end of that leader's lease.
     this.deps.replica.withNode((node) => node.forgetLeader());
     return true;
   }
