@@ -163,8 +163,10 @@ async function startOldImage(site: Site, setup: Setup): Promise<void> {
   await putEverywhere(machines, 'later');
   await first.stop();
   putAway(first, '.image', { back: true });
-  first.start();
-  await first.expectLog(/tocommit/);
+  if (setup.isService) {
+    first.start();
+    await first.expectLog(/tocommit/);
+  }
   await recoverAndStart(first);
   await expectValue(machines, 'later');
 }
@@ -241,7 +243,7 @@ async function undoRestoreOfOne(site: Site, setup: Setup): Promise<void> {
 
 async function restoreBackup(site: Site, setup: Setup): Promise<void> {
   const machines = await found(site, setup);
-  const [first] = machines;
+  const [first, second] = machines;
   const file = `${site.directory}/backup.db`;
   await ctl(first, 'snapshot', 'save', file);
   await putEverywhere(machines, 'a mistake');
@@ -249,6 +251,11 @@ async function restoreBackup(site: Site, setup: Setup): Promise<void> {
   await recoverAndStart(first, `--keep=${file}`);
   await first.expectLog(/alone in its cluster/);
   assert.ok(((await first.status())?.revision ?? 0) > 1e9);
+  if (!setup.hasAutopilot) {
+    putAway(second, '.lost');
+    second.start();
+    await second.expectLog(/would found a second cluster/);
+  }
   await follow(machines, 'real');
 }
 
@@ -345,6 +352,48 @@ async function recoverBesideEtcd(site: Site, kind: ServerKind): Promise<void> {
   assert.equal(await second.get('key'), 'real');
 }
 
+/** etcd has no instance id, so the command must find the other history in the list of members, or in the keys. */
+async function doubtEtcd(site: Site): Promise<void> {
+  const machines = await site.startThree('etcd37');
+  const [first, ...others] = machines;
+  await putEverywhere(machines, 'real');
+  await first.stop();
+  assert.match(await first.recover(), /Nothing to recover/);
+  await stopAll(others);
+  for (const machine of machines) putAway(machine, '.volume');
+  await startAll(others);
+  for (const value of ['other', 'history']) await putEverywhere(others, value);
+  copy(`${first.dataDir}.volume`, first.dataDir);
+  await expectRefusal(first, /has never served in that history.*two histories/s);
+  rmSync(first.dataDir, { recursive: true });
+  await startAll(machines);
+  await putEverywhere(machines, 'again');
+  await first.stop();
+  putAway(first, '.volume', { back: true });
+  await expectRefusal(first, /it has other keys at revision 2.*two histories/s);
+}
+
+/** A machine has lost its disk, and gets the disk of another member. */
+async function continueOtherMember(site: Site): Promise<void> {
+  const machines = await found(site, pilotedService);
+  const [first, second] = machines;
+  await second.put('key', 'last');
+  await killAll(machines);
+  putAway(first, '.lost');
+  await recoverAndStart(first, `--keep=${directoriesOf(second).join('+')}`);
+  await follow(machines, 'last');
+}
+
+/** A start without the volume and without a majority leaves a log that has no data. */
+async function refuseForceAfterEmptyStart(site: Site): Promise<void> {
+  const [first] = await site.addThree(timingFlags);
+  first.start();
+  await first.expectLog(/starting a new election/);
+  await first.stop();
+  first.start('--force-new-cluster');
+  await first.expectLog(/needs the data of a member/);
+}
+
 /** The unit sets the data directory, and its environment file the rest. */
 async function readUnit(site: Site): Promise<void> {
   const [first, ...others] = await found(site, plain);
@@ -421,6 +470,9 @@ export const recoverScenarios: readonly Scenario[] = [
     needs: [kind],
     run: (site: Site) => recoverBesideEtcd(site, kind),
   })),
+  { name: 'recover: etcd members with another history are found out', needs: ['etcd37'], run: doubtEtcd },
+  { name: "recover: a cluster continues from another member's directory", run: continueOtherMember },
+  { name: 'recover: --force-new-cluster refuses the log of a start without data', run: refuseForceAfterEmptyStart },
   { name: 'recover: the settings come from a unit of systemd', run: readUnit },
   { name: 'recover: a command that is killed at any step can be repeated', run: interrupt },
 ];

@@ -36,7 +36,8 @@ export async function askPassword({ stdin, stdout, stderr }: Program, prompt: st
   }
 }
 
-async function readLine(stdin: Program['stdin'], isRaw: boolean): Promise<string> {
+/** Reads one line, and leaves the rest of the input to later questions. */
+export async function readLine(stdin: Program['stdin'], isRaw = false): Promise<string> {
   let line = '';
   stdin.setEncoding('utf8');
   for await (const chunk of stdin.iterator({ destroyOnReturn: false })) {

@@ -14,7 +14,11 @@ import { clientFlags } from './client-flags.ts';
 const passingSymbols: readonly (ErrorSymbol | undefined)[] = ['ErrGRPCUnhealthy', 'ErrGRPCMemberNotEnoughStarted'];
 const patienceMs = 15_000;
 const pauseMs = 250;
-const credentialSymbols: readonly (ErrorSymbol | undefined)[] = ['ErrGRPCUserEmpty', 'ErrGRPCPermissionDenied'];
+const credentialSymbols: readonly (ErrorSymbol | undefined)[] = [
+  'ErrGRPCUserEmpty',
+  'ErrGRPCUserNotFound',
+  'ErrGRPCPermissionDenied',
+];
 
 /** Connects as `quorate ctl` does. The member's own certificates are the default for TLS. */
 export function withMembership(invocation: Invocation, config: MemberConfig): RecoverySteps['withMembership'] {

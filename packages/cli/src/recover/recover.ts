@@ -1,6 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, hasCode, silentLogger } from '@quorate/base';
 import { describeFindings, type Findings, type Plan, planRecovery, type Verdict } from '@quorate/recovery';
@@ -8,6 +7,7 @@ import { parseMemberUrl, printable } from '@quorate/text-formats';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
 import { badArguments } from '../ctl/arguments.ts';
+import { readLine } from '../ctl/password.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
@@ -30,7 +30,7 @@ export async function recover(invocation: Invocation): Promise<void> {
   // A unit may change the working directory.
   for (const name of ['cacert', 'cert', 'key', 'password-file'])
     if (flags.text(name) !== '') flags.set(name, resolve(flags.text(name)));
-  const { config, source } = await readMemberSettings(invocation);
+  const { config, source, serviceUser } = await readMemberSettings(invocation);
   if (config.forceNewCluster)
     throw badArguments(
       "remove force-new-cluster from the member's settings: each start with it removes the other members",
@@ -41,7 +41,7 @@ export async function recover(invocation: Invocation): Promise<void> {
   const cleanup = new CleanupStack();
   const deps = { logger: silentLogger, withMembership: withMembership(invocation, config) };
   await withExitCodes(async () => {
-    const recovery = await openRecovery(deps, config, options, cleanup);
+    const recovery = await openRecovery(deps, config, { ...options, serviceUser }, cleanup);
     const [findings, verdict] = await examine(recovery, options.isDryRun === true ? 0 : patienceMs);
     say(...describeFindings(findings, Date.now()), '');
     if (verdict.kind === 'needless') return say(`Nothing to recover. ${verdict.reason}`);
@@ -77,12 +77,13 @@ const planLines = ({ summary, losses }: Plan): string[] => [
 /** Members may start or stop while the person thinks, so the plan must still be the same after the answer. */
 async function confirm({ stdin, stdout }: Program, recovery: MemberRecovery, plan: Plan): Promise<void> {
   stdout.write('Carry out this plan? [y/N] ');
-  const lines = createInterface({ input: stdin, terminal: false });
-  const { value: answer } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
+  const answer = await readLine(stdin).finally(() => stdin.pause());
   if (stdin.isTTY !== true) stdout.write('\n');
-  if (!/^\s*y(es)?\s*$/i.test(answer ?? ''))
-    throw new ExitError(exitCodes.failure, `nothing was changed${answer === undefined ? '; scripts need --yes' : ''}`);
+  if (!/^\s*y(es)?\s*$/i.test(answer))
+    throw new ExitError(
+      exitCodes.failure,
+      `nothing was changed${stdin.isTTY !== true && answer === '' ? '; scripts need --yes' : ''}`,
+    );
   const [, again] = await examine(recovery, 0);
   if (again.kind !== 'plan' || String(planLines(again)) !== String(planLines(plan)))
     throw new ExitError(exitCodes.failure, 'the other members have changed meanwhile: run the command again');
@@ -91,7 +92,7 @@ async function confirm({ stdin, stdout }: Program, recovery: MemberRecovery, pla
 function choiceOf(text: string): MemberRecoveryOptions['keep'] {
   if (/^\w+:\/\//.test(text)) {
     try {
-      return { kind: 'cluster', text, url: parseMemberUrl(text).href };
+      return { kind: 'cluster', text, url: parseMemberUrl(text.replace(/\/$/, '')).href };
     } catch (error) {
       throw badArguments(`--keep: ${(error as Error).message}`);
     }

@@ -23,7 +23,42 @@ test('an environment file may have quotes, comments, continued lines, and the en
   for (const bytes of [Buffer.from(text), Buffer.from(windows), Buffer.from(windows, 'utf16le')]) {
     writeFileSync(path, bytes);
     assert.deepEqual(readEnvironmentFile(path), expected);
+    assert.deepEqual(readEnvironmentFile(path, { isForShell: true }), { ...expected, F: '1' });
   }
+});
+
+function unitWith(...lines: readonly string[]) {
+  const path = join(scratchDir('unit'), 'store.service');
+  writeFileSync(path, ['[Service]', 'Environment=DIR=/var/etcd', ...lines].join('\n'));
+  return readUnit(path);
+}
+
+test('a command may go through a shell or a launcher, but not through anything that hides the settings', () => {
+  const variable = ['$', '{DIR}'].join('');
+  for (const command of [
+    `/bin/bash -c "GOMAXPROCS=$(nproc) ETCD_NAME=a /usr/bin/etcd --data-dir=\\"${variable}\\""`,
+    "/bin/sh -c 'ETCD_NAME=a exec quorate --data-dir=$DIR'",
+    `-/usr/bin/ionice -c2 -n 0 /usr/bin/env ETCD_NAME=a quorate --data-dir=${variable}`,
+  ]) {
+    const { args, env } = unitWith(`ExecStart=${command}`);
+    assert.deepEqual([args, env.ETCD_NAME], [['--data-dir=/var/etcd'], 'a'], command);
+  }
+  for (const command of [
+    '/bin/bash -c "quorate --name=$(hostname)"',
+    '/bin/bash -c "ETCD_NAME=`hostname` quorate"',
+    '/bin/bash -c ". /etc/default/etcd; quorate"',
+    '/usr/bin/docker run -v /srv:/data quay.io/coreos/etcd --data-dir=/data',
+    '/opt/start.sh --data-dir /var/lib/etcd',
+  ])
+    assert.throws(() => unitWith(`ExecStart=${command}`), /does not start quorate or etcd itself/, command);
+});
+
+test('the name of an environment file may have wildcards', () => {
+  const folder = scratchDir('unit');
+  for (const name of ['1.conf', '2.conf', '3xconf']) writeFileSync(join(folder, name), `ETCD_NAME=${name}`);
+  const files = [`EnvironmentFile=-${folder}/*.conf`, 'EnvironmentFile=-/missing/*'];
+  const { env, user } = unitWith(...files, 'User=etcd', 'ExecStart=quorate');
+  assert.deepEqual([env.ETCD_NAME, user], ['2.conf', 'etcd']);
 });
 
 test('a drop-in replaces the command, whose variables come from the environment file', () => {

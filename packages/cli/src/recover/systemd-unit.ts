@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
-import { encodingOf } from '@quorate/base';
+import { attempt, encodingOf } from '@quorate/base';
 import { badArguments } from '../ctl/arguments.ts';
 
 /** What a service of systemd starts a member with. */
@@ -10,6 +10,7 @@ export interface Unit {
   readonly env: Readonly<Record<string, string>>;
   readonly environmentFiles: readonly string[];
   readonly workingDirectory: string;
+  readonly user: string;
 }
 
 /** A file in an earlier folder hides one with the same name in a later folder. */
@@ -36,11 +37,12 @@ const unquoted = (text: string): string =>
   );
 const wordsOf = (text: string): string[] => (text.match(/(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|\S)+/gs) ?? []).map(unquoted);
 
-/** Reads a file for `EnvironmentFile=`. Like systemd, it skips the lines that are no assignments. */
-export function readEnvironmentFile(path: string): Record<string, string> {
+/** Reads a file for `EnvironmentFile=`. systemd skips the lines that begin with `export`, but a shell does not. */
+export function readEnvironmentFile(path: string, { isForShell = false } = {}): Record<string, string> {
   const assignment = /^[ \t]*(\w+)[ \t]*=[ \t]*((?:"(?:[^"\\]|\\.)*"|'[^']*')?)((?:\\.|[^\\\n])*)/gms;
   const plain = (text: string) => text.replace(/\\\n|\\(.)/g, '$1').trimEnd();
-  const found = [...readText(path).replace(comments, '').matchAll(assignment)];
+  const text = readText(path).replace(comments, '');
+  const found = [...(isForShell ? text.replace(/^[ \t]*export[ \t]/gm, '') : text).matchAll(assignment)];
   return Object.fromEntries(found.map(([, name, quoted = '', rest = '']) => [name, unquoted(quoted) + plain(rest)]));
 }
 
@@ -59,6 +61,46 @@ function serviceSettings(path: string): [key: string, value: string][] {
     const lines = sections.filter((section) => section.startsWith('[Service]')).join('\n');
     return [...lines.matchAll(/^[ \t]*(\w+)[ \t]*=(.*)$/gm)].map(([, key = '', value = '']) => [key, value.trim()]);
   });
+}
+
+/** Expands `*` and `?` in any part of a path. */
+function filesMatching(path: string): string[] {
+  if (!/[*?]/.test(path)) return [path];
+  const source = basename(path).replace(/\W/g, (sign) => ({ '*': '.*', '?': '.' })[sign] ?? `\\${sign}`);
+  const pattern = new RegExp(`^${source}$`);
+  return filesMatching(dirname(path)).flatMap((folder) =>
+    (attempt(() => readdirSync(folder)) ?? [])
+      .filter((name) => pattern.test(name))
+      .sort()
+      .map((name) => join(folder, name)),
+  );
+}
+
+/** These programs and their arguments leave the member's settings alone, unlike a script or a container engine. */
+const launcher = /^-|^[\d,-]+$|(^|\/)(env|exec|node|nice|ionice|chrt|taskset|numactl)$/;
+
+/** Returns the member's flags and variables, or undefined if only running the command would show them. */
+function readCommand(line: string, unitEnv: Unit['env']): Pick<Unit, 'args' | 'env'> | undefined {
+  const expanded = (text: string, variable: RegExp) =>
+    wordsOf(text).flatMap((word) =>
+      /^\$\w+$/.test(word)
+        ? wordsOf(unitEnv[word.slice(1)] ?? '')
+        : word.replace(variable, (_, key) => unitEnv[key] ?? ''),
+    );
+  const outer = expanded(line.replace(/^[-+!:]+/, ''), /\$\{(\w+)\}/g);
+  const isShell = /(^|\/)(ba|da)?sh$/.test(outer[0] ?? '') && outer[1] === '-c' && outer.length === 3;
+  const words = isShell ? expanded(outer[2] as string, /\$(\w+)/g) : outer;
+  const program = words.findIndex((word) => /^([^=]*\/)?(quorate|etcd|main\.js)$/.test(word));
+  if (program < 0) return undefined;
+  const env = { ...unitEnv };
+  for (const word of words.slice(0, program)) {
+    const [, name, value = ''] = /^(\w+)=(.*)$/s.exec(word) ?? [];
+    if (name !== undefined) env[name] = value;
+    else if (!launcher.test(word)) return undefined;
+  }
+  const args = words.slice(program + (words[program + 1] === 'etcd' ? 2 : 1));
+  const settings = [...args, ...words.slice(0, program).filter((word) => word.startsWith('ETCD_'))];
+  return isShell && settings.some((word) => /[$`;|&<>~]/.test(word)) ? undefined : { args, env };
 }
 
 /** Reads a unit as systemd does, as far as it concerns the settings of a member. */
@@ -85,18 +127,17 @@ export function readUnit(path: string): Unit {
     const [variable = '', ...value] = word.split('=');
     env[variable] = value.join('=');
   }
-  const files = valuesOf('EnvironmentFile').filter((file) => !file.startsWith('-') || existsSync(file.slice(1)));
-  const environmentFiles = files.map((file) => file.replace(/^-/, ''));
+  const environmentFiles = valuesOf('EnvironmentFile').flatMap((value) => {
+    const files = filesMatching(value.replace(/^-/, ''));
+    return value.startsWith('-') ? files.filter((file) => existsSync(file)) : files;
+  });
   for (const file of environmentFiles) Object.assign(env, readEnvironmentFile(file));
-  const words = wordsOf(valuesOf('ExecStart').at(-1) ?? '').flatMap((word) =>
-    /^\$\w+$/.test(word) ? wordsOf(env[word.slice(1)] ?? '') : word.replace(/\$\{(\w+)\}/g, (_, key) => env[key] ?? ''),
-  );
-  const program = words.findIndex((word) => /(^|\/)(quorate|etcd|main\.js)$/.test(word) && !word.startsWith('--'));
-  if (program < 0) throw badArguments(`${path} does not start quorate or etcd itself: give the member's flags instead`);
-  const args = words.slice(program + (words[program + 1] === 'etcd' ? 2 : 1));
+  const command = readCommand(valuesOf('ExecStart').at(-1) ?? '', env);
+  if (command === undefined)
+    throw badArguments(`${path} does not start quorate or etcd itself: give the member's flags instead`);
   return {
-    args,
-    env,
+    ...command,
+    user: valuesOf('User').at(-1) ?? 'root',
     environmentFiles,
     workingDirectory: valuesOf('WorkingDirectory').at(-1)?.replace(/^-/, '') ?? '/',
   };

@@ -45,7 +45,8 @@ export async function carryOut(
   const work: Work =
     plan.work.kind === 'rejoin' && seat ? { ...plan.work, join: { ...plan.work.join, seat } } : plan.work;
   const newTime = () => unusedTime(disk, layout, clock.wallMs());
-  const progress = plan.progress ?? { work, keep: findings.choice?.text, timeMs: await newTime(), isSetAside: false };
+  const [keep, losses] = [findings.choice?.text, plan.losses];
+  const progress = plan.progress ?? { work, keep, losses, timeMs: await newTime(), isSetAside: false };
   await file.save({ ...progress, kind: 'working' });
   if (work.kind === 'rejoin' || work.source !== undefined) {
     if (!progress.isSetAside) await setAside(disk, layout, progress.timeMs);

@@ -26,6 +26,8 @@ export interface RunningMember {
   readonly revision?: number | undefined;
   /** The last entry of its log. etcd does not tell it. */
   readonly last?: { readonly index: number; readonly term: number } | undefined;
+  /** The member leads, and knows that the owner of the examined files has acknowledged the entries up to this index. */
+  readonly acknowledgedIndex?: number | undefined;
   /** Tells why nothing proves that this member continues the history of the examined files. */
   readonly objection?: string | undefined;
   /** The member leads, and its autopilot accepts the credentials of this member's autopilot. */
@@ -94,6 +96,8 @@ export function nameAt({ own, others, names }: Findings, url: string): string {
   const lists = [...withData(others).map(({ members }) => members), own.contents.members];
   return lists.map((members) => memberAt(members, [url])?.name).find(Boolean) ?? names.get(url) ?? url;
 }
+
+export const hasInstanceId = ({ instance }: RunningMember): boolean => instance?.id !== undefined;
 
 /** A member without an instance id, such as etcd, fits every cluster with its cluster id. */
 export function isSameCluster(one: RunningMember, other: RunningMember): boolean {

@@ -4,10 +4,11 @@ import {
   areMajority,
   type Copy,
   type Findings,
+  hasInstanceId,
   isAlive,
   isAt,
-  isDescribed,
   nameAt,
+  nameOfMember,
   newestOf,
   type OtherMember,
   ownerOf,
@@ -36,22 +37,25 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   if (state.kind === 'incomplete' && copy !== own) return askForChoice(findings, `${layout.root} is incomplete.`);
   const related = withData(others).filter(({ objection }) => objection === undefined);
   const self = ownerOf(copy);
-  const isOwnMember = self === undefined ? contents.members.length === 0 : isDescribed(findings, self);
-  const isIntact = contents.damage === undefined && contents.last !== undefined && isOwnMember;
+  const isRemoved = self === undefined && contents.members.length > 0;
+  const isIntact = contents.damage === undefined && contents.last !== undefined && !isRemoved;
   const isMoved = self !== undefined && !isAt(self, ownUrls);
   const members = contents.members.length > 0 ? contents.members : (newestOf(related)?.members ?? []);
   // A log that lacks acknowledged entries could elect a leader that lacks them too.
   const mayVote = copy === own && isIntact && !contents.mayLackEntries && !isMoved;
   if (mayVote && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
-    if (state.kind !== 'damaged' && state.kind !== 'incomplete')
+    if (state.kind === 'damaged' || state.kind === 'incomplete') {
+      const work = { kind: 'continue', rebuilds: false, forces: false } as const;
+      const losses = related.length === 0 ? [] : ['If the running members have the wrong data, stop them first.'];
+      return { kind: 'plan', summary: 'let this member use its files again', losses, next: startText, work };
+    }
+    // An operator who chooses these files may know that members without an instance id have another history.
+    if (choice === undefined || related.every(hasInstanceId))
       return needless('The files are usable, and this member completes a majority.');
-    const work = { kind: 'continue', rebuilds: false, forces: false } as const;
-    const losses = related.length === 0 ? [] : ['If the running members have the wrong data, stop them first.'];
-    return { kind: 'plan', summary: 'let this member use its files again', losses, next: startText, work };
   }
   const obstacle = findObstacle(findings, copy, related);
   if (obstacle !== undefined) return refused(obstacle);
-  const rebuilds = contents.damage?.place === 'database' && contents.hasWholeLog && isOwnMember;
+  const rebuilds = contents.damage?.place === 'database' && contents.hasWholeLog && !isRemoved;
   if (!isIntact && !rebuilds) {
     if (contents.database !== undefined && contents.damage?.place !== 'database') return planRestore(findings, copy);
     return refused(`The database in ${layout.root} is lost, and the log cannot rebuild it. ${backupText}`);
@@ -69,7 +73,7 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const losses = [
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
     ...(isBehind ? ['The revision goes back, so restart the clients that keep watches, such as Kubernetes.'] : []),
-    ...(isMoved ? [`The peer URL of this member changes from ${self.peerUrls} to ${advertisedUrls}.`] : []),
+    ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),
   ];
   return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work });
 }
@@ -80,7 +84,7 @@ function findObstacle(findings: Findings, copy: Copy, related: readonly RunningM
   const { contents, layout } = copy;
   const living = isAlive(related) ? newestOf(related) : undefined;
   if (living !== undefined)
-    return `The cluster of that directory runs with a majority, and has its writes. Add ${keepFlag(living.url)} to join it. To go back to the directory, stop all members first.`;
+    return `The cluster of that directory runs with a majority. Add ${keepFlag(living.url)} to join it. To continue with the directory instead, stop all members first.`;
   const hasLed = (contents.last?.term ?? contents.database?.appliedTerm ?? 0) > bootstrapTerm;
   if (!contents.hasWrites && !(hasLed && choice !== undefined))
     return `${layout.root} has no keys, so the cluster would be empty. Check the flags and the mounts. ${backupText}`;
@@ -89,6 +93,9 @@ function findObstacle(findings: Findings, copy: Copy, related: readonly RunningM
   const unclear = others.find(({ kind }) => kind === 'unclear');
   if (unclear !== undefined)
     return `${nameAt(findings, unclear.url)} may still run: it accepts connections at ${unclear.url}. Wait for it, stop it, or correct the peer certificates. ${anyway}`;
+  const silent = related.find(({ last, revision }) => last === undefined && revision === undefined);
+  if (silent !== undefined)
+    return `${nameAt(findings, silent.url)} does not tell how new its data is. Stop it, and compare the line "log" of --dry-run on both machines. ${anyway}`;
   const newer = related.find((other) => isNewer(other, copy));
   return (
     newer && `${nameAt(findings, newer.url)} has newer data. Stop that member, and run this command there. ${anyway}`
@@ -135,7 +142,7 @@ export function asOnlyMember(findings: Findings, copy: Copy, plan: Pick<Plan, 's
     ...plan.losses,
     ...(copy === own || own.state.kind === 'empty' ? [] : [`The present files in ${own.layout.root} are set aside.`]),
     ...about(
-      withData(others).filter((one) => one.objection !== undefined || isNewer(one, copy)),
+      withData(others).filter((one) => one.objection !== undefined || one.last === undefined || isNewer(one, copy)),
       (names, has) => `Writes that only ${names} ${has} are lost.`,
     ),
     ...about(

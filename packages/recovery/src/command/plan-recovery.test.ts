@@ -44,6 +44,7 @@ const running = (id: number, more: Partial<RunningMember> = {}): RunningMember =
   members: listOf(5),
   hasMajority: false,
   admits: false,
+  revision: 5,
   ...more,
 });
 const gone = (id: number): OtherMember => ({ kind: 'gone', url: urlOf(id), problem: '' });
@@ -71,6 +72,32 @@ test('a member continues alone only if no log that responds is newer, by the rul
     assert.match(beside(other), /^refused: m2 has newer data/);
   for (const other of [{ last: { index: 10, term: 2 } }, { last: { index: 12, term: 1 } }, { revision: 5 }])
     assert.match(beside(other), /^plan: continue with the data in \/data.*only m3 has/s);
+});
+
+test('a member that tells neither its log nor its revision stops the plan, and etcd is named among the losses', () => {
+  assert.match(plan(copy(), [running(2, { revision: undefined }), gone(3)]).text, /^refused: m2 does not tell/);
+  assert.match(plan(copy(), [running(2), gone(3)]).text, /^plan: .*only m2 has are lost/s);
+});
+
+test('a member rejoins if the leader knows of entries that its log lacks', () => {
+  const beside = (acknowledgedIndex: number) => plan(copy(), [running(2, { hasMajority: true, acknowledgedIndex })]);
+  assert.match(beside(10).text, /^needless/);
+  assert.match(beside(11).text, /^plan: .*in place of member 1/);
+});
+
+test('the choice of the own directory counts against members that cannot prove their history', () => {
+  const own = copy({ members: listOf(3) });
+  const choice = { kind: 'directory', text: '/data', copy: own } as const;
+  const beside = (more: Partial<RunningMember>) => plan(own, [running(2, { members: listOf(3), ...more })], { choice });
+  assert.match(beside({ instance: own.contents.instance }).text, /^needless/);
+  assert.match(beside({}).text, /^plan: continue with the data in \/data/);
+  assert.match(beside({ hasMajority: true }).text, /^refused: .*stop all members first/);
+});
+
+test('the directory of another member continues with its log', () => {
+  const other = { ...copy({ ids: { clusterId: 7n, memberId: 2n } }), layout: layoutOf('/other') };
+  const verdict = plan(damaged, [gone(2)], { choice: { kind: 'directory', text: '/other', copy: other } });
+  assert.match(verdict.text, /^plan: continue with the data in \/other.*m2 moves from http:\/\/m2:2380 to/s);
 });
 
 test('a majority counts if it is confirmed or responds, but not with members that have no data', () => {
@@ -164,8 +191,8 @@ test('a restore raises the revision above all that are known', () => {
 
 test('an interrupted recovery is not finished beside a cluster that has come back', () => {
   const work = { kind: 'continue', rebuilds: false, forces: true } as const;
-  const progress = { work, keep: '/old', timeMs: 1, isSetAside: true };
+  const progress = { work, keep: '/old', losses: ['Key b is lost.'], timeMs: 1, isSetAside: true };
   const own = copy({}, { kind: 'incomplete', program: 'recover', error: new CodedError('', ''), progress });
-  assert.match(plan(own, [gone(2)]).text, /^plan: finish the interrupted recovery with --keep=\/old/);
+  assert.match(plan(own, [gone(2)]).text, /^plan: finish the interrupted recovery with --keep=\/old.*Key b is lost/s);
   assert.match(plan(own, [running(2, { hasMajority: true })]).text, /^refused: .*has a majority now/);
 });

@@ -67,10 +67,10 @@ function planWithoutChoice(findings: Findings): Verdict {
 
 function resume(findings: Findings, progress: Progress): Verdict {
   const { own, others, choice } = findings;
-  const { work, keep } = progress;
+  const { work, keep, losses = [] } = progress;
   const summary = `finish the interrupted recovery${keep === undefined ? '' : ` with ${keepFlag(keep)}`}`;
   if (work.kind === 'rejoin' || (work.kind === 'continue' && !work.forces))
-    return { kind: 'plan', summary, losses: [], next: startText, work, progress };
+    return { kind: 'plan', summary, losses, next: startText, work, progress };
   // Only a repeated choice may go against a running cluster, and a directory never goes against its own one.
   const living = withData(others).find(
     ({ hasMajority, objection }) =>
@@ -79,5 +79,6 @@ function resume(findings: Findings, progress: Progress): Verdict {
   if (living !== undefined)
     return askForChoice(findings, `A recovery was interrupted, and the cluster at ${living.url} has a majority now.`);
   const copy = choice === undefined || choice.kind === 'cluster' ? own : choice.copy;
-  return { ...asOnlyMember(findings, copy, { summary, losses: [], work }), progress };
+  const plan = asOnlyMember(findings, copy, { summary, losses, work });
+  return { ...plan, losses: [...new Set(plan.losses)], progress };
 }

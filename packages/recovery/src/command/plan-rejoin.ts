@@ -1,8 +1,10 @@
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
 import {
+  type Copy,
   damageOf,
   type Findings,
+  hasInstanceId,
   isAt,
   isDescribed,
   memberAt,
@@ -12,13 +14,13 @@ import {
   type RunningMember,
   urlsOf,
 } from './findings.ts';
-import { askForChoice, needless, refused, startText, type Verdict } from './verdict.ts';
+import { askForChoice, keepFlag, needless, refused, startText, type Verdict } from './verdict.ts';
 
 /** Plans to give up the files for the data of these members, which have a majority. */
 export function planRejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
   const { own, ownUrls, advertisedUrls, name, choice, learnersMax } = findings;
   const cluster = newestOf(group) as RunningMember;
-  if (isMemberOf(findings, group)) return needless('The cluster has a majority, and this member belongs to it.');
+  if (isMemberOf(findings, group)) return needless(`The cluster has a majority, and ${belongingText(own, group)}`);
   // After a change of the address, only the id shows the former self. A member that responds is never that.
   const moved = cluster.members.find(
     (member) => member.id === own.contents.ids?.memberId && member.name === name && !isAt(member, urlsOf(group)),
@@ -33,7 +35,7 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
       `The cluster has a member ${name} at ${namesake.peerUrls}. Correct the flags, or run "quorate ctl member remove ${memberIdText(namesake.id)}".`,
     );
   }
-  const instance = group.find((one) => one.instance?.id !== undefined)?.instance;
+  const instance = group.find(hasInstanceId)?.instance;
   const join = { clusterId: cluster.clusterId, instance, peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };
   const base = {
     kind: 'plan',
@@ -68,12 +70,20 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
   return { ...base, summary: `${joining}${place ?? ''}${role}`, replacement };
 }
 
+/** Without an instance id, the command can find evidence of another history, but cannot always rule one out. */
+function belongingText({ layout }: Copy, group: readonly RunningMember[]): string {
+  if (group.some(hasInstanceId)) return 'this member belongs to it.';
+  return `lists this member. If the others have started without their data, stop them, and add ${keepFlag(layout.root)}. Otherwise:`;
+}
+
 /** Tells whether the member only has to start to be part of this cluster. */
 function isMemberOf(findings: Findings, group: readonly RunningMember[]): boolean {
   const { own, replaces } = findings;
   const { state, contents } = own;
   if (replaces || state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
   if (group.some(({ objection }) => objection !== undefined)) return false;
+  const lastIndex = contents.last?.index ?? Infinity;
+  if (group.some(({ acknowledgedIndex = 0 }) => acknowledgedIndex > lastIndex)) return false;
   const id = state.kind === 'empty' ? state.join?.seat?.memberId : contents.ids?.memberId;
   return newestOf(group)?.members.some((member) => member.id === id && isDescribed(findings, member)) === true;
 }

@@ -1,4 +1,4 @@
-import { type Clock, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
+import { type Clock, crc32c, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
 import { type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
 import { decodeMember, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
 import {
@@ -27,6 +27,8 @@ export interface DatabaseOverview {
   readonly buckets: readonly (readonly [name: string, keys: number])[];
   /** The number of keys that exist at the revision, if the caller has asked for it. */
   readonly liveKeys?: number;
+  /** It comes with `liveKeys`. Before the first compaction, it is etcd's hash of the keys at the revision. */
+  readonly hashOfRecords?: number;
 }
 
 export async function describeDatabase(
@@ -54,7 +56,7 @@ export async function describeDatabase(
       appliedTerm: consistentTerm,
       members: membersOf(transaction),
       buckets: await countKeys(transaction, clock),
-      ...(countsLiveKeys && { liveKeys: await countLiveKeys(transaction, clock) }),
+      ...(countsLiveKeys && (await scanRecords(transaction, clock))),
     };
   } finally {
     transaction.close();
@@ -94,17 +96,19 @@ async function countKeys(transaction: ReadTransaction, clock: Clock): Promise<[s
   return counts;
 }
 
-async function countLiveKeys(transaction: ReadTransaction, clock: Clock): Promise<number> {
+async function scanRecords(transaction: ReadTransaction, clock: Clock) {
   const [keys, fields, slice] = [new KeySet(), new KeyValueFields(), new Slice(clock)];
   const cursor = transaction.scan(bucketNameBytes[BucketId.key] as Uint8Array)?.cursor();
-  if (cursor === undefined) return 0;
+  let hashOfRecords = crc32c(0, latin1ToBytes('key'));
+  if (cursor === undefined) return { liveKeys: 0, hashOfRecords };
   for (let found = cursor.first(); found; found = cursor.next()) {
     const { keyLength, value = emptyBytes } = cursor;
+    hashOfRecords = crc32c(crc32c(hashOfRecords, cursor.key, 0, keyLength), value);
     fields.read(value);
     // A restore marks its new revision with an empty record.
     if (keyLength === tombstoneKeyBytes) keys.delete(value, fields.keyStart, fields.keyEnd);
     else if (value.length > 0) keys.add(value, fields.keyStart, fields.keyEnd);
     if (slice.spent()) await slice.rest();
   }
-  return keys.size;
+  return { liveKeys: keys.size, hashOfRecords };
 }

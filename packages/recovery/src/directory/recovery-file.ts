@@ -42,6 +42,8 @@ export interface Progress {
   readonly work: Work;
   /** The value of `--keep`. */
   readonly keep?: string | undefined;
+  /** What the plan has said it loses. */
+  readonly losses?: readonly string[];
   /** It is in the names of the files that are set aside. */
   readonly timeMs: number;
   readonly isSetAside: boolean;

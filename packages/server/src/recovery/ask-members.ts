@@ -1,3 +1,4 @@
+import type { MemberInfo } from '@quorate/api';
 import {
   AutopilotClient,
   catchUpPeer,
@@ -8,7 +9,7 @@ import {
   type Peer,
   survey,
 } from '@quorate/autopilot';
-import type { PeerClient } from '@quorate/rafthttp';
+import type { PeerClient, PeerHash } from '@quorate/rafthttp';
 import { type Copy, damageOf, type OtherMember } from '@quorate/recovery';
 import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { Instance } from '@quorate/storage';
@@ -59,11 +60,16 @@ export async function askMembers(
     const { clusterId, members, instance, status } = peer;
     const report = await askInstance(peerClient, url, files, timeoutMs);
     const confirm = () => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
-    const askRevision = () => peerClient.hashKeys(url, 0, clusterId, hashTimeoutMs).then(({ revision }) => revision);
+    const askHash = (revision: number) =>
+      peerClient.hashKeys(url, revision, clusterId, hashTimeoutMs).catch(() => undefined);
     const hasMajority = report?.hasCaughtUp ?? (await confirm().catch(() => false));
-    const revision = report?.revision ?? (await askRevision().catch(() => undefined));
-    // Only its revision shows that a cluster of etcd has another history.
+    const hash = report === undefined ? await askHash(0) : undefined;
+    const revision = report?.revision ?? hash?.revision;
     const isBehind = hasMajority && (revision ?? Infinity) < (files.contents.database?.revision ?? 0);
+    const objection =
+      objectionTo(files, peer, report) ??
+      (isBehind ? 'it has fewer revisions than this directory' : undefined) ??
+      (report === undefined ? await objectionToEtcd(files, peer, hash, askHash) : undefined);
     return {
       kind: 'running',
       url,
@@ -73,8 +79,8 @@ export async function askMembers(
       hasMajority,
       revision,
       last: report?.last,
-      objection:
-        objectionTo(files, peer, report) ?? (isBehind ? 'it has fewer revisions than this directory' : undefined),
+      acknowledgedIndex: report?.acknowledgedIndex,
+      objection,
       admits: mayAsk && status !== undefined && status.leader === status.id && status.refusesJoinToken !== true,
     };
   };
@@ -97,20 +103,41 @@ async function askInstance(
   return text === undefined ? undefined : decodeInstanceReport(text);
 }
 
+const hasServedIn = (members: readonly MemberInfo[], { contents }: Copy): boolean =>
+  hasServed(members.find(({ id }) => id === contents.ids?.memberId));
+
+/** etcd has no instance id, so only its members and its keys can show another history. */
+async function objectionToEtcd(
+  files: Copy,
+  peer: MemberPeer,
+  current: PeerHash | undefined,
+  askHash: (revision: number) => Promise<PeerHash | undefined>,
+): Promise<string | undefined> {
+  const { ids, members, database } = files.contents;
+  const isListed = peer.members.some(({ id }) => id === ids?.memberId);
+  if (isListed && hasServedIn(members, files) && !hasServedIn(peer.members, files))
+    return 'this member has never served in that history';
+  if (database === undefined || database.compactRevision !== undefined || current === undefined) return undefined;
+  if (current.compactRevision > 0 || current.revision < database.revision) return undefined;
+  const earlier = await askHash(database.revision);
+  const differs = earlier !== undefined && earlier.compactRevision <= 0 && earlier.hash !== database.hashOfRecords;
+  return differs ? `it has other keys at revision ${database.revision}` : undefined;
+}
+
 /** Returns why nothing proves that a member continues the history of the files. The rules are those of a start. */
 function objectionTo(files: Copy, peer: MemberPeer, report: InstanceReport | undefined): string | undefined {
   const { ids, committedIndex: appliedIndex, members, last } = files.contents;
   const [instance, damage] = [instanceOf(files), damageOf(files)];
   if (ids !== undefined && ids.clusterId !== peer.clusterId)
     return `it belongs to the cluster ${memberIdText(peer.clusterId)}`;
-  const hasServedIn = (list: typeof members) => hasServed(list.find(({ id }) => id === ids?.memberId));
-  if (files.state.kind === 'restored' && hasServedIn(peer.members)) return 'it has the data from before the restore';
+  if (files.state.kind === 'restored' && hasServedIn(peer.members, files))
+    return 'it has the data from before the restore';
   const fork = report && findFork({ appliedIndex }, report);
   const isForced = report?.instance.origin === 'forced' && report.standing === 'removed';
   const continues = isForced && (instance.id === undefined || report.isSuccessor === true);
   if (fork !== undefined || (continues && damage?.kind !== 'ahead')) return fork;
   const objection = objectToReplacement(ids && { clusterId: ids.clusterId, instance }, damage, [peer]);
   if (objection !== undefined || report === undefined || ids === undefined) return objection;
-  const view = { instance, appliedIndex, hasServed: hasServedIn(members), hasFollowed: (last?.term ?? 0) > 1 };
+  const view = { instance, appliedIndex, hasServed: hasServedIn(members, files), hasFollowed: (last?.term ?? 0) > 1 };
   return findOtherHistory(view, report);
 }

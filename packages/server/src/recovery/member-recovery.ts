@@ -36,6 +36,8 @@ export type MemberRecoveryDeps = StorageDeps &
   Pick<RecoverySteps, 'withMembership'> & {
     /** Tells whether two paths lead to the same existing directory. */
     readonly isSameFile?: (path: string, other: string) => Promise<boolean>;
+    /** Makes the directories ready for a plan, before any file changes. It throws if the plan would fail. */
+    readonly prepare?: (plan: Plan) => Promise<void>;
     /** Returns the time of the last change of the files. */
     readonly modifiedMs?: (layout: DataDirectoryLayout) => Promise<number | undefined>;
   };
@@ -60,6 +62,8 @@ export interface MemberRecoveryOptions {
   /** The member rejoins even if its files seem usable. */
   readonly replaces?: boolean;
   readonly isDryRun?: boolean;
+  /** The user that runs the member. It gets the new files, unless the directory belongs to another user than root. */
+  readonly serviceUser?: { readonly uid: number; readonly gid: number } | undefined;
 }
 
 /** Does the work of `quorate recover` on the directory of a stopped member. No member starts there until `close`. */
@@ -124,6 +128,7 @@ export class MemberRecovery {
   /** @returns the directory with the files that were set aside, if there is one */
   async carryOut(findings: Findings, plan: Plan): Promise<string | undefined> {
     const { deps, config, layout } = this;
+    await deps.prepare?.(plan);
     if (this.directory === undefined) {
       await touchDirectory(deps.disk, layout.member, 'member');
       await this.lock();

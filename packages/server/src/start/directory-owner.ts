@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { lchown, lstat, readdir, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { NodeDiskOptions } from '@quorate/base/node';
 
@@ -10,9 +10,18 @@ export async function ownerOf(directory: string): Promise<NodeDiskOptions['owner
   return uid === 0 ? undefined : { uid, gid };
 }
 
-/** Does the same for a directory that may be missing. Then the member would create it in the nearest existing one. */
-export async function nearestOwnerOf(directory: string): Promise<NodeDiskOptions['owner']> {
+/** Returns the path if it exists, and otherwise its nearest parent that exists. */
+export function nearestExisting(directory: string): string {
   let path = resolve(directory);
   while (!existsSync(path) && path !== dirname(path)) path = dirname(path);
-  return ownerOf(path);
+  return path;
+}
+
+/** A new volume belongs to root, so that the member could not write to it. */
+export async function giveIfEmpty(directory: string, owner: NodeDiskOptions['owner']): Promise<void> {
+  if (owner === undefined || process.geteuid?.() !== 0 || !existsSync(directory)) return;
+  const found = await lstat(directory);
+  if (!found.isDirectory() || found.uid !== 0 || (await readdir(directory)).some((name) => name !== 'lost+found'))
+    return;
+  await lchown(directory, owner.uid, owner.gid);
 }

@@ -8,10 +8,11 @@ import { NodePeerDialer, probePeer } from '@quorate/rafthttp/node';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
-import { nearestOwnerOf, ownerOf } from './directory-owner.ts';
+import { giveIfEmpty, nearestExisting, ownerOf } from './directory-owner.ts';
 import { hostResolver } from './host-resolver.ts';
 import { readJoinToken } from './join-token.ts';
 import { openPeerTls } from './open-tls.ts';
+import { checkSpace } from './recovery-space.ts';
 
 const dialTimeoutMs = 2_000;
 
@@ -23,7 +24,10 @@ export async function openRecovery(
   cleanup: CleanupStack,
 ): Promise<MemberRecovery> {
   const clock = new NodeClock();
-  const { root, member } = layoutOf(config.dataDir);
+  const layout = layoutOf(config.dataDir, config.walDir);
+  const { root, member } = layout;
+  const owner =
+    (await ownerOf(member)) ?? (await ownerOf(root)) ?? options.serviceUser ?? (await ownerOf(nearestExisting(root)));
   const tls = await openTls(logger, config, cleanup);
   const dialer = cleanup.add(new NodePeerDialer({ dialTimeoutMs, ...(tls && { tls }) }));
   const deps: MemberRecoveryDeps = {
@@ -34,7 +38,11 @@ export async function openRecovery(
     sha256,
     modifiedMs,
     isSameFile,
-    disk: new NodeDisk({ owner: (await ownerOf(member)) ?? (await nearestOwnerOf(root)) }),
+    disk: new NodeDisk({ owner }),
+    prepare: async ({ work, progress }) => {
+      if (progress === undefined) await checkSpace(layout, work);
+      for (const directory of [root, layout.wal]) await giveIfEmpty(directory, owner);
+    },
     random: new NodeRandom(),
     metrics: noMetrics,
     resolver: hostResolver,

@@ -1,5 +1,12 @@
 import { CodedError } from '@quorate/base';
-import { type DirectoryState, hasLog, type InspectionDeps, inspectDirectory, type Join } from '@quorate/recovery';
+import {
+  bootstrapTerm,
+  type DirectoryState,
+  hasLog,
+  type InspectionDeps,
+  inspectDirectory,
+  type Join,
+} from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { type FirstStart, joiningStart } from './first-start-contract.ts';
@@ -30,12 +37,20 @@ export function decideOpening(state: DirectoryState, config: MemberConfig): Open
 /** An empty directory beside flags that name other members is most likely the wrong directory. */
 export function checkForceHasData(state: DirectoryState, config: MemberConfig): void {
   if (!config.forceNewCluster || state.kind !== 'empty') return;
-  if (otherPeerUrls(config).length === 0 && state.join === undefined) return;
-  throw new CodedError(
-    'config/start',
-    `--force-new-cluster needs the data of a member, but ${config.dataDir} has none. Check --data-dir and its mount, or run \`quorate recover\` instead`,
-  );
+  if (otherPeerUrls(config).length > 0 || state.join !== undefined) throw noDataError(config);
 }
+
+/** A start on the wrong directory leaves a log there, which has no entry of a leader unless a majority has started. */
+export function checkForceHasEntries(snapshotIndex: number, lastTerm: number, config: MemberConfig): void {
+  if (config.forceNewCluster && snapshotIndex === 0 && lastTerm <= bootstrapTerm && otherPeerUrls(config).length > 0)
+    throw noDataError(config);
+}
+
+const noDataError = ({ dataDir }: MemberConfig): CodedError =>
+  new CodedError(
+    'config/start',
+    `--force-new-cluster needs the data of a member, but ${dataDir} has none. Check --data-dir and its mount, or run \`quorate recover\` instead`,
+  );
 
 /** Returns the identity that a recovery has got from the cluster. */
 export function firstStartOfSeat(join: Join | undefined): FirstStart | undefined {

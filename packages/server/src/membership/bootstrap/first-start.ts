@@ -1,6 +1,7 @@
 import { CodedError } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
-import { type Bootstrap, type MemberInfo, makeBootstrap, memberIdText } from '@quorate/state-machine';
+import { type Bootstrap, hasServed, type MemberInfo, makeBootstrap, memberIdText } from '@quorate/state-machine';
+import { instanceFromText } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { type NewClusterConfig, verifyNewCluster } from '../../config/verify-bootstrap.ts';
 import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
@@ -26,7 +27,16 @@ export function checkInitialCluster({ initialClusterProblem, initialClusterReaso
 
 async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Promise<FirstStart> {
   const first = await describeNewCluster(deps, config);
-  if (await isBootstrapped(deps, config, first.memberId)) {
+  const found = await findRunningCluster(deps, config);
+  // A restore can change the ids, but its members keep the flags from which an empty member would found a cluster.
+  if (found !== undefined && found.clusterId !== first.clusterId && isRestored(found.instance)) {
+    throw new CodedError(
+      'bootstrap/restored-cluster',
+      `the cluster at ${found.url} was restored with another cluster id, so this member would found a second cluster. To join that cluster, ${recoverAdvice.rejoin([found.url])}`,
+    );
+  }
+  // A member that has started before and has lost its data could vote twice in a term.
+  if (hasServed(found?.members.find(({ id }) => id === first.memberId))) {
     deps.logger.warn('this member has run before, but its data directory has no log', {
       'data-dir': config.dataDir,
       advice: recoverAdvice.repair,
@@ -56,16 +66,14 @@ export async function describeNewCluster(
   return { memberId: own.id, clusterId: bootstrap.clusterId, bootstrap, firstPeers };
 }
 
-/**
- * Returns whether the other members list this member with client URLs. Then it has started before and has lost its
- * data, so it could vote twice in a term.
- */
-async function isBootstrapped(deps: FirstStartDeps, config: MemberConfig, id: bigint): Promise<boolean> {
-  const ask = async (url: string): Promise<boolean | undefined> => {
+const isRestored = (instance = ''): boolean => instanceFromText(instance)?.origin === 'restored';
+
+/** Returns the cluster of the first other member that responds. */
+async function findRunningCluster(deps: FirstStartDeps, config: MemberConfig) {
+  const ask = async (url: string) => {
     try {
       // Otherwise members that start together would wait for each other until the timeout.
-      const { members } = await deps.peerClient.members(url, bootstrappedCheckMs, { skipsNewMember: true });
-      return members.some((member) => member.id === id && member.clientUrls.length > 0);
+      return { ...(await deps.peerClient.members(url, bootstrappedCheckMs, { skipsNewMember: true })), url };
     } catch (error) {
       // Usually the other members have not started yet.
       deps.logger.debug('no answer about the cluster', { address: `${url}/members`, error: String(error) });
@@ -74,8 +82,8 @@ async function isBootstrapped(deps: FirstStartDeps, config: MemberConfig, id: bi
   };
   // All are asked at the same time, and the first one in the list that answers decides.
   for (const answer of otherPeerUrls(config).map(ask)) {
-    const isListed = await answer;
-    if (isListed !== undefined) return isListed;
+    const found = await answer;
+    if (found !== undefined) return found;
   }
-  return false;
+  return undefined;
 }

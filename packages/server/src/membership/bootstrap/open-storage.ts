@@ -36,7 +36,7 @@ import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
-import { decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
+import { checkForceHasEntries, decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
 import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
 import { type ForceOptions, forceNewCluster } from './force-new-cluster.ts';
@@ -196,6 +196,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   const { wal, content } = await Wal.open(deps, { ...walOptionsOf(deps, config, layout), checkEnd, readWindow }, start);
   opened.add(wal);
   const base = content.skipped?.last ?? start;
+  checkForceHasEntries(base.index, content.entries.at(-1)?.term ?? 0, config);
   const { nodeId: memberId, clusterId } = decodeWalMetadata(wal.metadata);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const isOfEtcd34 = cluster.version?.startsWith('3.4.') === true;

@@ -8,6 +8,7 @@ import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } fro
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
+  readonly raft: InstanceDeps['raft'] & { matchOf(id: bigint): number | undefined };
 }
 
 /** Decides which requests of other members this one serves, and answers their questions about its instance. */
@@ -60,6 +61,7 @@ export class InstanceHandler implements InstanceSource {
       objects: monitor.objectsTo(request.instance),
       last: this.deps.lastEntry(),
       isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
+      acknowledgedIndex: this.deps.raft.matchOf(request.memberId),
     });
   }
 

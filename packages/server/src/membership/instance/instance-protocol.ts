@@ -33,10 +33,12 @@ export interface InstanceReport extends Introduction {
   readonly revision: number;
   /** The receiver has found that the sender's instance is not the history of its data. */
   readonly objects: boolean;
-  /** The last entry of the receiver's log. Earlier releases send neither this field nor the next one. */
+  /** The last entry of the receiver's log. Earlier releases send neither this field nor the next ones. */
   readonly last?: { readonly index: number; readonly term: number } | undefined;
   /** The receiver's directory had the sender's instance id before it was forced. */
   readonly isSuccessor?: boolean;
+  /** The receiver leads, and the sender's member id has acknowledged the entries up to this index. */
+  readonly acknowledgedIndex?: number | undefined;
 }
 
 export function encodeInstanceMessage(message: InstanceRequest | InstanceReport): string {
@@ -79,5 +81,6 @@ export function decodeInstanceReport(text: string): InstanceReport {
     objects: fields.objects === true,
     ...(typeof index === 'number' && typeof term === 'number' && { last: { index, term } }),
     ...(fields.isSuccessor === true && { isSuccessor: true }),
+    ...(typeof fields.acknowledgedIndex === 'number' && { acknowledgedIndex: fields.acknowledgedIndex }),
   };
 }
