@@ -45,6 +45,11 @@ function* casesOf({ seed, filter, quick, minutes }: Options, report: Report, qui
   }
 }
 
+function waitsIn({ putMs, getMs }: Measurement, waitMsMax: number): string[] {
+  const long = Object.entries({ put: putMs, get: getMs }).filter(([, waitMs]) => waitMs > waitMsMax);
+  return long.map(([call, waitMs]) => `a ${call} of the ordinary client waited for ${Math.round(waitMs)} ms`);
+}
+
 /** Sends expensive requests to one member, and checks the member after each kind of request. */
 class ExpensiveRequests {
   private readonly member: GuardedMember;
@@ -95,14 +100,15 @@ class ExpensiveRequests {
     const measurement = await member.ordinary.take();
     // The connections of a member close before its exit is reported.
     if (anonymousBytes(member.server.child.pid) === 0) await member.server.child.exited;
+    const waits = waitsIn(measurement, next.kind.waitMsMax ?? WAIT_MS_MAX);
     const problems = isAlive()
-      ? [...errors, ...this.problemsOf(measurement)]
+      ? [...errors, ...waits, ...this.problemsOf(measurement)]
       : [`the member ended (${member.server.child.exit})`, member.server.logTail(3).slice(-600)];
     const { putMs, getMs, peakBytes } = measurement;
     const waitMs = Math.max(putMs, getMs);
     const figures = `${Math.round(waitMs)} ms, from ${mebibytes(beforeBytes)} to ${mebibytes(peakBytes)}, ${outcomes}`;
     // A disk or a machine that stalls delays the client too, but hardly twice during the same case.
-    if (!isRepetition && waitMs > WAIT_MS_MAX && isAlive() && problems.length === this.waitsIn(measurement).length) {
+    if (!isRepetition && waits.length > 0 && isAlive() && problems.length === waits.length) {
       this.report.note(`guards: repeating ${next.name} (${figures})`);
       return this.runCase(next, true);
     }
@@ -128,15 +134,8 @@ class ExpensiveRequests {
     return `sent by ${request.protocol}: ${[...sender.outcomes].map(([outcome, count]) => `${count} x ${outcome}`).join(', ')}`;
   }
 
-  private waitsIn({ putMs, getMs }: Measurement): string[] {
-    const long = Object.entries({ put: putMs, get: getMs }).filter(([, waitMs]) => waitMs > WAIT_MS_MAX);
-    return long.map(([call, waitMs]) => `a ${call} of the ordinary client waited for ${Math.round(waitMs)} ms`);
-  }
-
-  private problemsOf(measurement: Measurement): string[] {
-    const { peakBytes, error } = measurement;
+  private problemsOf({ peakBytes, error }: Measurement): string[] {
     const problems = error === undefined ? [] : [`the ordinary client got an error: ${error}`];
-    problems.push(...this.waitsIn(measurement));
     if (peakBytes > this.cap.bytes) problems.push(`the member held ${mebibytes(peakBytes)}`);
     return problems;
   }

@@ -7,6 +7,9 @@ import type { Protocol, Request } from './sender.ts';
 
 const { Range } = services.KV.methods;
 
+/** V8 starts a profile in one step, which grows with the heap. */
+const PROFILE_WAIT_MS_MAX = 1500;
+
 const pages = [
   ...['/', '/metrics', '/health', '/version', '/livez', '/readyz', '/readyz/linearizable_read', '/v3', '/v2/keys'],
   ...['/dashboard', '/dashboard/', '/dashboard/missing', '/unknown', '/debug/vars', '/debug/requests'],
@@ -122,6 +125,7 @@ export const httpKinds: readonly RequestKind[] = [
       return {
         family: `page ${name}`,
         target: page,
+        ...(page.endsWith('/profile') && { waitMsMax: PROFILE_WAIT_MS_MAX }),
         build: (random) => ({ protocol: httpVersion(random), path, ...shape(path, random) }),
       };
     }),

@@ -8,6 +8,8 @@ export interface RequestKind {
   readonly family: string;
   /** The method, path or header. It is empty if the family has only one kind. */
   readonly target: string;
+  /** Replaces the usual limit for the wait of the ordinary client. */
+  readonly waitMsMax?: number;
   /** Builds the request. It may first write the keys that the request needs. */
   readonly build: (random: RandomChoices, member: GuardedMember) => Request | Promise<Request>;
 }

@@ -33,7 +33,7 @@ export interface LeaseSource {
 }
 
 const methods = services.Lease.methods;
-const leasesPerStep = 512;
+const leasesPerStep = 4096;
 /** The memory for one lease in a list: its place in the array of ids, and its encoding. */
 const listedLeaseBytes = 20;
 
@@ -121,13 +121,13 @@ function* replyLeases(
   const ids = source.expiry.list();
   size.bytes = ids.length * listedLeaseBytes;
   for (let start = 0; start < ids.length; start += leasesPerStep) {
+    if (start > 0) yield;
     const some = ids.slice(start, start + leasesPerStep);
     const error = access.authorize(call, (identity) => access.permissions.checkKeysOfLeases(identity, some));
     if (error !== undefined) return failCall(call, error);
     chunks.push(
       LeaseLeasesResponse.encode({ header: undefined, leases: some.map((id) => LeaseStatus.create({ id })) }),
     );
-    yield;
   }
   replyChunks(call, chunks);
 }

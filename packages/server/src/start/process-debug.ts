@@ -4,6 +4,7 @@ import { shownArguments } from '../config/secrets.ts';
 import { openFilesMax } from './process-metrics.ts';
 
 const samplingIntervalBytes = 64 * 1024;
+const pausedShareMax = 0.1;
 
 /** Returns the command line without secrets, because the debug pages need no user. */
 export function commandLine(): string[] {
@@ -36,9 +37,14 @@ export async function profileCpu(seconds: number): Promise<string> {
   session.connect();
   try {
     await session.post('Profiler.enable');
+    const startMs = performance.now();
     await session.post('Profiler.start');
+    const pauseMs = performance.now() - startMs;
     await sleep(seconds * 1000);
     const { profile } = await session.post('Profiler.stop');
+    // V8 blocks the event loop while it searches the heap for code. A late response keeps short profiles from repeating
+    // that.
+    await sleep(Math.max(0, pauseMs / pausedShareMax - seconds * 1000));
     return JSON.stringify(profile);
   } finally {
     session.disconnect();

@@ -85,6 +85,7 @@ export class SimulatedNode implements ProcessScheduler {
   private readonly speed: DiskSpeed;
   private startCount = 0;
   private isUp = false;
+  private toolProcessNumber: number | undefined;
   private pausedUntilMs = 0;
   private running: RunningMember | undefined;
   private isExpected = false;
@@ -142,6 +143,11 @@ export class SimulatedNode implements ProcessScheduler {
 
   get isAlive(): boolean {
     return this.isUp;
+  }
+
+  /** A tool has no connections as a member. */
+  get runsTool(): boolean {
+    return this.isUp && this.toolProcessNumber === this.processNumber;
   }
 
   /** The member of the current process, once it is open. */
@@ -220,6 +226,7 @@ export class SimulatedNode implements ProcessScheduler {
     return new Promise((resolve) => {
       this.onDown(resolve);
       this.beginProcess(async (processNumber) => {
+        this.toolProcessNumber = processNumber;
         await tool(this.depsOf(processNumber), this.config());
         if (this.isCurrentProcess(processNumber))
           this.endProcess({ kind: 'stopped', text: 'the tool has ended', isExpected: true });

@@ -81,7 +81,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
 
   activeSince(id: bigint): number | undefined {
     const peer = this.nodeOf(id);
-    if (peer === undefined || !peer.isAlive) return undefined;
+    if (peer === undefined || !peer.isAlive || peer.runsTool) return undefined;
     const openMs = this.network.openSince(this.node.name, peer.name);
     if (openMs === undefined) return undefined;
     const sinceMs = Math.max(openMs, peer.upSinceMs, this.node.upSinceMs);
