@@ -1,6 +1,6 @@
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
-import { ConfChangeType, decodeConfChange, type Entry, EntryType, MessageType } from '@quorate/raft';
+import { EntryType, MessageType } from '@quorate/raft';
 import { between, chance, pick } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
@@ -14,12 +14,6 @@ import { SecondClusters } from './second-clusters.ts';
 const limitMs = 320_000;
 const operationCount = 3;
 const votersMax = 5;
-
-/** A learner that `quorate recover` has added proposes its own promotion. */
-function promotes({ data }: Entry, id: bigint): boolean {
-  const { type, nodeId } = decodeConfChange(data);
-  return type === ConfChangeType.AddNode && nodeId === id;
-}
 
 /**
  * Wipes, damages and adds members of a cluster that gets no command, and runs other clusters at its addresses. It
@@ -42,12 +36,10 @@ class AutopilotModel {
       if (line.includes(': autopilot ')) this.observeAction(line);
     };
     this.piloted = new PilotedCluster(seed, { ...deps, onTrace });
-    this.piloted.cluster.onSent = ({ type, from, entries }) => {
-      // Only leaders decide here, so a forwarded change is that of a former one.
-      if (
-        type === MessageType.MsgProp &&
-        entries.some((entry) => entry.type !== EntryType.Normal && !promotes(entry, from))
-      )
+    this.piloted.cluster.onSent = ({ type, entries }) => {
+      if (this.operation.startsWith('recover')) return;
+      // Without an operator only leaders decide, so a forwarded change is that of a former one.
+      if (type === MessageType.MsgProp && entries.some((entry) => entry.type !== EntryType.Normal))
         this.piloted.check('former leader', false, 'a former leader has forwarded a change of the members');
     };
     this.faults = new DataFaults(this.piloted);
