@@ -371,6 +371,13 @@ async function doubtEtcd(site: Site): Promise<void> {
   await first.stop();
   putAway(first, '.volume', { back: true });
   await expectRefusal(first, /it has other keys at revision 2.*two histories/s);
+  await stopAll(others);
+  first.start('--force-new-cluster');
+  await first.put('key', 'compacted');
+  await ctl(first, 'compaction', '3');
+  await first.stop();
+  await startAll(others);
+  await expectRefusal(first, /it lacks the compaction at revision 3.*two histories/s);
 }
 
 /** A machine has lost its disk, and gets the disk of another member. */

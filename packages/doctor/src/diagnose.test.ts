@@ -58,6 +58,12 @@ test('another cluster is critical at an endpoint of the user, but not at an adve
   assert.match(textOf(advertised), /c3:1 leads to another cluster/);
 });
 
+test('a member that is down is critical if another cluster has a member with its name and peer URL', () => {
+  const members = three.slice(2).map((member) => ({ ...member, id: 9n }));
+  const restored = responder(9n, { clusterId: 0xdn, endpoint: 'http://c3:1', isGiven: false, members });
+  assert.equal(codesOf([restored, ...all({ connected: [1n, 2n] }, [1n, 2n])])[0], 'critical cluster-id-mismatch 9');
+});
+
 test('members that disagree are reported, except during an election', () => {
   assert.deepEqual(codesOf(withThird({ leader: 2n })), ['warning leader-mismatch 3']);
   assert.deepEqual(codesOf(withThird({ leader: 2n }, { leader: 1n })), []);

@@ -49,8 +49,14 @@ test('a command may go through a shell or a launcher, but not through anything t
     '/bin/bash -c ". /etc/default/etcd; quorate"',
     '/usr/bin/docker run -v /srv:/data quay.io/coreos/etcd --data-dir=/data',
     '/opt/start.sh --data-dir /var/lib/etcd',
+    ['quorate --data-dir=$', '{HOME}/data'].join(''),
   ])
-    assert.throws(() => unitWith(`ExecStart=${command}`), /does not start quorate or etcd itself/, command);
+    assert.throws(() => unitWith(`ExecStart=${command}`), /give the member's flags instead/, command);
+});
+
+test('a command may use the directories that systemd creates', () => {
+  const command = ['ExecStart=quorate --data-dir=$', '{STATE_DIRECTORY}/data $OPTIONS'].join('');
+  assert.deepEqual(unitWith('StateDirectory=etcd', command).args, ['--data-dir=/var/lib/etcd/data']);
 });
 
 test('the name of an environment file may have wildcards', () => {
@@ -77,5 +83,5 @@ test('a drop-in replaces the command, whose variables come from the environment 
   assert.deepEqual(args, ['--name', 'a', '--autopilot', '--data-dir=/from file']);
   assert.deepEqual([env.ETCD_NAME, env.IGNORED, workingDirectory], ['store', undefined, '/srv']);
   writeFileSync(join(`${path}.d`, 'override.conf'), '[Service]\nExecStart=\nExecStart=/opt/start.sh\n');
-  assert.throws(() => readUnit(path), /does not start quorate or etcd itself/);
+  assert.throws(() => readUnit(path), /give the member's flags instead/);
 });

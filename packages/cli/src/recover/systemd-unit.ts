@@ -79,13 +79,17 @@ function filesMatching(path: string): string[] {
 /** These programs and their arguments leave the member's settings alone, unlike a script or a container engine. */
 const launcher = /^-|^[\d,-]+$|(^|\/)(env|exec|node|nice|ionice|chrt|taskset|numactl)$/;
 
+const unknownValue = '\0';
+
 /** Returns the member's flags and variables, or undefined if only running the command would show them. */
 function readCommand(line: string, unitEnv: Unit['env']): Pick<Unit, 'args' | 'env'> | undefined {
+  // systemd sets further variables, such as HOME. Only those of etcd are known to be empty if the unit lacks them.
+  const valueFor = (name: string) => unitEnv[name] ?? (name.startsWith('ETCD_') ? '' : unknownValue);
   const expanded = (text: string, variable: RegExp) =>
     wordsOf(text).flatMap((word) =>
       /^\$\w+$/.test(word)
         ? wordsOf(unitEnv[word.slice(1)] ?? '')
-        : word.replace(variable, (_, key) => unitEnv[key] ?? ''),
+        : word.replace(variable, (_, name) => valueFor(name)),
     );
   const outer = expanded(line.replace(/^[-+!:]+/, ''), /\$\{(\w+)\}/g);
   const isShell = /(^|\/)(ba|da)?sh$/.test(outer[0] ?? '') && outer[1] === '-c' && outer.length === 3;
@@ -100,6 +104,7 @@ function readCommand(line: string, unitEnv: Unit['env']): Pick<Unit, 'args' | 'e
   }
   const args = words.slice(program + (words[program + 1] === 'etcd' ? 2 : 1));
   const settings = [...args, ...words.slice(0, program).filter((word) => word.startsWith('ETCD_'))];
+  if (settings.some((word) => word.includes(unknownValue))) return undefined;
   return isShell && settings.some((word) => /[$`;|&<>~]/.test(word)) ? undefined : { args, env };
 }
 
@@ -123,6 +128,10 @@ export function readUnit(path: string): Unit {
     return values.slice(values.lastIndexOf('') + 1);
   };
   const env: Record<string, string> = {};
+  for (const [kind, root] of Object.entries({ State: S, Runtime: '/run', Configuration: '/etc', Logs: '/var/log' })) {
+    const folders = valuesOf(`${kind}Directory`).flatMap(wordsOf);
+    if (folders.length > 0) env[`${kind.toUpperCase()}_DIRECTORY`] = folders.map((each) => join(root, each)).join(':');
+  }
   for (const word of valuesOf('Environment').flatMap(wordsOf)) {
     const [variable = '', ...value] = word.split('=');
     env[variable] = value.join('=');
@@ -134,7 +143,9 @@ export function readUnit(path: string): Unit {
   for (const file of environmentFiles) Object.assign(env, readEnvironmentFile(file));
   const command = readCommand(valuesOf('ExecStart').at(-1) ?? '', env);
   if (command === undefined)
-    throw badArguments(`${path} does not start quorate or etcd itself: give the member's flags instead`);
+    throw badArguments(
+      `${path} does not start quorate or etcd with settings that can be read: give the member's flags instead`,
+    );
   return {
     ...command,
     user: valuesOf('User').at(-1) ?? 'root',

@@ -174,8 +174,19 @@ function failedEndpoints({ view }: Context): Finding[] {
     }));
 }
 
+/**
+ * Tells whether a member of another cluster has the name and the peer URL of a member that is down, as after a restore.
+ */
+function replacesMember(view: ClusterView, { now, members }: Responder): boolean {
+  const self = isFailure(members) ? undefined : members.find(({ id }) => id === now.id);
+  return view.members.some(
+    ({ presence, name, peerUrls }) =>
+      presence === 'down' && name === self?.name && peerUrls.some((url) => self.peerUrls.includes(url)),
+  );
+}
+
 function clusterIds({ view }: Context): Finding[] {
-  const foreign = view.foreign.filter(({ isGiven }) => isGiven);
+  const foreign = view.foreign.filter((one) => one.isGiven || replacesMember(view, one));
   if (foreign.length === 0) return [];
   const clusters = foreign.map(
     ({ endpoint, now }) => `${endpoint} belongs to ${statusOf(now)?.clusterId.toString(16)}`,
@@ -188,7 +199,7 @@ function clusterIds({ view }: Context): Finding[] {
       members: idsOf(foreign),
       steps: [
         step(
-          'Correct --endpoints. If they should be one cluster, clients may have written to both: save a snapshot of each before you replace members.',
+          'Correct --endpoints. If they should be one cluster, clients may have written to both: save a snapshot of each before you replace members. If a restore is half done, finish it.',
         ),
       ],
     },

@@ -53,7 +53,7 @@ export type OtherMember = RunningMember | Listener;
 export type Choice = { readonly text: string } & (
   | { readonly kind: 'cluster'; readonly url: string }
   | { readonly kind: 'directory'; readonly copy: Copy }
-  | { readonly kind: 'snapshot'; readonly copy: Copy }
+  | { readonly kind: 'snapshot'; readonly copy: Copy; readonly lacksChecksum?: boolean }
 );
 
 /** All that `quorate recover` knows when it makes its plan. */
@@ -69,6 +69,8 @@ export interface Findings {
   readonly compared: readonly Copy[];
   /** The directories with files that were set aside earlier. */
   readonly earlierCopies: readonly string[];
+  /** The highest revision in those directories. */
+  readonly earlierRevision: number;
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
   readonly replaces: boolean;

@@ -108,8 +108,9 @@ function isNewer({ last, revision }: RunningMember, { contents }: Copy): boolean
   return (last.term - contents.last.term || last.index - contents.last.index) > 0;
 }
 
-const highestRevision = ({ own, compared, others }: Findings): number =>
+const highestRevision = ({ own, compared, others, earlierRevision }: Findings): number =>
   Math.max(
+    earlierRevision,
     ...[own, ...compared].map(({ contents }) => contents.database?.revision ?? 0),
     ...withData(others).map(({ revision }) => revision ?? 0),
   );
@@ -121,10 +122,17 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
   if (database === undefined)
     return refused(`${layout.database} is no usable database: ${damage?.text ?? 'it is empty'}`);
   const revisionBump = revisionGap + Math.max(0, highestRevision(findings) - database.revision);
+  const { choice, others } = findings;
   const losses = [
+    ...(choice?.kind === 'snapshot' && choice.lacksChecksum === true
+      ? ['The file has no checksum, so it may be incomplete, or have damaged values.']
+      : []),
     `Writes after revision ${database.revision} are lost.`,
     ...(damage?.place === 'log' ? ['If the log is only elsewhere, correct --wal-dir or its mount instead.'] : []),
     `The revision jumps to ${database.revision + revisionBump}, so that clients read all keys again.`,
+    ...(others.length > 1
+      ? ['Members that start with their old files serve a second cluster, so keep them stopped.']
+      : []),
   ];
   const summary = `start a new cluster with the keys in ${layout.database}`;
   return asOnlyMember(findings, copy, { summary, losses, work: { kind: 'restore', source: layout, revisionBump } });

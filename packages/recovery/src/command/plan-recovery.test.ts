@@ -57,7 +57,7 @@ const damaged = copy({
 function findingsOf(own: Copy, others: readonly OtherMember[]): Findings {
   const ownUrls = [urlOf(1)];
   const flags = { name: 'm1', ownUrls, advertisedUrls: ownUrls, names: new Map(), learnersMax: 1, replaces: false };
-  return { ...flags, own, others, compared: [], earlierCopies: [], choice: undefined };
+  return { ...flags, own, others, compared: [], earlierCopies: [], earlierRevision: 0, choice: undefined };
 }
 
 function plan(own: Copy, others: readonly OtherMember[], more: Partial<Findings> = {}) {
@@ -83,6 +83,14 @@ test('a member rejoins if the leader knows of entries that its log lacks', () =>
   const beside = (acknowledgedIndex: number) => plan(copy(), [running(2, { hasMajority: true, acknowledgedIndex })]);
   assert.match(beside(10).text, /^needless/);
   assert.match(beside(11).text, /^plan: .*in place of member 1/);
+});
+
+test('the choice of a cluster counts against files whose history it cannot prove', () => {
+  const choice = { kind: 'cluster', text: '', url: urlOf(2) } as const;
+  const beside = (more: Partial<RunningMember>) =>
+    plan(copy(), [running(2, { hasMajority: true, ...more })], { choice });
+  assert.match(beside({ instance: copy().contents.instance }).text, /^needless/);
+  assert.match(beside({}).text, /^plan: set the files.*does not get keys that only this directory has/s);
 });
 
 test('the choice of the own directory counts against members that cannot prove their history', () => {
@@ -187,6 +195,8 @@ test("a copy of another member's directory neither starts nor removes that membe
 test('a restore raises the revision above all that are known', () => {
   const own = copy({ database: { revision: 1_000_000_900 } as DatabaseOverview });
   assert.match(plan(own, [], { choice: { kind: 'snapshot', text: '', copy: copy() } }).text, /jumps to 2000000900/);
+  const choice = { kind: 'snapshot', text: '', copy: copy(), lacksChecksum: true } as const;
+  assert.match(plan(copy(), [], { choice, earlierRevision: 1_000_000_007 }).text, /no checksum.*jumps to 2000000007/s);
 });
 
 test('an interrupted recovery is not finished beside a cluster that has come back', () => {

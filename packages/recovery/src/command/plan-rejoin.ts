@@ -73,14 +73,20 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
 /** Without an instance id, the command can find evidence of another history, but cannot always rule one out. */
 function belongingText({ layout }: Copy, group: readonly RunningMember[]): string {
   if (group.some(hasInstanceId)) return 'this member belongs to it.';
-  return `lists this member. If the others have started without their data, stop them, and add ${keepFlag(layout.root)}. Otherwise:`;
+  const { url } = newestOf(group) as RunningMember;
+  return `lists this member. If the members have ever started without their data, choose a history with ${keepFlag(layout.root)} or ${keepFlag(url)}. Otherwise:`;
 }
+
+/** The operator may know that the files differ from the data of members that cannot prove their history. */
+const distrustsFiles = ({ own, replaces, choice }: Findings, group: readonly RunningMember[]): boolean =>
+  replaces || (choice !== undefined && own.state.kind !== 'empty' && !group.some(hasInstanceId));
 
 /** Tells whether the member only has to start to be part of this cluster. */
 function isMemberOf(findings: Findings, group: readonly RunningMember[]): boolean {
-  const { own, replaces } = findings;
+  const { own } = findings;
   const { state, contents } = own;
-  if (replaces || state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
+  if (distrustsFiles(findings, group)) return false;
+  if (state.kind === 'incomplete' || damageOf(own) !== undefined || contents.mayLackEntries) return false;
   if (group.some(({ objection }) => objection !== undefined)) return false;
   const lastIndex = contents.last?.index ?? Infinity;
   if (group.some(({ acknowledgedIndex = 0 }) => acknowledgedIndex > lastIndex)) return false;
@@ -88,7 +94,8 @@ function isMemberOf(findings: Findings, group: readonly RunningMember[]): boolea
   return newestOf(group)?.members.some((member) => member.id === id && isDescribed(findings, member)) === true;
 }
 
-function lossesOf({ own, replaces }: Findings, group: readonly RunningMember[]): string[] {
+function lossesOf(findings: Findings, group: readonly RunningMember[]): string[] {
+  const { own } = findings;
   const cluster = newestOf(group) as RunningMember;
   const emptiness = cluster.revision === 1 ? ['That cluster has no keys.'] : [];
   if (own.state.kind === 'empty')
@@ -98,7 +105,7 @@ function lossesOf({ own, replaces }: Findings, group: readonly RunningMember[]):
     ];
   const isKnown = group.every(({ objection }) => objection === undefined);
   const isListed = cluster.members.some(({ id }) => id === own.contents.ids?.memberId);
-  if (isKnown && isListed && !replaces) return emptiness;
+  if (isKnown && isListed && !distrustsFiles(findings, group)) return emptiness;
   return [
     ...emptiness,
     'The cluster does not get keys that only this directory has. They stay in the files that are set aside.',

@@ -1,5 +1,5 @@
-import { type Clock, crc32c, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
-import { type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
+import { attempt, type Clock, crc32c, emptyBytes, latin1ToBytes, readUint64BE, utf8FromBytes } from '@quorate/base';
+import { Database, type DatabaseDeps, type ReadTransaction, Slice } from '@quorate/bbolt';
 import { decodeMember, KeyValueFields, type MemberInfo } from '@quorate/state-machine';
 import {
   BucketId,
@@ -61,6 +61,17 @@ export async function describeDatabase(
   } finally {
     transaction.close();
   }
+}
+
+/** Returns the revision of a database file, or 0 if it is unusable. */
+export async function readRevision(deps: DatabaseDeps, path: string): Promise<number> {
+  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs: 0 }).catch(() => undefined);
+  if (database === undefined) return 0;
+  const transaction = database.beginRead();
+  const revision = attempt(() => lastRevision(transaction)) ?? 0;
+  transaction.close();
+  await database.close();
+  return revision;
 }
 
 const bucketOf = (transaction: ReadTransaction, id: BucketId) => transaction.bucket(bucketNameBytes[id] as Uint8Array);

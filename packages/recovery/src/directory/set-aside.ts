@@ -127,7 +127,10 @@ export async function listCopies(disk: Disk, layout: DataDirectoryLayout): Promi
   return copies;
 }
 
-/** Returns the files that a path names: a data directory, a copy of its `member`, or files that were set aside. */
+/**
+ * Returns the files that a path names: a data directory, a copy of its `member` or the `snap` in it, or files that were
+ * set aside.
+ */
 export async function findCopy(
   disk: Disk,
   own: DataDirectoryLayout,
@@ -140,8 +143,9 @@ export async function findCopy(
     const copy = await layoutOfCopy(disk, root === own.root ? own : layoutOf(root), Number(time));
     return { ...copy, wal: walPath ?? copy.wal };
   }
-  if (!(await disk.exists(`${layout.root}/snap`))) return layout;
-  const member = layout.root;
+  const isSnap = layout.root.endsWith('/snap') && (await disk.exists(`${layout.root}/db`));
+  const member = isSnap ? parentOf(disk, layout.root) : layout.root;
+  if (!(await disk.exists(`${member}/snap`))) return layout;
   const [snap, wal] = [`${member}/snap`, walPath ?? `${member}/wal`];
   return { root: member, member, snap, wal, database: `${snap}/db`, lock: `${member}/quorate.lock` };
 }

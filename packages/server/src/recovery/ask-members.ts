@@ -69,7 +69,7 @@ export async function askMembers(
     const objection =
       objectionTo(files, peer, report) ??
       (isBehind ? 'it has fewer revisions than this directory' : undefined) ??
-      (report === undefined ? await objectionToEtcd(files, peer, hash, askHash) : undefined);
+      (report === undefined ? await objectionToEtcd(files, { ...peer, hasMajority }, hash, askHash) : undefined);
     return {
       kind: 'running',
       url,
@@ -109,7 +109,7 @@ const hasServedIn = (members: readonly MemberInfo[], { contents }: Copy): boolea
 /** etcd has no instance id, so only its members and its keys can show another history. */
 async function objectionToEtcd(
   files: Copy,
-  peer: MemberPeer,
+  peer: MemberPeer & { readonly hasMajority: boolean },
   current: PeerHash | undefined,
   askHash: (revision: number) => Promise<PeerHash | undefined>,
 ): Promise<string | undefined> {
@@ -117,11 +117,15 @@ async function objectionToEtcd(
   const isListed = peer.members.some(({ id }) => id === ids?.memberId);
   if (isListed && hasServedIn(members, files) && !hasServedIn(peer.members, files))
     return 'this member has never served in that history';
-  if (database === undefined || database.compactRevision !== undefined || current === undefined) return undefined;
-  if (current.compactRevision > 0 || current.revision < database.revision) return undefined;
-  const earlier = await askHash(database.revision);
+  if (database === undefined || current === undefined) return undefined;
+  const { revision, compactRevision = 0 } = database;
+  const hasApplied = peer.hasMajority || current.revision > revision;
+  if (hasApplied && Math.max(0, current.compactRevision) < compactRevision)
+    return `it lacks the compaction at revision ${compactRevision}`;
+  if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return undefined;
+  const earlier = await askHash(revision);
   const differs = earlier !== undefined && earlier.compactRevision <= 0 && earlier.hash !== database.hashOfRecords;
-  return differs ? `it has other keys at revision ${database.revision}` : undefined;
+  return differs ? `it has other keys at revision ${revision}` : undefined;
 }
 
 /** Returns why nothing proves that a member continues the history of the files. The rules are those of a start. */

@@ -11,6 +11,7 @@ import {
   type Plan,
   type RecoverySteps,
   readContents,
+  readRevision,
   readSavedSnapshot,
 } from '@quorate/recovery';
 import {
@@ -74,7 +75,7 @@ export class MemberRecovery {
   private readonly layout: DataDirectoryLayout;
   private readonly held = new CleanupStack();
   private directory: DataDirectory | undefined;
-  private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies'> | undefined;
+  private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision'> | undefined;
 
   constructor(deps: MemberRecoveryDeps, config: MemberConfig, options: MemberRecoveryOptions = {}) {
     this.deps = { ...deps, checkDatabaseVersion };
@@ -169,10 +170,12 @@ export class MemberRecovery {
     let choice: Choice | undefined;
     if (keep?.kind === 'directory') choice = { ...keep, copy: await readAt(keep) };
     else if (keep?.kind === 'snapshot')
-      choice = { ...keep, copy: isRepeated ? own : await this.readSnapshot(keep.path) };
+      choice = { ...keep, ...(isRepeated ? { copy: own } : await this.readSnapshot(keep.path)) };
     else choice = keep;
-    const earlierCopies = (await listCopies(deps.disk, layout)).map(({ root }) => root);
-    return { own, compared, choice, earlierCopies };
+    const copies = await listCopies(deps.disk, layout);
+    let earlierRevision = 0;
+    for (const { database } of copies) earlierRevision = Math.max(earlierRevision, await readRevision(deps, database));
+    return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
   }
 
   /** A link or a mount may give one of the member's directories another path. */
@@ -195,14 +198,15 @@ export class MemberRecovery {
     return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 
-  private async readSnapshot(path: string): Promise<Copy> {
+  private async readSnapshot(path: string): Promise<{ copy: Copy; lacksChecksum: boolean }> {
     const { deps } = this;
-    await verifySnapshotDigest(deps, path);
+    const lacksChecksum = !(await verifySnapshotDigest(deps, path));
     const parent = parentOf(deps.disk, path);
     const ownParent = await this.ownPath(parent);
     const layout = { ...layoutOf(path), database: ownParent === parent ? path : ownParent + path.slice(parent.length) };
     const contents = await readSavedSnapshot(deps, path);
-    return { layout, state: { kind: 'complete' }, contents, modifiedMs: await deps.modifiedMs?.(layout) };
+    const modifiedMs = await deps.modifiedMs?.(layout);
+    return { copy: { layout, state: { kind: 'complete' }, contents, modifiedMs }, lacksChecksum };
   }
 
   /** The random token gives the cluster new ids, so that not even etcd takes it for the former one. */
