@@ -497,7 +497,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   protected override onConnectionEnd(): void {
-    this.countCalls(-this.callBytes);
+    // A negative zero is no small integer for V8, which would discard all code that it has compiled for connections.
+    this.countCalls(0 - this.callBytes);
     this.requestAccount.close();
     this.responseAccount.close();
     this.onEnded(this);
