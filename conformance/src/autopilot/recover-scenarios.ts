@@ -361,12 +361,12 @@ async function doubtEtcd(site: Site): Promise<void> {
   assert.match(await first.recover(), /Nothing to recover/);
   await stopAll(others);
   for (const machine of machines) putAway(machine, '.volume');
-  await startAll(others);
+  for (const machine of others) machine.start();
   for (const value of ['other', 'history']) await putEverywhere(others, value);
   copy(`${first.dataDir}.volume`, first.dataDir);
   await expectRefusal(first, /has never served in that history.*two histories/s);
   rmSync(first.dataDir, { recursive: true });
-  await startAll(machines);
+  first.start();
   await putEverywhere(machines, 'again');
   await first.stop();
   putAway(first, '.volume', { back: true });
@@ -376,7 +376,8 @@ async function doubtEtcd(site: Site): Promise<void> {
   await first.put('key', 'compacted');
   await ctl(first, 'compaction', '3');
   await first.stop();
-  await startAll(others);
+  for (const machine of others) machine.start();
+  await putEverywhere(others, 'last');
   await expectRefusal(first, /it lacks the compaction at revision 3.*two histories/s);
 }
 

@@ -1,4 +1,4 @@
-export { canResume, carryOut, type RecoverySteps } from './command/carry-out.ts';
+export { canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';

@@ -68,6 +68,27 @@ export async function carryOut(
   return (await disk.exists(aside.root)) ? aside.root : undefined;
 }
 
+/**
+ * Returns the files that an interrupted recovery has set aside. With `mayChange`, it first finishes their move, so that
+ * the log and the database stay together whichever plan follows.
+ */
+export async function findFormerFiles(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  mayChange: boolean,
+): Promise<DataDirectoryLayout | undefined> {
+  const file = new RecoveryFile(disk, layout);
+  const record = await file.load();
+  if (record?.kind !== 'working') return undefined;
+  const { snap, wal } = await layoutOfCopy(disk, layout, record.timeMs);
+  if (!(await disk.exists(snap)) && !(await disk.exists(wal))) return undefined;
+  if (mayChange && !record.isSetAside) {
+    await setAside(disk, layout, record.timeMs);
+    await file.save({ ...record, isSetAside: true });
+  }
+  return layoutOfCopy(disk, layout, record.timeMs);
+}
+
 /** Tells whether the files that an interrupted recovery copies still exist. */
 export async function canResume(disk: Disk, layout: DataDirectoryLayout, progress: Progress): Promise<boolean> {
   const { work, timeMs, isSetAside } = progress;

@@ -142,7 +142,9 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
 export function asOnlyMember(findings: Findings, copy: Copy, plan: Pick<Plan, 'summary' | 'losses' | 'work'>): Plan {
   const { own, others, advertisedUrls } = findings;
   const about = (members: readonly OtherMember[], text: (names: string, has: string) => string): string[] => {
-    const names = [...new Set(members.map(({ url }) => nameAt(findings, url)))];
+    // After a change of the address, the former URL still has the name of this member.
+    const nameOrUrl = (url: string) => (nameAt(findings, url) === findings.name ? url : nameAt(findings, url));
+    const names = [...new Set(members.map(({ url }) => nameOrUrl(url)))];
     return names.length === 0 ? [] : [text(listed(names), names.length === 1 ? 'has' : 'have')];
   };
   const running: readonly OtherMember[] = withData(others);

@@ -1,3 +1,4 @@
+import type { MemberInfo } from '@quorate/api';
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
 import {
@@ -55,7 +56,7 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
   // A new voter counts for the majority before it runs.
   if (added === undefined && !hasRoom && (wasLearner || rest.length - learners.length < 2)) {
     const names = listed(learners.map(nameOfMember));
-    const reason = `The cluster has no room for another learner. Start ${names}, and repeat the command when that is a voter.`;
+    const reason = `The cluster has no room for another learner. Start ${names}, and repeat the command when that is a voter. If it stays a learner, run "quorate ctl member remove ${memberIdText((learners[0] as MemberInfo).id)}", and recover it after the voters.`;
     return refused(reason, true);
   }
   const isLearner = added?.isLearner ?? hasRoom;
@@ -63,7 +64,9 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
   const promotes = isLearner && (added === undefined ? !wasLearner : ownerOf(own)?.isLearner !== true);
   const removed = added === undefined ? former : undefined;
   const place = removed && `, in place of member ${memberIdText(removed.id)} (${removed.name}, ${removed.peerUrls})`;
-  const role = promotes ? '. The member is a learner until it has the data' : '';
+  const asVoter =
+    added === undefined && !isLearner ? '. It joins as a voter, because no seat for a learner is free' : '';
+  const role = promotes ? '. The member is a learner until it has the data' : asVoter;
   const voters = rest.filter((member) => !member.isLearner && isAt(member, urlsOf(group)));
   const clientUrls = voters.flatMap((member) => member.clientUrls);
   const replacement = { cluster, clientUrls, removedId: removed?.id, added, isLearner, promotes };

@@ -169,6 +169,28 @@ test('files that were moved back after an interrupted recovery are not deleted',
   assert.fail('the recovery never sets the files aside');
 });
 
+for (const walDir of ['', '/wal']) {
+  test(`the own directory keeps its log when it is chosen after an interrupted restore, with --wal-dir=${walDir}`, async () => {
+    const start = new Machine(`--wal-dir=${walDir}`);
+    await start.loseMajority();
+    await copyFile(start.disk, '/data/member/snap/db', '/saved.db');
+    let interruptions = 0;
+    for (let step = 0, hasCrashed = true; hasCrashed; step += 3) {
+      const machine = await start.clone();
+      machine.operationsLeft = step;
+      await machine.recover({ keep: { kind: 'snapshot', text: '/saved.db', path: '/saved.db' } }).catch(() => {});
+      hasCrashed = machine.operationsLeft < 0;
+      machine.operationsLeft = Number.POSITIVE_INFINITY;
+      machine.disk.crash(new SeededRandom(step), 'synced');
+      if (!(await machine.disk.exists('/data/member/quorate.recovery'))) continue;
+      interruptions++;
+      assert.match(await machine.recover(own), /continue with the data in/, `step ${step}`);
+      await machine.expectKey(`step ${step}`);
+    }
+    assert.ok(interruptions > 5);
+  });
+}
+
 test('a member that continues at another address tells the cluster that address', async () => {
   const start = new Machine();
   await start.loseMajority();

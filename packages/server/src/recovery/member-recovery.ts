@@ -6,6 +6,7 @@ import {
   carryOut,
   type Findings,
   findCopy,
+  findFormerFiles,
   inspectDirectory,
   listCopies,
   type Plan,
@@ -153,13 +154,15 @@ export class MemberRecovery {
   private async readFiles(): Promise<NonNullable<MemberRecovery['files']>> {
     const { deps, layout, options } = this;
     if (await deps.disk.exists(layout.member)) await this.lock();
+    const former = await findFormerFiles(deps.disk, layout, options.isDryRun !== true);
     const own = await this.readOwn();
     const readAt = async ({ path, walPath }: DirectoryPaths) => {
       const found = await findCopy(deps.disk, layout, path, walPath);
       const [member, snap] = [await this.ownPath(found.member), await this.ownPath(found.snap)];
       const wal = await this.ownPath(found.wal);
+      // After an interruption, the operator means the files from before, and not the unfinished copy.
       if ((member === layout.member || snap === layout.snap) && (walPath === undefined || wal === layout.wal))
-        return own;
+        return former === undefined ? own : this.read(former);
       return this.read({ ...found, member, snap, wal, database: `${snap}/db` });
     };
     const compared: Copy[] = [];
