@@ -27,7 +27,7 @@ function runCi(stubs) {
   const script = fileURLToPath(new URL('../.ci/run', import.meta.url));
   return spawnSync('/bin/sh', [script], {
     cwd: folder,
-    env: { PATH: folder, POLICY_RC: join(folder, 'npm') },
+    env: { PATH: folder, NODE_EXTRA_CA_CERTS: 'ca.pem', POLICY_RC: join(folder, 'npm') },
     encoding: 'utf8',
   });
 }
@@ -43,9 +43,15 @@ test("CI fails when etcd's tests cannot be built", { skip }, () => {
   assert.equal(runCi({ node: 'case $* in *e2e.test*) exit 7 ;; esac' }).status, 7);
 });
 
-test('CI fails when a random test fails', { skip }, () => {
-  for (const word of ['--replica', 'playground'])
+test('CI fails when a step in the background fails', { skip }, () => {
+  for (const word of ['--replica', 'playground', 'mistakes'])
     assert.equal(runCi({ node: `case $* in *${word}*) exit 7 ;; esac` }).status, 7, word);
+});
+
+test('only the steps that use a registry load extra authorities', { skip }, () => {
+  const print = 'echo "$NODE_EXTRA_CA_CERTS: $*"';
+  const { stdout } = runCi({ npm: print, node: print });
+  assert.match(stdout, /^ca\.pem: test$.*^: test -- --long$.*^ca\.pem: run -s package .*^: .*--suite partition$/ms);
 });
 
 test('CI installs missing programs and builds etcd before the tests, or fails', { skip }, () => {
