@@ -42,6 +42,12 @@ export function makeInstanceParts(
     instance.caughtUp(appliedIndex());
     await instance.whenSaved();
     monitor.hurry();
+    if (instance.record.restoredRevision === undefined) return;
+    // The log reports its own failure.
+    await replica.whenLogDurable().then(
+      () => instance.logHasGrown(),
+      () => {},
+    );
   });
   return { monitor, handler: new InstanceHandler({ ...member, monitor }, config) };
 }

@@ -19,6 +19,8 @@ export interface InstanceRecord {
   readonly formerIds: readonly string[];
   /** A random text that only this data directory and its WAL directory have. It is empty until the copy is durable. */
   readonly pairId?: string | undefined;
+  /** The record was written after the restore of this revision, and the log may have no later entries yet. */
+  readonly restoredRevision?: number | undefined;
 }
 
 export const instancePath = ({ member }: DataDirectoryLayout): string => `${member}/${instanceFileName}`;
@@ -42,6 +44,7 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
       confirmedIds: fields.confirmedIds.map(idOf),
       formerIds: fields.formerIds.map(String),
       pairId: typeof fields.pairId === 'string' ? fields.pairId : undefined,
+      ...(typeof fields.restoredRevision === 'number' && { restoredRevision: fields.restoredRevision }),
     };
   } catch {
     return undefined;

@@ -100,6 +100,11 @@ export class ClusterInstance {
     if (this.watchedIndex === Number.POSITIVE_INFINITY) this.watchedIndex = appliedIndex;
   }
 
+  /** The log has durable entries after its restore, so a restored log beside this record would be a new one. */
+  logHasGrown(): void {
+    if (this.next.restoredRevision !== undefined) this.save({ ...this.next, restoredRevision: undefined });
+  }
+
   /** Has no effect once the member has an id. */
   adopt(instance: Instance): void {
     if (this.next.instance.id === undefined) this.save({ ...this.next, instance });

@@ -6,7 +6,6 @@ import {
   hasSeparateLog,
   type Instance,
   type InstanceRecord,
-  instanceText,
   isBeginning,
   pairWithLog,
   readInstanceRecord,
@@ -67,10 +66,10 @@ export async function openInstance(
   const { layout } = storage.directory;
   const lastIndex = raftStorage.lastIndex();
   let record = await readOwnRecord(disk, layout, storage);
-  const restored: Instance = { origin: 'restored', revision };
   // A record in a restored directory may be left from the data before.
-  if (storage.found === 'restored' && instanceText(record.instance) !== instanceText(restored)) {
-    record = { ...recordOf(storage, restored), pairId: record.pairId };
+  if (storage.found === 'restored' && record.restoredRevision !== revision) {
+    const restored = recordOf(storage, { origin: 'restored', revision });
+    record = { ...restored, pairId: record.pairId, restoredRevision: revision };
     await writeInstanceRecord(disk, layout, record);
   }
   if (hasSeparateLog(layout) && !record.pairId) record = await pairWithLog(disk, layout, record, newInstanceId(random));
