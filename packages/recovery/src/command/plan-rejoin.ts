@@ -21,7 +21,7 @@ import { askForChoice, keepFlag, needless, refused, startText, type Verdict } fr
 export function planRejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
   const { own, ownUrls, advertisedUrls, name, choice, learnersMax } = findings;
   const cluster = newestOf(group) as RunningMember;
-  if (isMemberOf(findings, group)) return needless(`The cluster has a majority, and ${belongingText(own, group)}`);
+  if (isMemberOf(findings, group)) return needless(belongingText(own, cluster.url, group));
   // After a change of the address, only the id shows the former self. A member that responds is never that.
   const moved = cluster.members.find(
     (member) => member.id === own.contents.ids?.memberId && member.name === name && !isAt(member, urlsOf(group)),
@@ -65,7 +65,9 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
   const removed = added === undefined ? former : undefined;
   const place = removed && `, in place of member ${memberIdText(removed.id)} (${removed.name}, ${removed.peerUrls})`;
   const asVoter =
-    added === undefined && !isLearner ? '. It joins as a voter, because no seat for a learner is free' : '';
+    added === undefined && !isLearner
+      ? '. It joins as a voter, because the cluster has no room for another learner'
+      : '';
   const role = promotes ? '. The member is a learner until it has the data' : asVoter;
   const voters = rest.filter((member) => !member.isLearner && isAt(member, urlsOf(group)));
   const clientUrls = voters.flatMap((member) => member.clientUrls);
@@ -74,10 +76,9 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
 }
 
 /** Without an instance id, the command can find evidence of another history, but cannot always rule one out. */
-function belongingText({ layout }: Copy, group: readonly RunningMember[]): string {
-  if (group.some(hasInstanceId)) return 'this member belongs to it.';
-  const { url } = newestOf(group) as RunningMember;
-  return `lists this member. If the members have ever started without their data, choose a history with ${keepFlag(layout.root)} or ${keepFlag(url)}. Otherwise:`;
+function belongingText({ layout }: Copy, url: string, group: readonly RunningMember[]): string {
+  if (group.some(hasInstanceId)) return 'The cluster has a majority, and this member belongs to it.';
+  return `The cluster has a majority, and lists this member. Only if the members have ever started without their data, choose a history first, with ${keepFlag(layout.root)} or ${keepFlag(url)}.`;
 }
 
 /** The operator may know that the files differ from the data of members that cannot prove their history. */

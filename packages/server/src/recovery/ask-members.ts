@@ -123,7 +123,7 @@ async function objectionToEtcd(
   if (hasApplied && Math.max(0, current.compactRevision) < compactRevision)
     return `it lacks the compaction at revision ${compactRevision}`;
   if (compactRevision > 0 || current.compactRevision > 0 || current.revision < revision) return undefined;
-  const earlier = await askHash(revision);
+  const earlier = current.hashRevision === revision ? current : await askHash(revision);
   const differs = earlier !== undefined && earlier.compactRevision <= 0 && earlier.hash !== database.hashOfRecords;
   return differs ? `it has other keys at revision ${revision}` : undefined;
 }
