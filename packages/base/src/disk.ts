@@ -47,6 +47,9 @@ export interface DiskFile {
   /** Does the same asynchronously, for long reads. */
   read(target: Uint8Array, position: number): Promise<number>;
 
+  /** Does the same as {@link read}, but asks the device even if the system has the bytes in its cache. */
+  readUncached?(target: Uint8Array, position: number): Promise<number>;
+
   /**
    * Writes all chunks one after the other from `position`; the file grows as needed. The chunks must not change until
    * this resolves.

@@ -21,6 +21,7 @@ export * from './memory-disk.ts';
 export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { MinHeap } from './min-heap.ts';
+export { mixWord, pageChecksum } from './page-checksum.ts';
 export { parentOf } from './parent-of.ts';
 export { PeriodicTask } from './periodic-task.ts';
 export { majorityValue, quorumOf } from './quorum.ts';

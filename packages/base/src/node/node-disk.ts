@@ -9,6 +9,7 @@ import {
   type NodeLock,
   type NodeLockOptions,
 } from '@quorate/file-lock';
+import { DirectReader } from './direct-reader.ts';
 import { diskError } from './node-disk-error.ts';
 
 export type NodeDiskOptions = Partial<NodeLockOptions> & {
@@ -155,6 +156,7 @@ class NodeFile implements DiskFile {
   /** The working directory when the file was opened. A program that embeds a member may change it later. */
   private readonly base: string;
   private lock: NodeLock | undefined;
+  private direct: Promise<DirectReader | undefined> | undefined;
   private closed = false;
 
   constructor(name: string, fd: number, locks: Locks, options: FileOptions) {
@@ -197,6 +199,12 @@ class NodeFile implements DiskFile {
       filled += count;
     }
     return filled;
+  }
+
+  async readUncached(target: Uint8Array, position: number): Promise<number> {
+    this.direct ??= DirectReader.open(this.fd);
+    const direct = await this.direct;
+    return direct === undefined ? this.read(target, position) : withDiskErrors(direct.read(target, position));
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
@@ -298,6 +306,7 @@ class NodeFile implements DiskFile {
     this.closed = true;
     // This comes first: once the file is closed, a new one may get its inode.
     this.releaseLock();
+    if (this.direct !== undefined) await (await this.direct)?.close();
     await promiseOf<void>((done) => fs.close(this.fd, done));
   }
 }

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { pageChecksum, plainPageChecksum } from './page-checksum.ts';
+import { SeededRandom } from './random.ts';
+
+const random = new SeededRandom(1);
+const bytes = Uint8Array.from({ length: 65_536 + 7 }, () => random.nextUint32());
+
+test('the checksum of a page is the same with and without WebAssembly', () => {
+  assert.notEqual(pageChecksum, plainPageChecksum);
+  for (const size of [512, 4096, 65_536]) {
+    for (const start of [0, 7]) assert.equal(pageChecksum(bytes, start, size), plainPageChecksum(bytes, start, size));
+  }
+});
+
+test('the checksum of a page keeps its stored values', () => {
+  assert.deepEqual(
+    [pageChecksum(new Uint8Array(4096), 0, 4096), pageChecksum(bytes, 0, 4096)],
+    [4_078_361_805, 2_521_095_175],
+  );
+});
+
+test('each flipped bit and each exchange of two sectors changes the checksum', () => {
+  const page = bytes.slice(0, 4096);
+  const right = pageChecksum(page, 0, 4096);
+  for (let bit = 0; bit < 8 * 4096; bit++) {
+    page[bit >>> 3] = (page[bit >>> 3] as number) ^ (1 << (bit & 7));
+    assert.notEqual(pageChecksum(page, 0, 4096), right);
+    page[bit >>> 3] = bytes[bit >>> 3] as number;
+  }
+  for (let sector = 512; sector < 4096; sector += 512) {
+    const changed = page.slice().copyWithin(0, sector, sector + 512);
+    changed.set(page.subarray(0, 512), sector);
+    assert.notEqual(pageChecksum(changed, 0, 4096), right);
+  }
+});
