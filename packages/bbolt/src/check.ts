@@ -2,6 +2,7 @@ import { copyBytes, type DiskFile, messageOf, readUint16LE, readUint32LE } from 
 import { bucketHeaderBytes, decodeBucketHeader } from './bucket-header.ts';
 import { FileWindow } from './file-window.ts';
 import { compareSpans, type Page, PageFlag, parseInlinePage, parsePage } from './page.ts';
+import type { PageChecksums } from './page-checksums.ts';
 import { PageSet } from './page-set.ts';
 import type { Slice } from './slice.ts';
 
@@ -29,6 +30,7 @@ export interface CheckSource {
   readonly freeIds: readonly number[] | undefined;
   /** The stored list of free pages. */
   readonly freelist: { readonly id: number; readonly slots: number } | undefined;
+  readonly checksums?: PageChecksums | undefined;
 }
 
 /** A page to check, with the bounds that its parent sets for its keys. */
@@ -106,6 +108,8 @@ class Check {
       this.error(`page ${id}: the file ends before it`);
       return;
     }
+    const damage = this.source.checksums?.findDamage(id, bytes);
+    if (damage !== undefined) this.error(damage.message);
     try {
       // The keys of a branch are kept, and the next load overwrites the window.
       const isLeaf = readUint16LE(bytes, 8) === PageFlag.leaf;

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CrashMode, hasCode, MemoryDisk, nextBelow, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { Database, type DatabaseOptions } from './database.ts';
+import { Database } from './database.ts';
+import type { DatabaseOptions } from './database-options.ts';
 import { assertSame, changeBoth, ModelBucket, type Workload } from './testing/model-bucket.ts';
 
 const clock = new NodeClock();

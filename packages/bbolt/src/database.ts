@@ -5,84 +5,31 @@ import {
   copyBytes,
   type Disk,
   isFileAt,
-  type Logger,
   parentOf,
   readUint16LE,
-  silentLogger,
 } from '@quorate/base';
 import { type CheckReport, checkPages } from './check.ts';
+import type { CheckedCommits } from './checked-commits.ts';
 import { compactInto } from './compact.ts';
-import { type FileOptions, initializeFile, isUninitialized, openFile, readMeta } from './database-file.ts';
+import type { CommitTimes, DatabaseDeps, DatabaseOptions, DatabaseStats } from './database-options.ts';
 import { bboltError } from './errors.ts';
-import { findFreePages } from './find-free-pages.ts';
-import { FreePages } from './free-pages.ts';
+import type { FreePages } from './free-pages.ts';
 import { encodeFreelist, freelistBytes } from './freelist.ts';
 import { DatabaseImage } from './image.ts';
-import { encodeMeta, type Meta } from './meta.ts';
+import type { KeepOptions } from './kept-commits.ts';
+import { type CommitMark, encodeMeta, type Meta, noMark } from './meta.ts';
+import { type OpenPages, openPages } from './open-pages.ts';
 import { Page, PageFlag } from './page.ts';
 import { PageBuffers } from './page-buffers.ts';
-import { Pager } from './pager.ts';
+import type { Pager } from './pager.ts';
 import { ReadTransaction } from './read-transaction.ts';
+import { type ScrubStep, scrubPages } from './scrub-pages.ts';
 import { ShrinkPass, type ShrinkSteps, shrinkSlackBytesDefault } from './shrink.ts';
 import { Slice } from './slice.ts';
 import { Spill } from './spill.ts';
 import { freeInSteps, truncateStep } from './truncate-in-steps.ts';
 import { writePages } from './write-pages.ts';
 import { type TransactionOwner, WriteTransaction } from './write-transaction.ts';
-
-/** The dependencies of a `Database`. */
-export interface DatabaseDeps {
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger?: Logger;
-}
-
-/** The options for opening a `Database`. */
-export interface DatabaseOptions extends FileOptions {
-  /**
-   * The page size of a new file. An existing file keeps its page size. The size must be a power of two from 1024 to
-   * 65536. The default is 4096.
-   */
-  readonly pageSize?: number;
-  /** Limits the page cache in bytes. The default is 128 MiB. */
-  readonly cacheBytesMax?: number;
-  /**
-   * Writes the list of free pages with each commit, so that opening the file need not read every page. Off by default,
-   * as in etcd.
-   */
-  readonly storeFreelist?: boolean;
-  /** While opening the file reads every page, this function receives the share that is done, from 0 to 1. */
-  readonly onProgress?: (share: number) => void;
-}
-
-/** The statistics of an open `Database`. */
-export interface DatabaseStats {
-  readonly pageSize: number;
-  /** Counts the pages of the database, used or free. This number is bbolt's high-water mark. */
-  readonly pages: number;
-  readonly freePages: number;
-  /** Counts the pages that are no longer used but may still be visible to an open read transaction. */
-  readonly pendingPages: number;
-  readonly sizeBytes: number;
-  readonly inUseBytes: number;
-  readonly cacheBytes: number;
-  readonly cacheMisses: number;
-  readonly openReads: number;
-  readonly txid: number;
-}
-
-/** The duration of each phase of a commit. */
-export interface CommitTimes {
-  /** The time for merging pages that have become small. */
-  readonly rebalanceMs: number;
-  /** The time for encoding changed nodes as new pages. */
-  readonly spillMs: number;
-  /** The time for writing the pages and syncing the file. */
-  readonly writeMs: number;
-}
-
-const defaultPageSize = 4096;
-const defaultCacheBytes = 128 * 1024 * 1024;
 
 /**
  * A database in one file of bbolt's format. The database allows any number of read transactions, and one write
@@ -105,6 +52,9 @@ export class Database {
   private readonly freePages: FreePages;
   private readonly storeFreelist: boolean;
   private readonly owner: TransactionOwner;
+  private readonly checked: CheckedCommits | undefined;
+  /** A tool that has not asked for checksums may change the content in a way that the last mark does not describe. */
+  private readonly inheritsMark: boolean;
   private meta: Meta;
   /** The number of pages that the stored list of free pages occupies; {@link meta} has its page id. */
   private freelistSlots: number;
@@ -118,14 +68,10 @@ export class Database {
   private shrinkCount = 0;
   private onLastRead: (() => void) | undefined;
 
-  private constructor(
-    deps: DatabaseDeps,
-    pager: Pager,
-    options: DatabaseOptions,
-    meta: Meta,
-    free: FreePages,
-    freelistSlots: number,
-  ) {
+  private constructor(deps: DatabaseDeps, options: DatabaseOptions, opened: OpenPages) {
+    const { pager, meta, free, freelistSlots, checked } = opened;
+    this.checked = checked;
+    this.inheritsMark = options.checksums === true;
     this.path = pager.file.path;
     this.isReadOnly = options.readOnly === true;
     this.disk = deps.disk;
@@ -158,35 +104,7 @@ export class Database {
    * disk
    */
   static async open(deps: DatabaseDeps, path: string, options: DatabaseOptions = {}): Promise<Database> {
-    const { disk, clock, logger = silentLogger } = deps;
-    const readOnly = options.readOnly === true;
-    const file = await openFile(deps, path, options);
-    try {
-      const newPageSize = options.pageSize ?? defaultPageSize;
-      const isNew = !readOnly && options.mustExist !== true && (await isUninitialized(file, newPageSize));
-      const meta = isNew ? await initializeFile(file, newPageSize) : await readMeta(file);
-      if (isNew) await disk.syncDirectory(parentOf(disk, path));
-      // A killed process may have left its last meta page in the page cache only. The pages that this commit freed must
-      // not be overwritten before the meta page is durable: after a power failure the previous root would be valid
-      // again, and it uses these pages.
-      else if (!readOnly) await file.datasync();
-      if (meta.highWaterMark * meta.pageSize > file.size()) {
-        throw bboltError(
-          'bbolt/invalid',
-          `invalid database: ${meta.highWaterMark} pages do not fit the file's ${file.size()} bytes`,
-        );
-      }
-      const pager = new Pager(file, meta.pageSize, meta.highWaterMark, options.cacheBytesMax ?? defaultCacheBytes);
-      const free = new FreePages();
-      const isListed = meta.freelistId !== undefined;
-      const slots =
-        readOnly && !isListed ? 0 : await findFreePages(pager, meta, free, new Slice(clock), options.onProgress);
-      logger.debug('opened database', { path, 'page-size': meta.pageSize, pages: meta.highWaterMark, txid: meta.txid });
-      return new Database(deps, pager, options, meta, free, slots);
-    } catch (error) {
-      await file.close();
-      throw error;
-    }
+    return new Database(deps, options, await openPages(deps, path, options));
   }
 
   get pageSize(): number {
@@ -200,7 +118,7 @@ export class Database {
 
   /** The size without the free pages. */
   get inUseBytes(): number {
-    return this.sizeBytes - this.freePages.freeCount * this.meta.pageSize;
+    return this.sizeBytes - (this.freePages.freeCount + this.freePages.heldCount) * this.meta.pageSize;
   }
 
   /** Begins a read transaction on the last commit. @throws CodedError bbolt/closed */
@@ -221,8 +139,42 @@ export class Database {
     if (this.failure !== undefined) throw this.failedError();
     if (this.writer !== undefined) throw bboltError('bbolt/transaction-open', 'there is a write transaction already');
     this.freePages.releasePending();
+    this.checked?.writeBegins(this.isShrinking);
     this.writer = new WriteTransaction(this.owner, this.meta);
+    if (this.inheritsMark) this.writer.mark = this.marks.last;
     return this.writer;
+  }
+
+  /**
+   * The marks of the oldest kept commit, of the last commit, and of the newest commit in the checksum file at the
+   * opening. That commit is newer than the last one if a crash has interrupted it, or if the disk has lost it.
+   */
+  get marks(): { readonly oldest: CommitMark; readonly last: CommitMark; readonly newestSaved: CommitMark } {
+    const { oldestMark = noMark, mark = noMark, newestSavedMark = noMark } = this.checked ?? {};
+    return { oldest: oldestMark, last: mark, newestSaved: newestSavedMark };
+  }
+
+  /**
+   * Makes later commits write the checksum file, and keep older commits.
+   * @param path the name that the database file has by now
+   * @returns false if the checksum file needs a commit to become current
+   */
+  saveChecksums(path: string, keep: KeepOptions): boolean {
+    this.checked?.startSaving(path, keep);
+    return this.checked?.isSaved !== false;
+  }
+
+  /**
+   * Checks about 1 MiB of the device from page `fromId` on. A damaged page is written again if the memory has a good
+   * copy. Writes may continue.
+   * @throws CodedError bbolt/corrupt, bbolt/closed, and errors of the disk
+   */
+  async scrub(fromId = 0): Promise<ScrubStep> {
+    assert(this.checked !== undefined && !this.isReadOnly, 'a scrub needs checksums and a writable file');
+    const transaction = this.beginRead();
+    return scrubPages(this.pager, this.checked.checksums, fromId, transaction.highWaterMark).finally(() =>
+      transaction.close(),
+    );
   }
 
   /** The duration of the newest commit by this process. */
@@ -237,6 +189,7 @@ export class Database {
       pages: highWaterMark,
       freePages: this.freePages.freeCount,
       pendingPages: this.freePages.pendingCount,
+      heldPages: this.freePages.heldCount,
       sizeBytes: highWaterMark * pageSize,
       inUseBytes: this.inUseBytes,
       cacheBytes: this.pager.cache.bytes,
@@ -253,7 +206,9 @@ export class Database {
   image(): DatabaseImage {
     const { shrinkCount, pager } = this;
     // Closing may truncate a replaced file, with pages of the image.
-    return new DatabaseImage(pager.file, this.beginRead(), () => this.shrinkCount > shrinkCount && !pager.isClosed);
+    const hasShrunk = () => this.shrinkCount > shrinkCount && !pager.isClosed;
+    const used = pager.checksums?.used.copy();
+    return new DatabaseImage(pager.file, this.beginRead(), hasShrunk, (id, slots) => pager.verify(id, slots, used));
   }
 
   /**
@@ -317,15 +272,12 @@ export class Database {
     while (this.committing !== undefined) await this.committing.catch(() => undefined);
     const transaction = this.beginRead();
     try {
-      const { file, pageSize } = this.pager;
+      const { file, checksums } = this.pager;
       const { meta } = transaction;
       const isListed = meta.freelistId !== undefined;
       const freelist = meta.freelistId === undefined ? undefined : { id: meta.freelistId, slots: this.freelistSlots };
       const freeIds = this.isReadOnly && !isListed ? undefined : this.freePages.ids(this.writer?.reused);
-      return await checkPages(
-        { file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark, freeIds, freelist },
-        new Slice(this.clock),
-      );
+      return await checkPages({ ...meta, file, freeIds, freelist, checksums }, new Slice(this.clock));
     } finally {
       transaction.close();
     }
@@ -343,10 +295,10 @@ export class Database {
    */
   async markReplaced(): Promise<void> {
     const { file, pageSize } = this.pager;
-    if (file.isUnlinked?.() !== true) return;
-    this.isReplaced = true;
-    await this.committing?.catch(() => undefined);
-    await file.write([new Uint8Array(2 * pageSize).fill(0xff)], 0);
+    this.isReplaced = file.isUnlinked?.() === true;
+    // The checksum file now belongs to the other database.
+    await Promise.all([this.checked?.stopSaving(), this.committing?.catch(() => undefined)]);
+    if (this.isReplaced) await file.write([new Uint8Array(2 * pageSize).fill(0xff)], 0);
   }
 
   /** Closes the database as soon as all read transactions are closed. New read transactions must not begin. */
@@ -369,6 +321,8 @@ export class Database {
     if (this.writer !== undefined) throw bboltError('bbolt/transaction-open', 'a write transaction is open');
     this.pager.isClosed = true;
     this.pager.cache.clear();
+    this.pager.onDamage = undefined;
+    await this.checked?.stopSaving();
     // The destroyed meta pages stay: a Go program would take an empty file for a new database.
     if (this.isReplaced) await freeInSteps(this.pager.file);
     await this.pager.file.close();
@@ -395,21 +349,29 @@ export class Database {
   }
 
   private async writeSpill(transaction: WriteTransaction): Promise<void> {
-    const spill = new Spill(transaction, new Slice(this.clock), this.pageBuffers);
+    const slice = new Slice(this.clock);
+    const spill = new Spill(transaction, slice, this.pageBuffers);
     await spill.root(transaction.root());
+    await this.checked?.addPages(spill.pages, slice);
     await writePages(this.pager.file, this.pageSize, spill.pages);
     this.pagesWritten(spill, transaction.highWaterMark);
   }
 
-  /** Writes the new pages and syncs them, then writes the meta page that makes them valid and syncs it. */
+  /**
+   * Writes the new pages and their checksums and syncs them, then writes the meta page that makes them valid and syncs
+   * it.
+   */
   private async writeCommit(transaction: WriteTransaction): Promise<void> {
     const { file, pageSize } = this.pager;
     const startMs = this.clock.nowMs();
-    const spill = new Spill(transaction, new Slice(this.clock), this.pageBuffers);
+    const { checked } = this;
+    const slice = new Slice(this.clock);
+    const spill = new Spill(transaction, slice, this.pageBuffers);
     const root = transaction.root();
     await spill.root(root);
     const freelist = this.replaceFreelist(transaction, spill);
-    const meta: Meta = {
+    await checked?.addPages(spill.pages, slice);
+    const plain: Meta = {
       pageSize,
       rootId: root.rootId,
       rootSequence: root.sequence,
@@ -417,8 +379,11 @@ export class Database {
       highWaterMark: this.highWaterMarkAfter(transaction),
       txid: transaction.txid,
     };
+    const change = checked?.stamp(plain, transaction.freed, transaction.mark);
+    const meta = change?.meta ?? plain;
     const spilledMs = this.clock.nowMs();
-    await writePages(file, pageSize, spill.pages);
+    const saved = change && checked?.save(change);
+    await writePages(file, pageSize, spill.pages).finally(() => saved);
     const which = (transaction.txid % 2) as 0 | 1;
     const bytes = allocateUnsafe(pageSize);
     encodeMeta(meta, which, bytes, 0);
@@ -428,6 +393,7 @@ export class Database {
     const { rebalanceMs } = spill;
     const spillMs = spilledMs - startMs - rebalanceMs;
     this.lastCommitTimes = { rebalanceMs, spillMs, writeMs: this.clock.nowMs() - spilledMs };
+    if (change !== undefined) checked?.committed(change);
     this.publish(transaction, meta, freelist?.slots ?? 0, spill);
   }
 
@@ -469,7 +435,7 @@ export class Database {
     if (!this.storeFreelist) return undefined;
     let freedCount = 0;
     for (let i = 1; i < transaction.freed.length; i += 2) freedCount += transaction.freed[i] as number;
-    const countMax = this.freePages.freeCount + this.freePages.pendingCount + freedCount;
+    const countMax = this.freePages.freeCount + this.freePages.pendingCount + this.freePages.heldCount + freedCount;
     const slots = Math.ceil(freelistBytes(countMax) / this.pageSize);
     const id = transaction.allocate(slots);
     const end = this.highWaterMarkAfter(transaction);

@@ -14,24 +14,25 @@ export async function findFreePages(
   slice: Slice,
   onProgress?: (share: number) => void,
 ): Promise<number> {
-  const { file, pageSize } = pager;
-  if (meta.freelistId !== undefined) {
-    const { ids, slots } = await readFreelist(file, pageSize, meta.freelistId, meta.highWaterMark);
-    for (const id of ids) {
-      if (free.has(id)) throw corruptPage(meta.freelistId, `lists page ${id} as free twice`);
-      free.add(id, 1);
+  const { file, pageSize, checksums } = pager;
+  const { freelistId, highWaterMark } = meta;
+  const list = freelistId === undefined ? undefined : await readFreelist(file, pageSize, freelistId, highWaterMark);
+  if (freelistId !== undefined && list !== undefined) {
+    pager.verify(freelistId, list.bytes);
+    // The checksums tell which pages are in use, and so also find the pages that a list has lost.
+    if (checksums === undefined) {
+      for (const id of list.ids) {
+        if (free.has(id)) throw corruptPage(freelistId, `lists page ${id} as free twice`);
+        free.add(id, 1);
+      }
+      return list.slots;
     }
-    return slots;
   }
-  const used = await reachablePages(
-    { file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark },
-    slice,
-    onProgress,
-  );
-  for (let id = 2; id < meta.highWaterMark; id++) {
+  const used = checksums?.used ?? (await reachablePages({ ...meta, file }, slice, onProgress));
+  for (let id = 2; id < highWaterMark; id++) {
     if (used.has(id)) continue;
-    free.add(id, 1);
+    free.addOrHold(id, 1);
     if (slice.spent()) await slice.rest();
   }
-  return 0;
+  return list?.slots ?? 0;
 }

@@ -1,4 +1,5 @@
 import { assert } from '@quorate/base';
+import { PageSet } from './page-set.ts';
 
 /** Pages that a committed transaction stopped using, as pairs (id, count), and the transaction that allocated each. */
 interface Pending {
@@ -15,7 +16,8 @@ const pruneSizeMin = 4096;
 
 /**
  * The pages that can be written. Free pages are in a bitmap and are allocated from front to back, so that the pages of
- * a commit are adjacent. Pending pages wait because an open read transaction may still reach them.
+ * a commit are adjacent. Pending pages wait because an open read transaction may still reach them. Held pages wait
+ * because a kept commit uses them.
  */
 export class FreePages {
   private words = new Uint32Array(64);
@@ -32,6 +34,9 @@ export class FreePages {
   private pruneSize = pruneSizeMin;
   /** Counts the open read transactions of each txid. */
   private readonly readers = new Map<number, number>();
+  /** The pages of each kept commit. */
+  private kept: readonly PageSet[] = [];
+  private readonly held = new PageSet();
   freeCount = 0;
   pendingCount = 0;
 
@@ -48,6 +53,32 @@ export class FreePages {
     this.missingRunLength = Number.POSITIVE_INFINITY;
     if (this.firstRunWords.size > 0) this.firstRunWords.clear();
     if (this.prefersFront) this.nextWord = Math.min(this.nextWord, id >>> 5);
+  }
+
+  /** Does the same as {@link add}, unless a kept commit uses the pages. */
+  addOrHold(id: number, count: number): void {
+    if (!this.isKept(id)) this.add(id, count);
+    else for (let i = id; i < id + count; i++) this.held.add(i);
+  }
+
+  /** Holds the pages in these sets when they become free, and frees the other held pages. */
+  holdPagesOf(kept: readonly PageSet[]): void {
+    this.kept = kept;
+    if (this.held.size === 0) return;
+    for (const id of this.held.ids(kept[0])) {
+      if (this.isKept(id)) continue;
+      this.held.delete(id);
+      this.add(id, 1);
+    }
+  }
+
+  get heldCount(): number {
+    return this.held.size;
+  }
+
+  private isKept(id: number): boolean {
+    for (const used of this.kept) if (used.has(id)) return true;
+    return false;
   }
 
   preferFront(prefersFront: boolean): void {
@@ -138,12 +169,12 @@ export class FreePages {
   }
 
   /**
-   * Returns the ids of all free and pending pages in ascending order, which are the content of a stored list of free
-   * pages.
+   * Returns the ids of all free, pending and held pages in ascending order, which are the content of a stored list of
+   * free pages.
    * @param otherRuns further pages, as pairs of id and count
    */
   ids(otherRuns: readonly number[] = []): number[] {
-    const ids: number[] = [];
+    const ids = [...this.held.ids()];
     for (let word = 0; word < this.words.length; word++) {
       if (this.words[word] === 0) continue;
       for (let id = word * 32; id < word * 32 + 32; id++) if (this.has(id)) ids.push(id);
@@ -169,7 +200,7 @@ export class FreePages {
         keptRuns.push(id, count);
         keptAllocatedBy.push(allocator);
       } else {
-        this.add(id, count);
+        this.addOrHold(id, count);
         this.pendingCount -= count;
       }
     }

@@ -22,6 +22,7 @@ export interface StoredFreelist {
   readonly ids: readonly number[];
   /** The number of pages that the list occupies. */
   readonly slots: number;
+  readonly bytes: Uint8Array;
 }
 
 /** @throws CodedError bbolt/corrupt */
@@ -50,7 +51,7 @@ export async function readFreelist(
     if (!(free >= 2 && free < highWaterMark)) throw corruptPage(id, `lists page ${free} as free`);
     ids.push(free);
   }
-  return { ids, slots };
+  return { ids, slots, bytes };
 }
 
 export function freelistBytes(count: number): number {

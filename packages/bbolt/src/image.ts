@@ -16,10 +16,20 @@ export class DatabaseImage {
   readonly transaction: ReadTransaction;
   private readonly file: DiskFile;
   private readonly hasShrunk: () => boolean;
+  private readonly verify: ((id: number, slots: Uint8Array) => void) | undefined;
   private isClosed = false;
 
-  /** @param hasShrunk tells whether a later commit has lowered the high-water mark. */
-  constructor(file: DiskFile, transaction: ReadTransaction, hasShrunk = () => false) {
+  /**
+   * @param hasShrunk tells whether a later commit has lowered the high-water mark.
+   * @param verify throws if one of the slots from `id` on is in use and damaged
+   */
+  constructor(
+    file: DiskFile,
+    transaction: ReadTransaction,
+    hasShrunk = () => false,
+    verify?: (id: number, slots: Uint8Array) => void,
+  ) {
+    this.verify = verify;
     this.file = file;
     this.hasShrunk = hasShrunk;
     this.transaction = transaction;
@@ -28,23 +38,30 @@ export class DatabaseImage {
 
   /**
    * Yields the image from its beginning. Each chunk is new and belongs to the receiver.
-   * @throws CodedError bbolt/transaction-over
+   * @throws CodedError bbolt/transaction-over, bbolt/corrupt
    */
   async *chunks(chunkBytes: number = chunkBytesDefault): AsyncGenerator<Uint8Array, void, undefined> {
-    yield encodeMetaPages(this.transaction.meta);
-    let position = 2 * this.transaction.meta.pageSize;
-    while (position < this.sizeBytes) {
-      if (this.isClosed) throw bboltError('bbolt/transaction-over', 'the image is closed');
-      const chunk = allocateUnsafe(Math.min(chunkBytes, this.sizeBytes - position));
-      let count = await this.file.read(chunk, position);
-      if (count === 0) {
-        if (!this.hasShrunk() || this.isClosed) throw bboltError('bbolt/corrupt', 'the file ends before its last page');
-        // Shrinking cuts off only pages that no open transaction reaches.
-        count = chunk.fill(0).length;
-      }
-      yield count === chunk.length ? chunk : chunk.subarray(0, count);
-      position += count;
+    const { meta } = this.transaction;
+    const { pageSize } = meta;
+    yield encodeMetaPages(meta);
+    const readBytes = Math.ceil(chunkBytes / pageSize) * pageSize;
+    for (let position = 2 * pageSize; position < this.sizeBytes; position += readBytes) {
+      this.checkOpen();
+      const slots = allocateUnsafe(Math.min(readBytes, this.sizeBytes - position));
+      const count = await this.file.read(slots, position);
+      // The pages of a closed image may have changed.
+      this.checkOpen();
+      // Shrinking cuts off only pages that no open transaction reaches.
+      slots.fill(0, count);
+      this.verify?.(position / pageSize, slots);
+      if (count < slots.length && !this.hasShrunk())
+        throw bboltError('bbolt/corrupt', 'the file ends before its last page');
+      for (let at = 0; at < slots.length; at += chunkBytes) yield slots.subarray(at, at + chunkBytes);
     }
+  }
+
+  private checkOpen(): void {
+    if (this.isClosed) throw bboltError('bbolt/transaction-over', 'the image is closed');
   }
 
   /** Closes the image. A second call does nothing. */

@@ -1,4 +1,4 @@
-import { readUint32LE, readUint64LE, writeUint16LE, writeUint32LE, writeUint64LE } from '@quorate/base';
+import { crc32c, readUint32LE, readUint64LE, writeUint16LE, writeUint32LE, writeUint64LE } from '@quorate/base';
 import { bboltError } from './errors.ts';
 import { PageFlag } from './page.ts';
 
@@ -8,12 +8,36 @@ import { PageFlag } from './page.ts';
  *     0      16      20        24         28      32      40         48         56     64     72         80
  *     | page | magic | version | pageSize | flags | root  | root     | freelist | high | txid | FNV-1a   |
  *     | head | u32   | u32     | u32      | u32   | page  | sequence | page     | mark |      | of 16-71 |
+ *
+ * A stamp may follow. bbolt ignores these bytes, and writes zeros there with each commit:
+ *
+ *     80      84       88      96         100        104
+ *     | magic | digest | mark  | mark     | CRC-32C  |
+ *     | u32   | u32    | index | checksum | of 16-99 |
  */
 const metaStart = 16;
 const checksumStart = 72;
-export const metaBytes = 80;
+const stampStart = 80;
+const stampChecksumStart = 100;
+export const metaBytes = 104;
+const stampMagic = 0x6d75_5351;
 const magic = 0xed0c_daed;
 const version = 2;
+
+/** Names the last change that a commit contains. A member uses the index and the checksum of a log entry. */
+export interface CommitMark {
+  readonly index: number;
+  readonly checksum: number;
+}
+
+export const noMark: CommitMark = { index: 0, checksum: 0 };
+
+/** Shows that the writer of a commit has computed the checksums of its pages. */
+export interface Stamp {
+  /** Combines the checksums of all pages that the commit uses. */
+  readonly digest: number;
+  readonly mark: CommitMark;
+}
 
 export interface Meta {
   readonly pageSize: number;
@@ -24,6 +48,9 @@ export interface Meta {
   /** The first page id that was never allocated. */
   readonly highWaterMark: number;
   readonly txid: number;
+  readonly stamp?: Stamp | undefined;
+  /** The place of the stamp has neither a valid stamp nor zeros. */
+  readonly hasBrokenStamp?: boolean;
 }
 
 /** The reason why a meta page is invalid, with the names that bbolt uses. */
@@ -31,7 +58,7 @@ export type MetaFault = 'invalid' | 'version' | 'checksum';
 
 /** @throws CodedError bbolt/corrupt */
 export function decodeMeta(bytes: Uint8Array, page: number): Meta | MetaFault {
-  if (bytes.length < page + metaBytes || readUint32LE(bytes, page + metaStart) !== magic) return 'invalid';
+  if (bytes.length < page + stampStart || readUint32LE(bytes, page + metaStart) !== magic) return 'invalid';
   if (readUint32LE(bytes, page + 20) !== version) return 'version';
   const checksum = fnv1a64(bytes, page + metaStart, page + checksumStart);
   for (let i = 0; i < 8; i++) if (bytes[page + checksumStart + i] !== checksum[i]) return 'checksum';
@@ -42,13 +69,32 @@ export function decodeMeta(bytes: Uint8Array, page: number): Meta | MetaFault {
     freelistId: hasNoFreelist(bytes, page + 48) ? undefined : readUint64LE(bytes, page + 48),
     highWaterMark: readUint64LE(bytes, page + 56),
     txid: readUint64LE(bytes, page + 64),
+    ...decodeStamp(bytes.subarray(page, page + metaBytes)),
   };
   // The checksum is valid, so the page is not damaged. Using the other meta instead would silently lose a commit.
   if (!isSane(meta)) throw bboltError('bbolt/corrupt', 'a meta page with the right checksum says what cannot be');
   return meta;
 }
 
-/** Writes the whole page `id` (`pageSize` bytes at `position`). */
+function decodeStamp(bytes: Uint8Array): Pick<Meta, 'stamp' | 'hasBrokenStamp'> {
+  if (bytes.subarray(stampStart).every((byte) => byte === 0)) return {};
+  const isValid =
+    readUint32LE(bytes, stampStart) === stampMagic &&
+    readUint32LE(bytes, stampChecksumStart) === crc32c(0, bytes, metaStart, stampChecksumStart);
+  if (!isValid) return { hasBrokenStamp: true };
+  const mark = { index: readUint64LE(bytes, 88), checksum: readUint32LE(bytes, 96) };
+  return { stamp: { digest: readUint32LE(bytes, 84), mark } };
+}
+
+function encodeStamp({ digest, mark }: Stamp, target: Uint8Array): void {
+  writeUint32LE(stampMagic, target, stampStart);
+  writeUint32LE(digest, target, 84);
+  writeUint64LE(mark.index, target, 88);
+  writeUint32LE(mark.checksum, target, 96);
+  writeUint32LE(crc32c(0, target, metaStart, stampChecksumStart), target, stampChecksumStart);
+}
+
+/** Writes the page `id` at `position`, as far as `target` reaches. */
 export function encodeMeta(meta: Meta, id: 0 | 1, target: Uint8Array, position: number): void {
   target.fill(0, position, position + meta.pageSize);
   writeUint64LE(id, target, position);
@@ -63,6 +109,7 @@ export function encodeMeta(meta: Meta, id: 0 | 1, target: Uint8Array, position: 
   writeUint64LE(meta.highWaterMark, target, position + 56);
   writeUint64LE(meta.txid, target, position + 64);
   target.set(fnv1a64(target, position + metaStart, position + checksumStart), position + checksumStart);
+  if (meta.stamp !== undefined) encodeStamp(meta.stamp, target.subarray(position));
 }
 
 /** Returns the valid meta with the higher txid, as every reader of the format does. */

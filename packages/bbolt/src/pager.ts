@@ -3,6 +3,8 @@ import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
 import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
 import { PageCache } from './page-cache.ts';
+import type { PageChecksums } from './page-checksums.ts';
+import type { PageSet } from './page-set.ts';
 import type { Pages } from './tree.ts';
 
 /** Reads pages from the file through the cache. */
@@ -13,6 +15,9 @@ export class Pager implements Pages {
   /** The high-water mark of the last commit, or of the pages that the write transaction has spilled. */
   highWaterMark: number;
   isClosed = false;
+  /** With checksums, each page that is read from the file is checked. */
+  checksums: PageChecksums | undefined;
+  onDamage: ((error: Error) => void) | undefined;
 
   constructor(file: DiskFile, pageSize: number, highWaterMark: number, cacheBytesMax: number) {
     this.file = file;
@@ -51,6 +56,22 @@ export class Pager implements Pages {
     return Math.floor(this.file.readSync(target, id * this.pageSize) / this.pageSize);
   }
 
+  /**
+   * Checks whole slots that were read from the file.
+   * @param among only these slots count
+   * @throws CodedError bbolt/corrupt
+   */
+  verify(id: number, bytes: Uint8Array, among?: PageSet): void {
+    const error = this.checksums?.findDamage(id, bytes, among);
+    if (error !== undefined) throw this.damaged(error);
+  }
+
+  /** Reports damage, and returns the error. */
+  damaged(error: Error): Error {
+    this.onDamage?.(error);
+    return error;
+  }
+
   private checkOverflow(id: number, overflow: number): void {
     if (id + overflow >= this.highWaterMark) throw corruptPage(id, `overflows by ${overflow} pages behind the end`);
   }
@@ -77,8 +98,9 @@ export class Pager implements Pages {
     for (let filled = 0; filled < target.length; ) {
       const remaining = filled === 0 ? target : target.subarray(filled);
       const count = this.file.readSync(remaining, position + filled);
-      if (count === 0) throw corruptPage(id, 'the file ends before it');
+      if (count === 0) throw this.damaged(corruptPage(id, 'the file ends before it'));
       filled += count;
     }
+    this.verify(id, target);
   }
 }

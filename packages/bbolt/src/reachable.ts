@@ -25,15 +25,17 @@ export interface ScanSource {
 }
 
 /**
- * Finds all pages in use from the root, level by level in file order, so that the file is read about once.
- * This is how the free pages are found when the file does not list them. Leaves without buckets are not checked.
+ * Finds all pages in use from the root, level by level in file order, so that the file is read about once. This is how
+ * the free pages are found when the file does not list them. Without `visit`, leaves without buckets are not checked.
  * @param onProgress receives the share of the file's pages that were found
+ * @param visit receives each page, which is valid only during the call
  * @throws CodedError bbolt/corrupt
  */
 export async function reachablePages(
   source: ScanSource,
   slice: Slice,
   onProgress?: (share: number) => void,
+  visit?: (page: Page) => void,
 ): Promise<PageSet> {
   const pages = new PageSet(source.highWaterMark);
   const window = new FileWindow(source.file);
@@ -52,10 +54,13 @@ export async function reachablePages(
       if (head.length < pageSize) throw corruptPage(id, 'the file ends before it');
       const slots = 1 + readUint32LE(head, 12);
       markUsed(pages, id, slots, source.highWaterMark);
-      const wanted = bytesToParse(head, slots * pageSize);
+      const wanted = visit === undefined ? bytesToParse(head, slots * pageSize) : slots * pageSize;
       if (wanted > 0) {
         const bytes = window.view(id * pageSize, wanted) ?? (await window.load(id * pageSize, wanted));
-        collect(parsePage(id, bytes, source.highWaterMark), next, source.highWaterMark);
+        if (bytes.length < wanted) throw corruptPage(id, 'the file ends before it');
+        const page = parsePage(id, bytes, source.highWaterMark);
+        collect(page, next, source.highWaterMark);
+        visit?.(page);
       }
       if (slice.spent()) await slice.rest();
     }

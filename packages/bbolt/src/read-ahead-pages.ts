@@ -46,7 +46,9 @@ export class ReadAheadPages implements BucketPages {
     if (id + slots > this.endId && slots * pageSize <= buffer.length) this.load(id, slots);
     if (id + slots > this.endId) return this.single.page(id);
     const start = (id - this.firstId) * pageSize;
-    return parsePage(id, buffer.subarray(start, start + slots * pageSize), this.highWaterMark);
+    const bytes = buffer.subarray(start, start + slots * pageSize);
+    pager.verify(id, bytes);
+    return parsePage(id, bytes, this.highWaterMark);
   }
 
   /** Fills the buffer from page `id` on. It holds fewer than `slots` pages if the buffer or the database ends first. */

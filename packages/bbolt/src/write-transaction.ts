@@ -1,5 +1,5 @@
 import { bboltError } from './errors.ts';
-import type { Meta } from './meta.ts';
+import { type CommitMark, type Meta, noMark } from './meta.ts';
 import type { Page } from './page.ts';
 import type { SpillOwner } from './spill.ts';
 import { WriteBucket } from './write-bucket.ts';
@@ -35,6 +35,8 @@ export class WriteTransaction implements SpillOwner {
   readonly reused: number[] = [];
   /** Estimates the memory of the pages that the transaction has read to change them, since the last spill. */
   loadedBytes = 0;
+  /** A database with checksums stores it with the commit. */
+  mark: CommitMark = noMark;
   private readonly owner: TransactionOwner;
   private rootBucket: WriteBucket;
   private state: 'open' | 'committing' | 'over' = 'open';

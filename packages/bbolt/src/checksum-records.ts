@@ -1,0 +1,131 @@
+import { crc32c, type Disk, hasCode, readUint32LE, readUint64LE, writeUint32LE, writeUint64LE } from '@quorate/base';
+import { decodeMeta, encodeMeta, type Meta, metaBytes, type Stamp } from './meta.ts';
+import type { PageChecksums } from './page-checksums.ts';
+import type { Slice } from './slice.ts';
+
+/*
+ * The checksum file has a record for each commit. The first record adds all slots of its commit, and each later record
+ * has the difference from the record before. Little-endian:
+ *
+ *     0         4        8      112          128
+ *     | CRC-32C | length | meta | txids of 2 | runs of added slots | u32 0 | runs of removed slots |
+ *     | of 4-   | of all |      | kept ones  | id, count, checksums|       | id, count             |
+ */
+const metaAt = 8;
+const keptAt = metaAt + metaBytes;
+const runsAt = keptAt + 16;
+/** The work on this many slots takes a few microseconds. */
+const stepSlots = 256;
+
+export const checksumPathOf = (databasePath: string): string => `${databasePath}.checksums`;
+
+export type StampedMeta = Meta & { readonly stamp: Stamp };
+
+export interface ChecksumRecord {
+  readonly meta: StampedMeta;
+  /** The older commits whose pages the database has kept at this commit. */
+  readonly keptTxids: readonly number[];
+  readonly runs: Uint8Array;
+  /** The position after the record. */
+  readonly end: number;
+}
+
+/** A commit as its difference from the commit before. The lists have pairs of id and count. */
+export interface CommitChange extends Pick<ChecksumRecord, 'meta' | 'keptTxids'> {
+  readonly added: readonly number[];
+  readonly removed: readonly number[];
+}
+
+export async function encodeRecord(change: CommitChange, checksums: PageChecksums, slice: Slice): Promise<Uint8Array> {
+  const { meta, keptTxids, added, removed } = change;
+  let words = added.length + 1 + removed.length;
+  for (let i = 1; i < added.length; i += 2) words += added[i] as number;
+  const bytes = new Uint8Array(runsAt + 4 * words);
+  writeUint32LE(bytes.length, bytes, 4);
+  encodeMeta(meta, 0, bytes.subarray(metaAt, keptAt), 0);
+  for (const [i, txid] of keptTxids.entries()) writeUint64LE(txid, bytes, keptAt + 8 * i);
+  let at = runsAt;
+  const write = (word: number) => {
+    writeUint32LE(word, bytes, at);
+    at += 4;
+  };
+  for (let i = 0; i < added.length; i += 2) {
+    const [first, count] = [added[i] as number, added[i + 1] as number];
+    write(first);
+    write(count);
+    for (let id = first; id < first + count; id++) {
+      write(checksums.get(id));
+      if (id % stepSlots === 0 && slice.spent()) await slice.rest();
+    }
+  }
+  write(0);
+  for (const word of removed) write(word);
+  writeUint32LE(crc32c(0, bytes, 4), bytes, 0);
+  return bytes;
+}
+
+/** Returns the records of the checksum file of a database, up to the first damaged one. The file may be missing. */
+export async function readChecksumRecords(disk: Disk, databasePath: string): Promise<ChecksumRecord[]> {
+  const bytes = await disk.readFile(checksumPathOf(databasePath)).catch((error: unknown) => {
+    if (hasCode(error, 'io/stopped')) throw error;
+    return new Uint8Array(0);
+  });
+  const records: ChecksumRecord[] = [];
+  for (let start = 0; start + runsAt <= bytes.length; ) {
+    const end = start + readUint32LE(bytes, start + 4);
+    if (end < start + runsAt || end > bytes.length) break;
+    if (readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)) break;
+    const meta = decodeMeta(bytes, start + metaAt);
+    if (typeof meta === 'string' || meta.stamp === undefined) break;
+    const keptTxids = [0, 8].map((at) => readUint64LE(bytes, start + keptAt + at)).filter((txid) => txid > 0);
+    records.push({ meta: meta as StampedMeta, keptTxids, runs: bytes.subarray(start + runsAt, end), end });
+    start = end;
+  }
+  return records;
+}
+
+/** Receives the slots of a record. A slot can be added and then removed in the same record. */
+export interface SlotVisitor {
+  added(id: number, checksum: number): void;
+  removed(id: number): void;
+}
+
+export async function visitSlots({ runs }: ChecksumRecord, visitor: SlotVisitor, slice: Slice): Promise<void> {
+  let at = 0;
+  const read = () => {
+    at += 4;
+    return readUint32LE(runs, at - 4);
+  };
+  for (let id = read(); id !== 0; id = read()) {
+    for (const end = id + read(); id < end; id++) {
+      visitor.added(id, read());
+      if (id % stepSlots === 0 && slice.spent()) await slice.rest();
+    }
+  }
+  while (at < runs.length) {
+    let id = read();
+    for (const end = id + read(); id < end; id++) visitor.removed(id);
+  }
+}
+
+/** Returns a visitor that brings the checksums to the commit of each record. */
+export const updaterOf = (checksums: PageChecksums): SlotVisitor => ({
+  added: (id, checksum) => {
+    checksums.set(id, checksum);
+    checksums.use(id);
+  },
+  removed: (id) => checksums.release(id),
+});
+
+/**
+ * Returns the position of the record that belongs to a meta page, or -1. A commit without a stamp has none, because
+ * another program can write other pages under the same numbers.
+ */
+export function findRecord(records: readonly ChecksumRecord[], meta: Meta): number {
+  const fields = ['pageSize', 'txid', 'rootId', 'highWaterMark', 'freelistId'] as const;
+  return records.findLastIndex(
+    (record) =>
+      fields.every((field) => record.meta[field] === meta[field]) &&
+      (meta.hasBrokenStamp === true || record.meta.stamp.digest === meta.stamp?.digest),
+  );
+}

@@ -1,0 +1,116 @@
+import { mixWord, pageChecksum } from '@quorate/base';
+import { corruptPage } from './page.ts';
+import { PageSet, withRoom } from './page-set.ts';
+import type { NewPage } from './write-pages.ts';
+
+/**
+ * The checksum of each slot of the file, and the slots that one commit uses. A slot keeps its checksum until it is
+ * written again, so the checksums also serve the read transactions on older commits.
+ */
+export class PageChecksums {
+  readonly pageSize: number;
+  readonly used: PageSet;
+  /** The sum of a term for each used slot. The stamp of the commit has the same number. */
+  digest = 0;
+  private sums: Uint32Array;
+
+  constructor(pageSize: number, highWaterMark: number) {
+    this.pageSize = pageSize;
+    this.used = new PageSet(highWaterMark);
+    this.sums = new Uint32Array(highWaterMark);
+  }
+
+  get(id: number): number {
+    return this.sums[id] ?? 0;
+  }
+
+  set(id: number, checksum: number): void {
+    this.sums = withRoom(this.sums, id);
+    this.sums[id] = checksum;
+  }
+
+  /** Computes the checksums of whole slots. */
+  compute(id: number, bytes: Uint8Array): void {
+    const { pageSize } = this;
+    for (let at = 0; at < bytes.length; at += pageSize) this.set(id + at / pageSize, pageChecksum(bytes, at, pageSize));
+  }
+
+  /** Computes the checksums of a page that is about to be written. @returns the number of its slots */
+  computeNew({ id, bytes, value }: NewPage): number {
+    const { pageSize } = this;
+    if (value === undefined) {
+      this.compute(id, bytes);
+      return bytes.length / pageSize;
+    }
+    const slots = Math.ceil((bytes.length + value.length) / pageSize);
+    // Only the slots at both ends of the value need a copy.
+    const head = new Uint8Array(Math.ceil(bytes.length / pageSize) * pageSize);
+    head.set(bytes);
+    head.set(value.subarray(0, head.length - bytes.length), bytes.length);
+    this.compute(id, head);
+    const rest = value.subarray(head.length - bytes.length);
+    const wholeBytes = rest.length - (rest.length % pageSize);
+    this.compute(id + head.length / pageSize, rest.subarray(0, wholeBytes));
+    if (wholeBytes === rest.length) return slots;
+    const tail = new Uint8Array(pageSize);
+    tail.set(rest.subarray(wholeBytes));
+    this.compute(id + slots - 1, tail);
+    return slots;
+  }
+
+  /** Tells whether `bytes` has the content of the slot at `start`. */
+  matches(id: number, bytes: Uint8Array, start = 0): boolean {
+    return start + this.pageSize <= bytes.length && pageChecksum(bytes, start, this.pageSize) === this.sums[id];
+  }
+
+  /** Returns the error for the first slot in `bytes` that is damaged. With `among`, only those slots count. */
+  findDamage(id: number, bytes: Uint8Array, among?: PageSet): Error | undefined {
+    for (let at = 0, slot = id; at < bytes.length; at += this.pageSize, slot++) {
+      if (among?.has(slot) !== false && !this.matches(slot, bytes, at)) return wrongChecksum(slot);
+    }
+    return undefined;
+  }
+
+  use(id: number): void {
+    this.used.add(id);
+    this.digest = (this.digest + this.termOf(id)) >>> 0;
+  }
+
+  release(id: number): void {
+    this.used.delete(id);
+    this.digest = (this.digest - this.termOf(id)) >>> 0;
+  }
+
+  /** Returns the digest after a commit that adds and removes these slots. Both lists have pairs of id and count. */
+  digestAfter(added: readonly number[], removed: readonly number[]): number {
+    let { digest } = this;
+    forEachSlot(added, (id) => {
+      digest = (digest + this.termOf(id)) >>> 0;
+    });
+    forEachSlot(removed, (id) => {
+      digest = (digest - this.termOf(id)) >>> 0;
+    });
+    return digest;
+  }
+
+  private termOf(id: number): number {
+    return mixWord(mixWord(0, id), this.get(id));
+  }
+}
+
+export const wrongChecksum = (id: number): Error => corruptPage(id, 'it does not match its checksum');
+
+/** @param runs pairs of id and count */
+export function forEachSlot(runs: readonly number[], visit: (id: number) => void): void {
+  for (let i = 0; i < runs.length; i += 2) {
+    for (let id = runs[i] as number, end = id + (runs[i + 1] as number); id < end; id++) visit(id);
+  }
+}
+
+/** Appends slots to pairs of id and count, as a part of the last pair if they follow it. */
+export function appendRun(runs: number[], id: number, count: number): void {
+  const last = runs.length - 1;
+  if (last > 0 && (runs[last - 1] as number) + (runs[last] as number) === id)
+    runs[last] = (runs[last] as number) + count;
+  else runs.push(id, count);
+}
