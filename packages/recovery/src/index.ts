@@ -5,7 +5,12 @@ export { planRecovery } from './command/plan-recovery.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkDatabase, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
-export { type DatabaseOverview, describeDatabase, readRevision } from './directory/database-overview.ts';
+export {
+  type DatabaseOverview,
+  describeDatabase,
+  lastRevisionOf,
+  readRevision,
+} from './directory/database-overview.ts';
 export {
   bootstrapTerm,
   type DirectoryState,

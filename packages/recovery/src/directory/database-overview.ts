@@ -50,7 +50,7 @@ export async function describeDatabase(
       sizeBytes: database.sizeBytes,
       storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
       clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
-      revision: lastRevision(transaction),
+      revision: lastRevisionOf(transaction),
       compactRevision: compactions.length === 0 ? undefined : Math.max(...compactions),
       appliedIndex: consistentIndex,
       appliedTerm: consistentTerm,
@@ -65,10 +65,12 @@ export async function describeDatabase(
 
 /** Returns the revision of a database file, or 0 if it is unusable. */
 export async function readRevision(deps: DatabaseDeps, path: string): Promise<number> {
-  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs: 0 }).catch(() => undefined);
+  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs: 0, checksums: false }).catch(
+    () => undefined,
+  );
   if (database === undefined) return 0;
   const transaction = database.beginRead();
-  const revision = attempt(() => lastRevision(transaction)) ?? 0;
+  const revision = attempt(() => lastRevisionOf(transaction)) ?? 0;
   transaction.close();
   await database.close();
   return revision;
@@ -76,7 +78,8 @@ export async function readRevision(deps: DatabaseDeps, path: string): Promise<nu
 
 const bucketOf = (transaction: ReadTransaction, id: BucketId) => transaction.bucket(bucketNameBytes[id] as Uint8Array);
 
-function lastRevision(transaction: ReadTransaction): number {
+/** Returns the revision of the last record. */
+export function lastRevisionOf(transaction: ReadTransaction): number {
   const cursor = bucketOf(transaction, BucketId.key)?.cursor();
   if (cursor === undefined || !cursor.last()) return 1;
   return isRevisionKey(cursor.key, 0, cursor.keyLength) ? readUint64BE(cursor.key, 0) : 0;

@@ -12,6 +12,8 @@ export interface SnapshotPolicy {
   isDue(entries: number, bytes: number): boolean;
   /** Makes the current state durable. @returns the data of raft's snapshot; undefined if the log must stay */
   save(): Promise<Uint8Array | undefined>;
+  /** Returns the index from which the log must stay on disk, if the state may have to go back before its snapshot. */
+  logNeededFrom?(): number | undefined;
   /** Returns the index after which followers may still need the entries. */
   keepAfter(applied: AppliedEntries, confState: ConfState): number;
 }
@@ -191,7 +193,7 @@ export class Snapshotter {
     await wal.sync();
     await snapshots.save({ data, metadata: { confState, index, term } });
     await wal.saveSnapshot({ index, term, confState });
-    await wal.release(index);
+    await wal.release(Math.min(index, policy.logNeededFrom?.() ?? index));
     await snapshots.removeDatabasesBefore(index);
     this.lastIndex = index;
     logger.info('saved snapshot to disk', { 'snapshot-index': index });

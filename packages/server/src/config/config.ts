@@ -15,6 +15,9 @@ import { translateLegacySettings } from './translate-legacy.ts';
 import { unsupportedFlagProblem } from './unsupported-flags.ts';
 import { parseWriteLimits, type WriteLimitConfig } from './write-limits-config.ts';
 
+/** @internal */
+export const snapshotCountDefault = 10_000;
+
 /** Configures the HTTP services, and who may use them. */
 export interface HttpSettings {
   /** These URLs serve HTTP only. If there are any, `listenClientUrls` serves gRPC only. */
@@ -87,6 +90,8 @@ export interface MemberConfig extends HttpSettings {
   readonly writeLimits?: readonly WriteLimitConfig[] | undefined;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
+  /** The member reads its database and its log at this interval, to find damage. 0 means never. */
+  readonly scrubIntervalMs?: number;
   readonly txnOpsMax: number;
   readonly requestBytesMax: number;
   readonly concurrentStreamsMax: number;
@@ -323,15 +328,16 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     preVote: read.bool('pre-vote'),
     raftReadTimeoutMs: read.durationMs('raft-read-timeout'),
     raftWriteTimeoutMs: read.durationMs('raft-write-timeout'),
-    snapshotCount: read.number('snapshot-count', 10_000),
+    snapshotCount: read.number('snapshot-count', snapshotCountDefault),
     snapshotCatchUpEntries: read.number('snapshot-catchup-entries', 5_000),
     walsMax: read.number('max-wals'),
     snapshotsMax: read.number('max-snapshots'),
     quotaBytes: read.number('quota-backend-bytes'),
     writeLimits: readWriteLimits(read),
     memoryLimitBytes: readMemoryLimit(read),
-    backendBatchIntervalMs: read.durationMs('backend-batch-interval', 100),
-    backendBatchLimit: read.number('backend-batch-limit', 10_000),
+    backendBatchIntervalMs: read.durationMs('backend-batch-interval', 5000),
+    backendBatchLimit: read.number('backend-batch-limit', 100_000),
+    scrubIntervalMs: read.durationMs('scrub-interval'),
     txnOpsMax: read.number('max-txn-ops'),
     requestBytesMax: read.number('max-request-bytes'),
     concurrentStreamsMax: read.number('max-concurrent-streams'),

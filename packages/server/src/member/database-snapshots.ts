@@ -3,7 +3,7 @@ import type { ConfState, RawNode } from '@quorate/raft';
 import { type AppliedEntries, SizeMarks, type SnapshotPolicy, type SpilledLog } from '@quorate/replica/core';
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
+import { type MemberConfig, snapshotCountDefault } from '../config/config.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 
 export interface DatabaseSnapshotsDeps {
@@ -17,8 +17,12 @@ export interface DatabaseSnapshotsDeps {
 }
 
 export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'> &
-  Partial<Pick<MemberConfig, 'autopilot'>> & { readonly memory: Pick<MemoryBudget, 'logBytes' | 'snapshotEveryBytes'> };
+  Partial<Pick<MemberConfig, 'autopilot' | 'backendBatchIntervalMs'>> & {
+    readonly memory: Pick<MemoryBudget, 'logBytes' | 'snapshotEveryBytes'>;
+  };
 
+/** A snapshot waits for no more entries than the default of etcd 3.5. */
+const waitingEntriesMax = 100_000;
 /** The number of applied entries that a single member keeps in memory. No follower needs them. */
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
@@ -52,6 +56,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   /** The number of snapshots that are being sent to other members. */
   private activeTransfers = 0;
   private retainedUntilMs = Number.NEGATIVE_INFINITY;
+  private savedMs = Number.NEGATIVE_INFINITY;
   private readonly marks = new SizeMarks();
   private receivers = new Map<bigint, Receiver>();
 
@@ -69,12 +74,22 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   }
 
   isDue(entries: number, bytes: number): boolean {
-    return entries > this.options.snapshotCount || bytes >= this.options.memory.snapshotEveryBytes;
+    const { snapshotCount, backendBatchIntervalMs = 0, memory } = this.options;
+    if (bytes >= memory.snapshotEveryBytes) return true;
+    if (entries <= snapshotCount) return false;
+    // Each snapshot commits the database. So under load the default count waits for the interval of the commits.
+    const mayWait = snapshotCount === snapshotCountDefault && entries <= waitingEntriesMax;
+    return !mayWait || this.deps.clock.nowMs() - this.savedMs >= backendBatchIntervalMs;
+  }
+
+  logNeededFrom(): number | undefined {
+    return this.deps.state.backend.protection?.keptIndex || undefined;
   }
 
   async save(): Promise<Uint8Array> {
     const { backend, cluster } = this.deps.state;
     const data = encodeV2Store(cluster.state);
+    this.savedMs = this.deps.clock.nowMs();
     await backend.commit();
     return data;
   }

@@ -8,13 +8,19 @@ import { Access, type AccessDeps } from '../services/access.ts';
 import type { MemberDeps } from './member-deps.ts';
 
 /** Opens the store of users and roles that the log's entries change. */
-export function openAuth(deps: MemberDeps, cluster: Cluster, leases: Lessor, backend: Backend): AuthStore {
+export function openAuth(
+  deps: Pick<MemberDeps, 'logger'> &
+    Partial<Pick<MemberDeps, 'tokens'>> & { readonly passwords: Pick<MemberDeps['passwords'], 'hashNow'> },
+  cluster: Cluster,
+  leases: Lessor,
+  backend: Backend,
+): AuthStore {
   const { logger, tokens, passwords } = deps;
   return new AuthStore({
     backend,
     leases,
     logger,
-    tokens,
+    ...(tokens && { tokens }),
     hashPassword: (password) => passwords.hashNow(password),
     clusterVersion: () => cluster.version,
     countsOwnEntry: () => passwordFormOf(cluster.version, false) === 'plain',

@@ -57,6 +57,8 @@ export interface MemberDeps {
    * because their files are small.
    */
   readonly shrinkSlackBytes?: number;
+  /** The age of the older checkpoint. Simulations set this value, because they are short. */
+  readonly checkpointAgeMs?: number | undefined;
   /** The least size of the window of proposals. Simulations set this value, because their writes are small. */
   readonly windowBytesMin?: number | undefined;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */
@@ -66,6 +68,8 @@ export interface MemberDeps {
 /** The dependencies of a member's parts. */
 export interface PartDeps extends MemberDeps {
   readonly disk: GuardedDisk;
+  /** A read has found a damaged page. */
+  readonly onDamage?: (error: Error) => void;
   /** Divides the time of the event loop among all long operations of this member. */
   readonly slices: SliceScheduler;
 }

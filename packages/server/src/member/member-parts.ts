@@ -35,6 +35,7 @@ import { makeInstanceParts } from './make-instance.ts';
 import { makeLoadParts } from './make-load.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
+import { makeScrubber } from './make-scrubber.ts';
 import { makeSpeedMonitor } from './make-speed-monitor.ts';
 import { openAccess } from './member-auth.ts';
 import type { MemberPart } from './member-part.ts';
@@ -175,6 +176,7 @@ export function makeParts(context: PartContext): MemberParts {
     watches,
     invalidTexts,
     { stop: () => state.close() },
+    makeScrubber(context, replicaParts),
     oldEntries,
     snapshotter,
     replicaParts.spilled,

@@ -1,3 +1,4 @@
+import type { Logger, Metrics } from '@quorate/base';
 import type { Snapshot } from '@quorate/raft';
 import {
   AlarmStore,
@@ -13,7 +14,7 @@ import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
-import { replaceDatabase } from '../membership/bootstrap/open-database.ts';
+import { protectDatabase, replaceDatabase } from '../membership/bootstrap/open-database.ts';
 import { restoreReceivedMembership } from '../membership/bootstrap/start-point.ts';
 import { openAuth } from './member-auth.ts';
 import type { PartDeps } from './member-deps.ts';
@@ -54,6 +55,7 @@ export class MemberState {
     this.config = config;
     this.files = { snapshots, directory, wal };
     backend.followLog(() => wal.whenDurable());
+    protectDatabase(deps, config, backend);
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
@@ -64,16 +66,7 @@ export class MemberState {
   /** Restores the leases and then the keys from an open database. */
   static async open(deps: PartDeps, config: MemberConfig, storage: MemberStorage): Promise<MemberState> {
     const { backend, cluster } = storage;
-    const electionTicks = Math.floor(config.electionMs / config.heartbeatMs);
-    const lessor = new Lessor(
-      { backend, logger: deps.logger, metrics: deps.metrics },
-      {
-        ttlSecondsMin: leaseTtlSecondsMin(electionTicks, config.heartbeatMs),
-        persistsCheckpoints: () =>
-          config.featureGates.get('LeaseCheckpointPersist') === true ||
-          compareVersions(cluster.version ?? '0.0.0', persistingVersion) >= 0,
-      },
-    );
+    const lessor = openLessor(deps, config, cluster, backend);
     const finishStore = await loadStoreOver(deps, config, backend, lessor);
     return new MemberState(deps, config, storage, lessor, finishStore());
   }
@@ -98,6 +91,7 @@ export class MemberState {
     const finishStore = await loadStoreOver(deps, config, backend, this.lessor);
     return () => {
       this.release(this.current);
+      protectDatabase(deps, config, backend);
       // The leases must come first, because the keys attach to them.
       this.lessor.restore(backend);
       this.current = { backend, store: finishStore() };
@@ -136,6 +130,25 @@ export class MemberState {
       this.closeReplaced(backend);
     }
   }
+}
+
+/** Restores the leases of a database. */
+export function openLessor(
+  { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
+  config: MemberConfig,
+  cluster: Cluster,
+  backend: Backend,
+): Lessor {
+  const electionTicks = Math.floor(config.electionMs / config.heartbeatMs);
+  return new Lessor(
+    { backend, logger, metrics },
+    {
+      ttlSecondsMin: leaseTtlSecondsMin(electionTicks, config.heartbeatMs),
+      persistsCheckpoints: () =>
+        config.featureGates.get('LeaseCheckpointPersist') === true ||
+        compareVersions(cluster.version ?? '0.0.0', persistingVersion) >= 0,
+    },
+  );
 }
 
 async function loadStoreOver(

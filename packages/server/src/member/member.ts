@@ -1,7 +1,7 @@
-import { CleanupStack, type Clock, hasCode, type Logger, SliceScheduler } from '@quorate/base';
+import { CleanupStack, type Clock, findDamage, hasCode, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
-import { recoverAdvice } from '@quorate/recovery';
+import { recoverAdvice, withAdvice } from '@quorate/recovery';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -9,6 +9,8 @@ import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type Met
 import type { MemberConfig } from '../config/config.ts';
 import { type MemoryBudget, memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
+import { DamageReports } from '../healing/damage-reports.ts';
+import { openHealed } from '../healing/heal-directory.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
@@ -115,23 +117,30 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 
   /**
-   * Opens the member's files and restores its state from them. The member takes part in raft only after {@link start}
-   * is called.
+   * Opens the member's files, heals them if they are damaged, and restores its state from them. The member takes part
+   * in raft only after {@link start} is called.
    * @param first the identity of the member if its directory is empty. By default the identity comes from the
    * configuration
    * @throws CodedError, UsageError
    */
-  static async open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
+  static open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
+    return openHealed(deps, config, () => Member.openOnce(deps, config, first));
+  }
+
+  private static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
+    const reports = new DamageReports(deps.clock, (error) => {
+      member?.halt();
+      // An open that meets damage rejects.
+      if (member !== undefined || findDamage(error) === undefined) deps.onFatal(error);
+    });
     const partDeps: PartDeps = {
       ...deps,
       disk: new GuardedDisk(deps.disk),
       // Small responses and events are sent before long operations continue.
-      slices: new SliceScheduler(deps.clock, { beforeWork: () => member?.server?.flush() }),
-      onFatal: (error) => {
-        member?.halt();
-        deps.onFatal(error);
-      },
+      slices: new SliceScheduler(reports.guardedClock(), { beforeWork: () => member?.server?.flush() }),
+      onFatal: (error) => reports.onFatal(error),
+      onDamage: (error) => member && reports.onDamage(error),
     };
     const storage = await openMemberStorage(partDeps, config, first);
     try {
@@ -143,8 +152,9 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       member = new Member(partDeps, config, storage, state, instance);
       return member;
     } catch (error) {
+      if (findDamage(error) !== undefined) storage.backend.abandon();
       await closeFiles(storage, storage.backend);
-      throw error;
+      throw withAdvice(error);
     }
   }
 

@@ -1,4 +1,5 @@
-import { type ClusterFlags, type Identity, MemberStart } from '@quorate/autopilot';
+import { type ClusterFlags, type Identity, MemberStart, restartCode } from '@quorate/autopilot';
+import { hasCode } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
 import { hasLog, type Join } from '@quorate/recovery';
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
@@ -24,7 +25,7 @@ export interface PilotedMemberDeps extends MemberDeps {
 
 /**
  * Opens a member like `Member.open`. If the autopilot is on, the autopilot finds the cluster and repairs the files.
- * When such a member fails with the code `member/needs-repair`, the caller must close the member and open it again.
+ * When a member fails with the code `member/needs-repair`, the caller must close the member and open it again.
  */
 export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberConfig): Promise<Member> {
   if (given.autopilot === undefined) return Member.open(deps, given);
@@ -84,7 +85,8 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
       const { cluster, memberId } = member;
       const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
       const knownUrls = cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
-      if (isAlone) deps.onFatal(error);
+      // After a damaged page, the next start first tries to heal.
+      if (isAlone || hasCode(error, restartCode)) deps.onFatal(error);
       else
         void start
           .explainFailure(error, { id: memberId, knownUrls, hasForked: member.hasForked.bind(member) })

@@ -2,6 +2,7 @@
 export type StartStep =
   | 'opening the database'
   | 'reading the write-ahead log'
+  | 'healing damaged files'
   | 'defragmenting the database'
   | 'reading the keys'
   | 'sorting the keys'

@@ -46,8 +46,7 @@ export type { RunningMember, StartOptions, StopOptions };
 export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const config = withContainerLimit(given);
   const disk = options.disk ?? (await openDisk(config));
-  const start = startOnce.bind(undefined, disk);
-  return config.autopilot === undefined ? start(config, options) : superviseMember(start, config, options);
+  return superviseMember(startOnce.bind(undefined, disk), config, options);
 }
 
 async function openDisk({ inMemory, unsafeNoFsync, dataDir }: MemberConfig): Promise<Disk> {

@@ -1,10 +1,15 @@
 import { restartCode } from '@quorate/autopilot';
-import { hasCode } from '@quorate/base';
+import { findDamage, hasCode } from '@quorate/base';
+import { withAdvice } from '@quorate/recovery';
 import { parseMemberUrl } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 
 type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
+
+/** A disk that returns damaged pages this often must be replaced, and each start reads the whole database. */
+const damagesMax = 3;
+const damagesWithinMs = 600_000;
 
 const afterFailure = (config: MemberConfig): MemberConfig => ({
   ...config,
@@ -43,9 +48,25 @@ export async function superviseMember(
       await (restarting ?? current.stop(how));
     },
   };
+  let damagesMs: number[] = [];
+  /** Returns the error that ends the member, if it must not start again. */
+  const finalErrorOf = (error: unknown): unknown => {
+    if (!hasCode(error, restartCode)) return error;
+    const { cause, message } = error as Error;
+    // The autopilot has its own limits for the damage that it has marked.
+    if (findDamage(error)?.place !== 'database' || !hasCode(cause, 'bbolt/corrupt')) return undefined;
+    damagesMs = [...damagesMs.filter((timeMs) => performance.now() - timeMs < damagesWithinMs), performance.now()];
+    if (damagesMs.length > damagesMax) return withAdvice(cause);
+    options.logger.warn('starting again to heal the database', { error: message });
+    return undefined;
+  };
   const onFatal = (error: unknown) => {
     if (!hasCode(error, restartCode)) options.onFatal(error);
-    else if (isReady && !stopping.signal.aborted) restarting = restart();
+    else if (isReady && !stopping.signal.aborted) {
+      const final = finalErrorOf(error);
+      if (final === undefined) restarting = restart();
+      else options.onFatal(final);
+    }
   };
   const startUntilReady = async (settings: MemberConfig, signal: AbortSignal | undefined, then: () => void) => {
     const onReady = (member: RunningMember) => {
@@ -56,7 +77,8 @@ export async function superviseMember(
       try {
         return await start(next, { ...options, signal, onFatal, onReady });
       } catch (error) {
-        if (!hasCode(error, restartCode)) throw error;
+        const final = finalErrorOf(error);
+        if (final !== undefined) throw final;
       }
     }
   };

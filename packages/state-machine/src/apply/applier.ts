@@ -133,7 +133,7 @@ export class Applier {
     if (this.isUnrestricted() && putEntry.read(data)) {
       const result = this.put(putEntry.call);
       this.hadValidText = true;
-      this.advance(entry.index, entry.term);
+      this.advance(entry.index, entry.term, data);
       return { idHigh: putEntry.idHigh, idLow: putEntry.idLow, result };
     }
     this.unfinished = { entry, steps: this.applyOther(data, entry.index), isSuspended: false };
@@ -153,7 +153,7 @@ export class Applier {
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done) {
         this.unfinished = undefined;
-        this.advance(entry.index, entry.term);
+        this.advance(entry.index, entry.term, entry.data);
         if (unfinished.isSuspended) store.backend.releaseBatch();
         return step.value;
       }
@@ -166,11 +166,11 @@ export class Applier {
   }
 
   /** Records that an entry is applied. The caller also does so for configuration changes and empty entries. */
-  advance(index: number, term: number): void {
+  advance(index: number, term: number, request?: Uint8Array): void {
     assert(index === this.appliedIndex + 1, `entry ${index} applied behind ${this.appliedIndex}`);
     this.appliedIndex = index;
     const { backend } = this.store;
-    if (index > backend.consistentIndex) backend.setConsistentIndex(index, term);
+    if (index > backend.consistentIndex) backend.setConsistentIndex(index, term, request);
   }
 
   private warnOfV2Request({ method, path }: etcdserverpb.Request): void {

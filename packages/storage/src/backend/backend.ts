@@ -1,3 +1,4 @@
+import type { KeepOptions, ScrubStep } from '@quorate/bbolt';
 import type { PlainBucketId } from './bucket-id.ts';
 
 /**
@@ -115,8 +116,9 @@ export interface Backend extends BackendReader {
    * entry's writes and this call must run synchronously, or between {@link holdBatch} and {@link releaseBatch}.
    * {@link consistentIndex} returns the value at once; reads of bucket `meta` return the committed one. An index of 0
    * is never written.
+   * @param request the data of the entry, which must not change. Its checksum shows later which log the file belongs to
    */
-  setConsistentIndex(index: number, term: number): void;
+  setConsistentIndex(index: number, term: number, request?: Uint8Array): void;
   /**
    * Keeps the current batch open because the entry being applied needs several turns of the event loop. Until
    * {@link releaseBatch} nothing is committed, and calls that commit first wait. If the backend is closed before that,
@@ -147,7 +149,7 @@ export interface Backend extends BackendReader {
    */
   whenBelow(): Promise<void> | undefined;
 
-  /** Returns the logical size of the file in bytes (etcd's `dbSize`). */
+  /** Returns the logical size of the file in bytes (etcd's `dbSize`), with an estimate for the pending writes. */
   size(): number;
   /** Returns {@link size} without the free pages (etcd's `dbSizeInUse`). */
   sizeInUse(): number;
@@ -189,6 +191,8 @@ export interface Backend extends BackendReader {
    * when all entries that are applied at the time of the call are durable.
    */
   followLog(whenLogDurable: () => Promise<void>): void;
+  /** The checks of a file that was opened with `checksums`. */
+  readonly protection?: Protection | undefined;
   /** Tells whether another program has deleted or replaced the file. */
   isFileLost?(): Promise<boolean>;
 
@@ -202,12 +206,30 @@ export interface Backend extends BackendReader {
   close(): Promise<void>;
 }
 
+/** Protects the file of a backend against a disk that loses or changes data. */
+export interface Protection {
+  /** Begins to save the checksums and to keep older commits. Call it when the file is known to be the right one. */
+  start(keep: KeepOptions): void;
+  /**
+   * The index of the entry from which the log can repeat all changes after the oldest kept commit; 0 if it is unknown.
+   */
+  readonly keptIndex: number;
+  /**
+   * The log had made this entry durable before the opening. The index is above that of a file that has lost commits.
+   */
+  readonly durableIndex: number;
+  /** @see Database.scrub */
+  scrub(fromId?: number): Promise<ScrubStep>;
+}
+
 /** Sets when the backend commits a batch by itself, and how many bytes may be pending. */
 export interface BatchOptions {
   /** Milliseconds between the first write of a batch and its commit. The default is 100, as in etcd. */
   readonly batchIntervalMs?: number;
   /** Number of operations that makes the backend commit a batch at once. The default is 10000, as in etcd. */
   readonly batchLimit?: number;
+  /** Size of a batch that makes the backend commit it at once. It is at most a fourth of `pendingBytesMax`. */
+  readonly batchBytesMax?: number;
   /** Limits the pending bytes, see {@link Backend.whenBelow}. The default is 64 MiB. */
   readonly pendingBytesMax?: number;
 }

@@ -6,6 +6,9 @@ import { RevisionSet } from './revision-set.ts';
 /** Estimates what an operation costs in memory besides its bytes. */
 const operationBytes = 64;
 
+/** A record takes this much space in a page besides its value. */
+const recordBytes = 33;
+
 /** Writes that are not yet committed. The value null marks a deleted key. */
 export class Batch {
   readonly revisions = new RevisionRun(new PackedValues());
@@ -13,12 +16,15 @@ export class Batch {
   readonly plain: readonly Map<string, Uint8Array | null>[] = bucketNames.map(() => new Map());
   operations = 0;
   bytes = 0;
+  /** Estimates the space that the new records take in the file. */
+  addedBytes = 0;
   /** Holds the consistent index at the time when the batch was closed. */
   consistentIndex = 0;
   consistentTerm = 0;
 
   put(bucket: PlainBucketId, key: string, value: Uint8Array): void {
     this.count(key.length + value.length);
+    if (!this.of(bucket).has(key)) this.addedBytes += value.length + recordBytes;
     this.of(bucket).set(key, value);
   }
 
@@ -34,6 +40,7 @@ export class Batch {
 
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
     this.count(value.length);
+    this.addedBytes += value.length + recordBytes;
     const code = revisionCode(sub, tombstone);
     if (this.deletedRevisions.size > 0) this.deletedRevisions.delete(main, code);
     this.revisions.put(main, code, value);

@@ -33,6 +33,7 @@ import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
 import { CommittedReader, readCommitted } from './committed-reader.ts';
 import { removeCompactCopy } from './compact-copy.ts';
 import { Defragmenter } from './defragmenter.ts';
+import { FileProtection, readPlainBuckets } from './file-protection.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
 import { revisionCode } from './revision-run.ts';
 import { Shrinker } from './shrinker.ts';
@@ -47,7 +48,10 @@ export interface BackendDeps {
 
 export interface BackendOptions
   extends BatchOptions,
-    Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist' | 'onProgress'> {
+    Pick<
+      DatabaseOptions,
+      'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist' | 'onProgress' | 'checksums' | 'onDamage'
+    > {
   /**
    * Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has
    * proved readable.
@@ -84,6 +88,7 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
   const database = await Database.open(deps, replacement ?? path, { ...options, mustExist });
   try {
     if (options.checkContent !== undefined) readCommitted(database, options.checkContent);
+    if (options.checksums === true) await readPlainBuckets(database, new Slice(deps.clock));
     if (replacement !== undefined) await replaceFile(deps.disk, replacement, path);
     await removeCompactCopy(deps.disk, path);
     const backend = new BboltBackend(deps, path, options, database);
@@ -107,6 +112,8 @@ class BboltBackend implements Backend {
   private readonly batchIntervalMs: number;
   private readonly batchLimit: number;
   private readonly pendingBytesMax: number;
+  private readonly batchBytesMax: number;
+  readonly protection: FileProtection | undefined;
 
   private database: Database;
   private committed: CommittedReader;
@@ -152,7 +159,10 @@ class BboltBackend implements Backend {
     this.batchIntervalMs = options.batchIntervalMs ?? batchIntervalMsDefault;
     this.batchLimit = options.batchLimit ?? batchLimitDefault;
     this.pendingBytesMax = options.pendingBytesMax ?? pendingBytesMaxDefault;
+    this.batchBytesMax = Math.min(options.batchBytesMax ?? Infinity, this.pendingBytesMax / batchBytesDivisor);
     this.database = database;
+    const forceCommit = () => this.commitSoon();
+    this.protection = options.checksums === true ? new FileProtection({ ...host, forceCommit }, path) : undefined;
     this.committed = new CommittedReader(database.beginRead());
     this.consistentIndex = this.committed.consistentIndex;
     this.consistentTerm = this.committed.consistentTerm;
@@ -194,7 +204,8 @@ class BboltBackend implements Backend {
     this.scheduleCommit();
   }
 
-  setConsistentIndex(index: number, term: number): void {
+  setConsistentIndex(index: number, term: number, request?: Uint8Array): void {
+    if (request !== undefined && request.length > 0) this.protection?.requestApplied(index, request);
     this.consistentIndex = index;
     this.consistentTerm = term;
   }
@@ -308,7 +319,11 @@ class BboltBackend implements Backend {
         this.startCommit();
       });
     }
-    if (this.isCommitDue || (operations < this.batchLimit && bytes * batchBytesDivisor < this.pendingBytesMax)) return;
+    if (this.isCommitDue || (operations < this.batchLimit && bytes < this.batchBytesMax)) return;
+    this.commitSoon();
+  }
+
+  private commitSoon(): void {
     this.isCommitDue = true;
     // Deferred, because an entry sets its consistent index after its writes.
     this.clock.defer(() => this.startCommit());
@@ -338,6 +353,7 @@ class BboltBackend implements Backend {
       const startMs = this.clock.nowMs();
       this.commitSinceMs = startMs;
       const transaction = this.database.beginWrite();
+      if (this.protection !== undefined) transaction.mark = this.protection.takeMark();
       try {
         await writeBatch(transaction, batch, new Slice(this.clock), this.pendingBytesMax);
         await this.whenLogDurable?.();
@@ -423,13 +439,14 @@ class BboltBackend implements Backend {
   // Statistics, copies and defragmentation
 
   size(): number {
-    this.checkReadable();
-    return this.database.sizeBytes;
+    return Math.max(this.sizeInUse(), this.database.sizeBytes);
   }
 
   sizeInUse(): number {
     this.checkReadable();
-    return this.database.inUseBytes;
+    const { inUseBytes, pageSize } = this.database;
+    const addedBytes = this.current.addedBytes + (this.frozen?.addedBytes ?? 0);
+    return inUseBytes + addedBytes - (addedBytes % pageSize);
   }
 
   openReads(): number {
@@ -504,8 +521,10 @@ class BboltBackend implements Backend {
       isWritable: () => this.state === 'open',
       markReplaced: () => this.markReplaced(),
       switchTo: (database) => {
+        const isOther = database !== this.database;
         this.database = database;
         this.reopenReader();
+        if (isOther) this.protection?.fileChanged();
       },
       fail: (error) => {
         this.fail(error);
@@ -534,7 +553,7 @@ class BboltBackend implements Backend {
       while (this.pause !== undefined) await this.pause;
       if (this.state === 'failed') return;
       while (this.defragmenter.running !== undefined) await this.defragmenter.running;
-      while (this.frozen !== undefined || !this.isClean()) await this.commit();
+      while (this.frozen !== undefined || this.isCommitDue || !this.isClean()) await this.commit();
     } finally {
       // An open transaction would keep the file locked, also against a member that starts again in this process.
       if (this.frozen !== undefined) await this.frozenCommitted().catch(() => undefined);

@@ -77,12 +77,15 @@ export class CommittedReader implements BackendView {
     const cursor = this.scannedBucket?.cursor();
     if (cursor === undefined) return 1;
     cursor.seek(encodeRevisionKey(fromMain, fromSub, false));
+    let lastMain = fromMain;
     cursor.visitSpans((bytes, view, keyStart, valueStart, valueEnd, isBucket) => {
       const length = valueStart - keyStart;
       if (!hasRevisionShape(bytes, keyStart, length)) throw notRevision();
       const main = safeUint64At(view, keyStart);
       const sub = safeUint64At(view, keyStart + 9);
       if (main < 0 || sub < 0) throw notRevision();
+      if (main < lastMain) throw corrupt('the revisions in bucket key are out of order');
+      lastMain = main;
       return isBucket || visit(main, sub, length === tombstoneKeyBytes, bytes, valueStart, valueEnd);
     });
     return cursor.isValid ? cursor.shareBefore : 1;

@@ -12,7 +12,7 @@ export async function inspectDatabase(
   checkContent?: BackendOptions['checkContent'],
   lockTimeoutMs = Number.POSITIVE_INFINITY,
 ): Promise<{ readonly consistentIndex: number; readonly consistentTerm: number }> {
-  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs });
+  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs, checksums: false });
   try {
     return readCommitted(database, (content) => {
       checkContent?.(content);

@@ -1,3 +1,4 @@
+export * from './broken-files.ts';
 export * from './data-directory.ts';
 export type { DirectoryUse, LockWait } from './directory-lock.ts';
 export * from './instance.ts';

@@ -1,4 +1,4 @@
-import { CodedError, type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { CodedError, crc32c, type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { touchDirectory } from './data-directory.ts';
 import { type Instance, instanceFromText, instanceText } from './instance.ts';
 import { type DataDirectoryLayout, instanceFileName } from './layout.ts';
@@ -34,7 +34,9 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
   const text = utf8FromBytes(await disk.readFile(path));
   const idOf = (hexadecimal: string) => BigInt(`0x${hexadecimal}`);
   try {
-    const fields = JSON.parse(text);
+    const { checksum, ...fields } = JSON.parse(text);
+    // Earlier builds write no checksum.
+    if (checksum !== undefined && checksum !== checksumOf(JSON.stringify(fields))) return undefined;
     const instance = instanceFromText(instanceText(fields.instance));
     if (instance === undefined) return undefined;
     return {
@@ -53,8 +55,14 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
 
 function writeFile(disk: Disk, path: string, record: InstanceRecord): Promise<void> {
   const text = JSON.stringify(record, (_, value) => (typeof value === 'bigint' ? value.toString(16) : value));
-  return writeFileDurably(disk, path, utf8ToBytes(`${text}\n`));
+  return writeFileDurably(
+    disk,
+    path,
+    utf8ToBytes(`${JSON.stringify({ ...JSON.parse(text), checksum: checksumOf(text) })}\n`),
+  );
 }
+
+const checksumOf = (text: string): number => crc32c(0, utf8ToBytes(text));
 
 /** Returns undefined if the file is missing or invalid. Both prove nothing about the directory. */
 export function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {

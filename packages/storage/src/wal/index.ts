@@ -1,6 +1,9 @@
 export { writeField } from '@quorate/api';
+export * from './log-outline.ts';
 export * from './raft-codec.ts';
 export * from './read-wal.ts';
+export * from './rewrite-wal.ts';
+export * from './scan-wal.ts';
 export * from './segment-name.ts';
 export * from './types.ts';
 export * from './wal.ts';

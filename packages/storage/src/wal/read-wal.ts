@@ -119,7 +119,8 @@ export async function salvageEntries(
   }
 }
 
-function recordOf(view: RecordView): WalRecord | undefined {
+/** @internal */
+export function recordOf(view: RecordView): WalRecord | undefined {
   switch (view.type) {
     case RecordType.metadata:
       return { kind: 'metadata', metadata: decodeWalMetadata(dataOf(view)) };

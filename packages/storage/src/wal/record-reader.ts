@@ -1,6 +1,6 @@
 import { cursor, DecodeError, readLength, readUint, readUint32 } from '@quorate/api';
-import { allocateUnsafe, type Clock, crc32c, type DiskFile, nextTurn, readUint32LE } from '@quorate/base';
-import { skipUnknownField } from './raft-codec.ts';
+import { allocateUnsafe, attempt, type Clock, crc32c, type DiskFile, nextTurn, readUint32LE } from '@quorate/base';
+import { decodeHardState, skipUnknownField } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type WalError, type WalErrorCode, walError } from './wal-error.ts';
 
@@ -9,6 +9,8 @@ const sliceBytes = 256 * 1024;
 const sliceMs = 3;
 /** A power failure tears a write between sectors of this size, at absolute positions in the file. */
 const sectorBytes = 512;
+/** The tags, a term of one byte, a vote and a commit index. */
+const lowTermStateBytesMax = 3 + 1 + 10 + 8;
 const twoTo32 = 0x1_0000_0000;
 
 /**
@@ -32,6 +34,12 @@ type Outcome = 'record' | 'end' | 'more' | WalError;
 interface SliceRead {
   readonly bytes: Uint8Array;
   readonly count: Promise<number>;
+}
+
+/** A position at which a record begins, with the running checksum there. */
+export interface ReadStart {
+  readonly position: number;
+  readonly crc: number;
 }
 
 export interface ReadEnd {
@@ -70,9 +78,13 @@ export class RecordReader {
   /** The read of the bytes after `buffer`, started before they are needed. */
   private readAhead: SliceRead | undefined;
 
-  constructor(files: readonly DiskFile[], clock: Clock) {
+  /** @param start the place in the first file at which the reader begins */
+  constructor(files: readonly DiskFile[], clock: Clock, start?: ReadStart) {
     this.files = files;
     this.clock = clock;
+    if (files.length > 0) this.startFile(0);
+    this.base = start?.position ?? 0;
+    this.crc = start?.crc ?? 0;
   }
 
   /**
@@ -81,7 +93,6 @@ export class RecordReader {
    * @param pause is called every few milliseconds. The reader continues when the promise resolves.
    */
   async readAll(visit: (view: RecordView) => void, pause?: () => Promise<void>): Promise<ReadEnd> {
-    if (this.files.length > 0) this.startFile(0);
     let sliceEndsMs = this.clock.nowMs() + sliceMs;
     let error: WalError | undefined;
     let recordsUntilClockCheck = 64;
@@ -184,6 +195,8 @@ export class RecordReader {
       const [expected, computed] = [view.crc.toString(16), crc.toString(16)];
       return this.failure('wal/crc-mismatch', `walpb: crc mismatch: expected: ${expected} computed: ${computed}`);
     }
+    if (view.type === RecordType.state && isEntry(view))
+      return this.failure('wal/corrupt', 'wal: a hard state has the content of an entry');
     this.crc = crc;
     return 'record';
   }
@@ -264,4 +277,12 @@ export class RecordReader {
     const position = this.base + this.next;
     return walError(code, `${message}: in file '${file}' at position: ${position}`, { data: { file, position } });
   }
+}
+
+/** No checksum covers the type of a record, and one flipped bit turns an entry into a hard state that decodes. */
+function isEntry({ bytes, start, end }: RecordView): boolean {
+  const firstField = bytes[start] === 0x08 ? (bytes[start + 1] as number) : 0;
+  if (start < 0 || firstField > 2) return false;
+  const state = attempt(() => decodeHardState(bytes.subarray(start, end)));
+  return (state?.term === 0 && state.vote !== 0n) || end - start > lowTermStateBytesMax;
 }

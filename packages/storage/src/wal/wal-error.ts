@@ -4,7 +4,7 @@ import { CodedError } from '@quorate/base';
  * - `wal/not-found`: there is no segment, or none that reaches back to the snapshot.
  * - `wal/unexpected-eof`: the log ends in the middle of a record, as a crash can leave it. `repairWal` cuts the record
  *   off.
- * - `wal/crc-mismatch`, `wal/corrupt`: the bytes are not those that were written. This is never repaired.
+ * - `wal/crc-mismatch`, `wal/corrupt`: the bytes are not those that were written. The log never repairs this.
  * - `wal/metadata-conflict`, `wal/snapshot-mismatch`, `wal/snapshot-not-found`, `wal/slice-out-of-range`: the records
  *   contradict each other.
  * - `wal/locked`: another process has the segment open for writing.
@@ -45,3 +45,8 @@ export function walError(
   const damage = codesOfUse.includes(code) ? undefined : ({ kind: 'unusable', place: 'log' } as const);
   return new CodedError(code, message, { ...options, damage });
 }
+
+export const lostRecordsError = (file: string, position: number): WalError =>
+  walError('wal/corrupt', `wal: records are lost in file '${file}' at position: ${position}`, {
+    data: { file, position },
+  });

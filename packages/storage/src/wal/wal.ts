@@ -10,6 +10,7 @@ import {
   parentOf,
 } from '@quorate/base';
 import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
+import { hasLaterWrite } from './find-records.ts';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
 import { RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
@@ -26,7 +27,7 @@ import {
   selectSegments,
   type WalContent,
 } from './wal-content.ts';
-import { type WalError, walError } from './wal-error.ts';
+import { lostRecordsError, type WalError, walError } from './wal-error.ts';
 import { fsyncBuckets } from './wal-metrics.ts';
 
 export interface WalOptions {
@@ -40,6 +41,11 @@ export interface WalOptions {
    */
   readonly preallocation?: 'zeros' | 'sparse';
   readonly unsafeNoSync?: boolean;
+  /**
+   * Begins each write with a record of the running checksum, which etcd accepts anywhere. The record shows that all
+   * before it was durable, so that a reader can tell lost data from a torn end. The default is false.
+   */
+  readonly marksSyncs?: boolean;
   /**
    * The data of appended entries does not change before {@link Wal.sync} resolves. The log then writes long data from
    * its own memory instead of copying it. The default is false.
@@ -63,7 +69,7 @@ export interface OpenedWal {
 const resolved = Promise.resolve();
 
 /**
- * A member's write-ahead log. Its files are byte for byte those of etcd 3.4 to 3.6.
+ * A member's write-ahead log. Without `marksSyncs`, its files are byte for byte those of etcd 3.4 to 3.6.
  *
  *     append(state, entries) ... append(state, entries)     encode into the current slab
  *     sync() ----------------------------------------+      one write and one fdatasync for all of it
@@ -83,6 +89,7 @@ export class Wal {
   private readonly encoder: RecordEncoder;
   private readonly writer: SegmentWriter;
   private readonly segmentBytes: number;
+  private readonly marksSyncs: boolean;
   private readonly encodeSeconds: Histogram;
   private readonly writtenBytes: Gauge;
   private readonly deps: WalDeps;
@@ -114,6 +121,7 @@ export class Wal {
     this.metadata = metadata;
     const full = resolveOptions(options);
     this.segmentBytes = full.segmentBytes;
+    this.marksSyncs = options.marksSyncs === true && !full.unsafeNoSync;
     this.encoder = new RecordEncoder(end.crc, options.sharesEntryData);
     this.slabPosition = end.position;
     this.state = content.hardState;
@@ -207,11 +215,14 @@ export class Wal {
     try {
       const content = new ContentCollector(snapshot, options.readWindow);
       const end = await collect(files, deps.clock, content);
-      if (end.error === undefined || end.error.code === 'wal/unexpected-eof')
+      const tail = files.at(-1) as DiskFile;
+      if (end.error === undefined || end.error.code === 'wal/unexpected-eof') {
+        if (files[end.fileIndex] === tail && (await hasLaterWrite(tail, end.position, deps.clock)))
+          throw lostRecordsError(tail.path, end.position);
         options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
+      }
       if (end.error !== undefined) throw end.error;
       if (!content.snapshotFound) deps.logger.warn('WAL has no record of the snapshot', { index: snapshot.index });
-      const tail = files.at(-1) as DiskFile;
       const size = Math.max(tail.size(), resolveOptions(options).segmentBytes);
       await tail.truncate(end.position);
       await tail.truncate(size);
@@ -281,6 +292,7 @@ export class Wal {
     if (!hasState && count === 0) return;
     const { encoder } = this;
     const startMs = this.deps.clock.nowMs();
+    this.markSync();
     if (count > 0) this.appendEntries(entries);
     if (hasState) {
       encoder.state(hardState);
@@ -289,6 +301,11 @@ export class Wal {
     }
     if (this.offset >= this.segmentBytes) this.cut();
     this.encodeSeconds.observe((this.deps.clock.nowMs() - startMs) / 1000);
+  }
+
+  /** A slab is written only after the slab before it is durable. */
+  private markSync(): void {
+    if (this.marksSyncs && this.encoder.slab.length === 0) this.encoder.crcRecord();
   }
 
   private mustBeDurable({ term, vote, commit }: HardState): boolean {
@@ -319,6 +336,7 @@ export class Wal {
   /** Records a snapshot whose file is already durable, and makes everything appended so far durable. */
   saveSnapshot(snapshot: WalSnapshot): Promise<void> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
+    this.markSync();
     this.encoder.record(RecordType.snapshot, encodeWalSnapshot(snapshot));
     this.last = Math.max(this.last, snapshot.index);
     this.snapshotIndex = Math.max(this.snapshotIndex, snapshot.index);

@@ -3,12 +3,29 @@ import { type Backend, type BackendOptions, openBackend } from '@quorate/storage
 import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
-import type { MemberDeps } from '../../member/member-deps.ts';
+import type { MemberDeps, PartDeps } from '../../member/member-deps.ts';
 
 export type DatabaseDeps = Pick<
   MemberDeps,
   'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep' | 'shrinkSlackBytes'
-> & { readonly metrics: Metrics };
+> &
+  Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
+
+const checkpointAgeMsDefault = 60_000;
+const spareBytesMax = 64 * 1024 * 1024;
+
+/** Limits a batch, and the pages of older checkpoints. Neither may take a notable part of a small quota. */
+const spareBytesOf = ({ quotaBytes }: MemberConfig): number =>
+  Math.min(spareBytesMax, quotaBytes > 0 ? quotaBytes / 32 : Number.POSITIVE_INFINITY);
+
+/** Makes a database save its checksums, and keep older checkpoints. */
+export function protectDatabase(
+  { checkpointAgeMs = checkpointAgeMsDefault }: Pick<MemberDeps, 'checkpointAgeMs'>,
+  config: MemberConfig,
+  backend: Backend,
+): void {
+  backend.protection?.start({ ageMs: checkpointAgeMs, bytesMax: spareBytesOf(config) });
+}
 
 /**
  * Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller
@@ -44,6 +61,9 @@ export async function openDatabase(
     pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
+    batchBytesMax: spareBytesOf(config),
+    checksums: true,
+    ...(deps.onDamage && { onDamage: deps.onDamage }),
     shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,
     onProgress: (share) => deps.onStartStep?.('opening the database', share),

@@ -119,6 +119,7 @@ const notNewer = { checkContent: checkDatabaseVersion };
 const walOptionsOf = (deps: StorageDeps, config: MemberConfig, { wal }: DataDirectoryLayout) => ({
   directory: wal,
   unsafeNoSync: config.unsafeNoFsync,
+  marksSyncs: true,
   // Raft never changes the data of an entry.
   sharesEntryData: true,
   ...deps.walShape,
@@ -186,6 +187,8 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
       });
     }
     checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
+    // The disk may have lost the last commits together with the end of the log.
+    checkDatabase(layout.database, backend.protection?.durableIndex ?? 0, 0, lastIndex);
   };
   // The member that wrote the log may have had more memory.
   const readWindow = {

@@ -99,7 +99,7 @@ export function restoreMembership(
  * Returns the configuration in the database. Restoring a directory from a backup replaces the members and leaves the
  * configuration unchanged. In this case, and without a stored configuration, it is derived from the members.
  */
-function storedConfState(backend: Backend, cluster: Cluster): ConfState {
+export function storedConfState(backend: Pick<Backend, 'get'>, cluster: Cluster): ConfState {
   const { members } = cluster;
   const bytes = backend.get(BucketId.meta, latin1ToBytes(MetaKey.confState));
   const stored = bytes === undefined ? emptyConfState : decodeConfStateJson(bytes);

@@ -1,0 +1,96 @@
+import { copyBytes, findDamage } from '@quorate/base';
+import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
+import { type InspectionDeps, lastRevisionOf } from '@quorate/recovery';
+import {
+  brokenPathOf,
+  CommittedReader,
+  type DataDirectoryLayout,
+  type LogOutline,
+  listHealings,
+  outlineLog,
+} from '@quorate/storage';
+
+/** The last record of a database, which any replay of its history must produce too. */
+export interface LastRecord {
+  readonly main: number;
+  readonly sub: number;
+  readonly isTombstone: boolean;
+  readonly value: Uint8Array;
+}
+
+/** What the database says about itself. Damage may have changed it. */
+export interface DatabaseState {
+  readonly index: number;
+  readonly lastRecord: LastRecord | undefined;
+}
+
+/** All that a healing knows about the files of a member. */
+export interface DamagedFiles {
+  /** The file that has the commits. */
+  readonly databasePath: string;
+  readonly commits: readonly FoundCommit[];
+  readonly database: DatabaseState | undefined;
+  readonly log: LogOutline;
+  /** The database shows that the log has had this entry. */
+  readonly durableIndex: number;
+  /** The newest committed snapshot in the log. */
+  readonly snapshotIndex: number;
+}
+
+/** Reads the database and the log completely. It changes nothing. */
+export async function examineFiles(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<DamagedFiles> {
+  const { disk } = deps;
+  const hasDatabase = await disk.exists(layout.database);
+  // A crash may have interrupted a healing between its two renames.
+  const databasePath = hasDatabase
+    ? layout.database
+    : brokenPathOf(layout.database, (await listHealings(disk, layout)).at(-1) ?? 0);
+  const found = (await disk.exists(databasePath)) ? await findCommits(deps, databasePath) : [];
+  const commits = hasDatabase ? found : found.map((commit) => ({ ...commit, isCurrent: false }));
+  const database = hasDatabase ? await readState(deps, databasePath).catch(ignoreDamage) : undefined;
+  const sampled = new Set(commits.map(({ meta }) => meta.stamp?.mark.index ?? 0));
+  const current = commits.find(({ isCurrent }) => isCurrent);
+  // A damaged page may have any index. The marks are reliable, but a database of etcd has none.
+  const isIndexUsed = current?.isIntact === true || current?.meta.stamp === undefined;
+  const durableIndex = [...sampled].reduce((a, b) => Math.max(a, b), isIndexUsed ? (database?.index ?? 0) : 0);
+  const log = await outlineLog(deps, layout.wal, { durableIndex, sampled });
+  const commit = log.end.hardState?.commit ?? 0;
+  const snapshotIndex = log.snapshots.reduce(
+    (newest, { index }) => (index <= commit ? Math.max(newest, index) : newest),
+    0,
+  );
+  return { databasePath, commits, database, log, durableIndex, snapshotIndex };
+}
+
+export function ignoreDamage(error: unknown): undefined {
+  if (findDamage(error) === undefined) throw error;
+  return undefined;
+}
+
+async function readState(deps: InspectionDeps, path: string): Promise<DatabaseState> {
+  const database = await Database.open(deps, path, { readOnly: true, checksums: false, lockTimeoutMs: 0 });
+  const transaction = database.beginRead();
+  try {
+    const content = new CommittedReader(transaction);
+    deps.checkDatabaseVersion?.(content);
+    const index = content.consistentIndex;
+    let lastRecord: LastRecord | undefined;
+    try {
+      content.rangeRevisions(
+        lastRevisionOf(transaction),
+        0,
+        Number.MAX_SAFE_INTEGER,
+        (main, sub, isTombstone, value) => {
+          lastRecord = { main, sub, isTombstone, value: copyBytes(value) };
+          return false;
+        },
+      );
+    } catch (error) {
+      ignoreDamage(error);
+    }
+    return { index, lastRecord };
+  } finally {
+    transaction.close();
+    await database.close();
+  }
+}

@@ -1,0 +1,185 @@
+import { DecodeError } from '@quorate/api';
+import { CodedError, findDamage, messageOf, noMetrics } from '@quorate/base';
+import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
+import { Cluster, encodeV2Store } from '@quorate/state-machine';
+import {
+  brokenPathOf,
+  copyFile,
+  DataDirectory,
+  type DataDirectoryLayout,
+  databaseName,
+  hasMemberData,
+  layoutOf,
+  listHealings,
+  purgeBrokenFiles,
+  readCommitted,
+  readInstanceRecord,
+  rewriteWal,
+  SnapshotStore,
+  zeroSnapshot,
+} from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
+import { storedConfState } from '../membership/bootstrap/start-point.ts';
+import { type DamagedFiles, examineFiles } from './examine-files.ts';
+import { type Base, planHealing } from './plan-healing.ts';
+import { type RebuildDeps, rebuildDatabase } from './rebuild-database.ts';
+
+export type HealingDeps = RebuildDeps;
+
+/** A start stops at the first damage, so it may meet that of the log and that of the database one after the other. */
+const healingsMax = 2;
+
+/** Returns the file whose damage an error shows, if a healing may help. */
+function damagedPlaceOf(error: unknown): 'log' | 'database' | undefined {
+  // The records in a database of etcd have no checksums.
+  if (error instanceof DecodeError) return 'database';
+  const { kind, place } = findDamage(error) ?? {};
+  return kind === 'unusable' && place !== 'snapshot' ? place : undefined;
+}
+
+/** Calls `open`. If that fails on damaged files, it heals them where no write is lost, and calls `open` again. */
+export async function openHealed<Opened>(
+  deps: HealingDeps,
+  config: MemberConfig,
+  open: () => Promise<Opened>,
+): Promise<Opened> {
+  const { disk, clock, logger } = deps;
+  const layout = layoutOf(config.dataDir, config.walDir);
+  for (let healings = 0; ; healings++) {
+    try {
+      return await open();
+    } catch (error) {
+      const place = damagedPlaceOf(error);
+      if (place === undefined || healings === healingsMax || !(await hasMemberData(deps, layout))) throw error;
+      const finding = findDamage(error)?.text ?? messageOf(error);
+      logger.warn('found damaged files; trying to heal them', { place, error: finding });
+      deps.onStartStep?.('healing damaged files');
+      const wait = { clock, timeoutMs: Number.POSITIVE_INFINITY };
+      const directory = await DataDirectory.open({ disk, logger }, layout, { wait });
+      const reason = await healDirectory(deps, config, layout, place)
+        .catch(messageOf)
+        .finally(() => directory.close());
+      if (reason === undefined) continue;
+      logger.warn('cannot heal the files', { reason });
+      throw error;
+    }
+  }
+}
+
+/**
+ * Makes damaged files usable again, if that loses no entry and no vote. The damaged files stay under other names. A
+ * crash at any point leaves files that the next start opens or heals. The caller has the lock of the directory.
+ * @returns the reason if that is not possible
+ */
+export async function healDirectory(
+  deps: HealingDeps,
+  config: MemberConfig,
+  layout: DataDirectoryLayout,
+  place: 'log' | 'database',
+): Promise<string | undefined> {
+  const { disk, clock } = deps;
+  const files = await examineFiles({ ...deps, checkDatabaseVersion }, layout);
+  const timeMs = Math.max(Math.floor(clock.wallMs()), ((await listHealings(disk, layout)).at(-1) ?? 0) + 1);
+  if (place === 'database' && (await hasReceivedDatabase(deps, layout, files))) {
+    await setDatabaseAside(deps, layout, timeMs);
+    return undefined;
+  }
+  const plan = planHealing(files, place);
+  if (plan.kind === 'impossible') return plan.reason;
+  const record = await readInstanceRecord(disk, layout);
+  const metadata = files.log.metadata ?? (record && { nodeId: record.memberId, clusterId: record.clusterId });
+  if (metadata === undefined) return 'the log names no member';
+  if (plan.bases.length > 0) await healDatabase(deps, config, layout, { files, bases: plan.bases, timeMs });
+  if (plan.rewritesLog) {
+    const snapshot = await saveSnapshot(deps, layout, files);
+    await rewriteWal(deps, layout.wal, { outline: files.log, metadata, snapshot, timeMs });
+    deps.logger.warn('healed the log: dropped a damaged part that the database contains', {
+      damage: files.log.end.errors.map(messageOf),
+      'first-index': snapshot.index + 1,
+      'damaged-files': brokenPathOf(`${layout.wal}/*.wal`, timeMs),
+    });
+  }
+  await purgeBrokenFiles(deps, layout);
+  return undefined;
+}
+
+/** A start installs the database that the leader has sent, so it does not need the damaged one. */
+async function hasReceivedDatabase(
+  deps: HealingDeps,
+  layout: DataDirectoryLayout,
+  files: DamagedFiles,
+): Promise<boolean> {
+  const path = `${layout.snap}/${databaseName(files.snapshotIndex)}`;
+  if (files.databasePath !== layout.database || !(await deps.disk.exists(path))) return false;
+  return (await findCommits(deps, path)).some(({ isCurrent, isIntact }) => isCurrent && isIntact);
+}
+
+async function healDatabase(
+  deps: HealingDeps,
+  config: MemberConfig,
+  layout: DataDirectoryLayout,
+  { files, bases, timeMs }: { readonly files: DamagedFiles; readonly bases: readonly Base[]; readonly timeMs: number },
+): Promise<void> {
+  const { disk, logger } = deps;
+  // A start removes the files with this prefix, in etcd too.
+  const path = `${layout.database}.tmp.healed`;
+  for (const base of bases) {
+    const replayed = await rebuildDatabase(deps, config, { files, base, path, walDirectory: layout.wal }).catch(
+      (error: unknown) => {
+        if (base === bases.at(-1) || damagedPlaceOf(error) === undefined) throw error;
+      },
+    );
+    if (replayed === undefined) continue;
+    await setDatabaseAside(deps, layout, timeMs);
+    await disk.rename(path, layout.database);
+    if (await disk.exists(checksumPathOf(path)))
+      await disk.rename(checksumPathOf(path), checksumPathOf(layout.database));
+    await disk.syncDirectory(layout.snap);
+    const how = base.kind === 'empty' ? 'rebuilt it from the log' : 'replayed the log on an older checkpoint';
+    logger.warn(`healed the database: ${how}`, {
+      'from-index': replayed.fromIndex,
+      'to-index': replayed.toIndex,
+      'damaged-file': brokenPathOf(layout.database, timeMs),
+    });
+    return;
+  }
+}
+
+/** The checksums stay with their database at each moment: a crash must not leave the commits without their records. */
+async function setDatabaseAside(
+  { disk }: HealingDeps,
+  { database, snap }: DataDirectoryLayout,
+  timeMs: number,
+): Promise<void> {
+  if (!(await disk.exists(database))) return;
+  const broken = brokenPathOf(database, timeMs);
+  const hasChecksums = await disk.exists(checksumPathOf(database));
+  if (hasChecksums) await copyFile(disk, checksumPathOf(database), checksumPathOf(broken));
+  await disk.syncDirectory(snap);
+  await disk.rename(database, broken);
+  await disk.syncDirectory(snap);
+}
+
+/** Writes the snapshot file for the index of the database. @returns its record for the log */
+async function saveSnapshot(deps: HealingDeps, layout: DataDirectoryLayout, { log }: DamagedFiles) {
+  const database = await Database.open(deps, layout.database, { readOnly: true, checksums: false, lockTimeoutMs: 0 });
+  const { data, metadata } = await Promise.resolve()
+    .then(() =>
+      readCommitted(database, (content) => {
+        const backend = { get: content.get.bind(content), range: content.range.bind(content), put() {}, delete() {} };
+        const cluster = new Cluster({ backend });
+        const index = content.consistentIndex;
+        const term = log.end.termAt(index) ?? content.consistentTerm;
+        return {
+          data: encodeV2Store(cluster.state),
+          metadata: { index, term, confState: storedConfState(content, cluster) },
+        };
+      }),
+    )
+    .finally(() => database.close());
+  if (metadata.index === 0) return zeroSnapshot;
+  if (metadata.term === 0) throw new CodedError('healing/no-term', `the term of entry ${metadata.index} is lost`);
+  await new SnapshotStore({ ...deps, metrics: noMetrics }, layout.snap).save({ data, metadata });
+  return metadata;
+}

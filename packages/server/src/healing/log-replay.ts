@@ -1,0 +1,100 @@
+import { latin1ToBytes, noMetrics, silentLogger } from '@quorate/base';
+import { type ConfState, type Entry, EntryType } from '@quorate/raft';
+import {
+  AlarmStore,
+  Applier,
+  Cluster,
+  encodeConfStateJson,
+  type MvccStore,
+  openStore,
+  Quota,
+} from '@quorate/state-machine';
+import { type Backend, BucketId, MetaKey } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { openAuth } from '../member/member-auth.ts';
+import type { MemberDeps } from '../member/member-deps.ts';
+import { openLessor } from '../member/member-state.ts';
+import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
+import { changeConfState, simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
+import { storedConfState } from '../membership/bootstrap/start-point.ts';
+
+export type LogReplayDeps = Pick<MemberDeps, 'clock' | 'random'> & {
+  readonly passwords: Pick<MemberDeps['passwords'], 'hashNow'>;
+};
+
+/** Applies committed entries to the database of a member that does not run. */
+export class LogReplay {
+  readonly store: MvccStore;
+  readonly cluster: Cluster;
+  private readonly applier: Applier;
+  private confState: ConfState;
+
+  private constructor(store: MvccStore, cluster: Cluster, applier: Applier) {
+    this.store = store;
+    this.cluster = cluster;
+    this.applier = applier;
+    this.confState = storedConfState(store.backend, cluster);
+  }
+
+  /** Reads the whole database. The caller closes the replay before the backend. */
+  static async open(
+    { clock, random, passwords }: LogReplayDeps,
+    config: MemberConfig,
+    backend: Backend,
+  ): Promise<LogReplay> {
+    // The member has logged and counted these entries before.
+    const quiet = { logger: silentLogger, metrics: noMetrics };
+    const cluster = new Cluster({ backend }, { learnersMax: config.learnersMax });
+    const leases = openLessor(quiet, config, cluster, backend);
+    const store = await openStore({ ...quiet, backend, clock, random, leases }, { compactionPauseMs: 0 });
+    const membership = {
+      setAttributes: cluster.setAttributes.bind(cluster),
+      setDowngrade: cluster.setDowngrade.bind(cluster),
+      setClusterVersion: (version: string) => {
+        checkClusterVersion(version);
+        cluster.setClusterVersion(version);
+      },
+    };
+    const applier = new Applier(
+      {
+        ...quiet,
+        store,
+        leases,
+        membership,
+        alarms: new AlarmStore(backend),
+        auth: openAuth({ ...quiet, passwords }, cluster, leases, backend),
+        // A write above the quota is applied too, and the log has the alarms.
+        quota: new Quota(() => 0, -1),
+        clusterVersion: () => cluster.version,
+        isAwaited: () => false,
+      },
+      backend.consistentIndex,
+    );
+    return new LogReplay(store, cluster, applier);
+  }
+
+  /** Applies the entry after the last one. */
+  apply(entry: Entry): void {
+    if (entry.type === EntryType.Normal) {
+      this.applier.apply(entry);
+      return;
+    }
+    const change = simpleChangeOf(entry);
+    if (this.cluster.apply(change).kind !== 'refused') {
+      this.confState = changeConfState(this.confState, change);
+      this.store.backend.put(BucketId.meta, latin1ToBytes(MetaKey.confState), encodeConfStateJson(this.confState));
+    }
+    this.applier.advance(entry.index, entry.term);
+  }
+
+  /** Call it every few milliseconds, so that the pending changes stay within their memory. */
+  readonly pause = async (): Promise<void> => {
+    await this.store.backend.whenBelow();
+  };
+
+  /** Ends a running compaction, which the next start resumes. */
+  async close(): Promise<void> {
+    this.store.close();
+    await this.store.whenCompacted().catch(() => undefined);
+  }
+}

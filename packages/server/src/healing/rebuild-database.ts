@@ -1,0 +1,90 @@
+import { CleanupStack, CodedError, equalBytes, noMetrics, silentLogger } from '@quorate/base';
+import { checksumPathOf, copyCommit } from '@quorate/bbolt';
+import type { Entry } from '@quorate/raft';
+import { type Backend, visitLogEnd } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { type DatabaseDeps, openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
+import type { DamagedFiles, DatabaseState } from './examine-files.ts';
+import { LogReplay, type LogReplayDeps } from './log-replay.ts';
+import type { Base } from './plan-healing.ts';
+
+export type RebuildDeps = Omit<DatabaseDeps, 'onFatal' | 'metrics'> & LogReplayDeps;
+
+export interface Rebuild {
+  readonly files: DamagedFiles;
+  readonly base: Base;
+  readonly walDirectory: string;
+  /** The new database gets this name. */
+  readonly path: string;
+}
+
+/** The indexes of the base and of the new database. */
+export interface Replayed {
+  readonly fromIndex: number;
+  readonly toIndex: number;
+}
+
+/**
+ * Writes a new database from a base and the committed entries after it. After a failure no new file is left.
+ * @throws CodedError healing/unusable-base, and errors that show damage
+ */
+export async function rebuildDatabase(deps: RebuildDeps, config: MemberConfig, rebuild: Rebuild): Promise<Replayed> {
+  const { files, base, path } = rebuild;
+  const removeFiles = async () => {
+    for (const name of [path, checksumPathOf(path)]) await deps.disk.removeAll(name);
+  };
+  await removeFiles();
+  const opened = new CleanupStack();
+  try {
+    if (base.kind === 'checkpoint') await copyCommit(deps, files.databasePath, base.commit.meta, path);
+    const { disk, clock, random } = deps;
+    // The calls report a failed commit.
+    const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
+    const backend = opened.add(await openDatabase(quiet, config, path));
+    const replayed = await replayLog(deps, opened.add(await LogReplay.open(deps, config, backend)), rebuild);
+    protectDatabase({}, config, backend);
+    await backend.commit();
+    await opened.close();
+    return replayed;
+  } catch (error) {
+    await opened.closeAll(() => {});
+    await removeFiles();
+    throw error;
+  }
+}
+
+async function replayLog(
+  deps: RebuildDeps,
+  replay: LogReplay,
+  { files, base, walDirectory }: Rebuild,
+): Promise<Replayed> {
+  const { backend } = replay.store;
+  const { end } = files.log;
+  const fromIndex = backend.consistentIndex;
+  if (!end.continues(fromIndex)) throw unusable(`the log lacks entries after ${fromIndex}`);
+  // The index of etcd 3.4 may be behind the content of its database.
+  if (
+    base.kind === 'checkpoint' &&
+    base.commit.meta.stamp?.mark.index === 0 &&
+    replay.cluster.version?.startsWith('3.4.')
+  )
+    throw unusable('etcd 3.4 has written the checkpoint');
+  const witness = base.kind === 'empty' ? base.witness : undefined;
+  const toIndex = Math.max(fromIndex, Math.min(end.lastIndex, end.hardState?.commit ?? 0));
+  const apply = (entry: Entry) => {
+    replay.apply(entry);
+    if (entry.index === witness?.index) checkWitness(backend, witness);
+  };
+  await visitLogEnd(deps, walDirectory, end, { afterIndex: fromIndex, lastIndex: toIndex }, apply, replay.pause);
+  return { fromIndex, toIndex };
+}
+
+function checkWitness(backend: Backend, { lastRecord }: DatabaseState): void {
+  if (lastRecord === undefined) return;
+  const value = backend.getRevision(lastRecord.main, lastRecord.sub, lastRecord.isTombstone);
+  if (value === undefined || !equalBytes(value, lastRecord.value))
+    throw unusable('the database was not written from this log');
+}
+
+const unusable = (reason: string): CodedError =>
+  new CodedError('healing/unusable-base', reason, { damage: { kind: 'unusable', place: 'database' } });
