@@ -19,6 +19,7 @@ import { TokenClient } from './clients/token-client.ts';
 import { restrictedLogin, rootLogin, Users, workerLogin } from './clients/users.ts';
 import { WatchClient } from './clients/watch-client.ts';
 import { SimulatedCluster, type SimulationDeps } from './cluster/simulated-cluster.ts';
+import type { SimulatedNode } from './cluster/simulated-node.ts';
 import { Admin } from './faults/admin.ts';
 import { AlarmClient } from './faults/alarm-client.ts';
 import { Nemesis } from './faults/nemesis.ts';
@@ -35,7 +36,7 @@ import type {
   Violation,
   WatchRecord,
 } from './history/history.ts';
-import { checkLeaseSoak, type SoakLease } from './lease-soak/check-lease-soak.ts';
+import { checkLeaseSoak } from './lease-soak/check-lease-soak.ts';
 import { LeaseSoak } from './lease-soak/lease-soak.ts';
 import { type Burst, BurstClient } from './limits/burst-client.ts';
 import { checkLimits, limitOf } from './limits/check-limits.ts';
@@ -100,7 +101,7 @@ class Run {
   private readonly views: MirrorView[] = [];
   private readonly restrictedOperations: RestrictedOperation[] = [];
   private readonly tokenUses: TokenUse[] = [];
-  private readonly soakLeases: SoakLease[] = [];
+  private readonly soakLeases: LeaseRecord[] = [];
   private readonly bursts: Burst[] = [];
   private readonly watchers: WatchClient[] = [];
   private ids = 0;
@@ -355,35 +356,21 @@ class Run {
     cluster.violations.push(...(violations ?? []));
   }
 
-  private requestHashes(revision: number): Promise<etcdserverpb.HashKVResponse[]> {
-    return this.callAll<etcdserverpb.HashKVResponse>((node, rpc) =>
-      rpc.call(node, services.Maintenance.methods.HashKV, { revision }, { timeoutMs: callTimeoutMs }),
-    );
-  }
-
-  private async callAll<Response>(
-    call: (node: SimulatedCluster['nodes'][number], rpc: RpcClient) => Promise<{ kind: string; response?: Response }>,
-  ): Promise<Response[]> {
+  private async requestHashes(revision: number): Promise<etcdserverpb.HashKVResponse[]> {
     if (this.hasViolation) return [];
     const { cluster } = this;
-    const responses: Response[] = [];
-    let pending = cluster.nodes.length;
-    for (const node of cluster.nodes) {
+    const { HashKV } = services.Maintenance.methods;
+    const responses: etcdserverpb.HashKVResponse[] = [];
+    const request = async (node: SimulatedNode) => {
       const rpc = new RpcClient('end', cluster.network, this.scenario.hasUsers ? rootLogin : undefined);
-      const retry = async () => {
-        for (;;) {
-          const outcome = await call(node, rpc);
-          if (outcome.response !== undefined) return outcome.response;
-          cluster.trace.add('end', `${node.name} does not respond: ${outcome.kind}`);
-          await cluster.scheduler.delay(retryMs);
-        }
-      };
-      void retry().then((response) => {
-        pending--;
-        responses.push(response);
-      });
-    }
-    await this.until(() => pending === 0, healLimitMs, 'members do not respond');
+      for (;;) {
+        const outcome = await rpc.call(node, HashKV, { revision }, { timeoutMs: callTimeoutMs });
+        if (outcome.kind === 'ok') return responses.push(outcome.response);
+        cluster.trace.add('end', `${node.name} does not respond: ${outcome.kind}`);
+        await cluster.scheduler.delay(retryMs);
+      }
+    };
+    await this.until(hasResolved(Promise.all(cluster.nodes.map(request))), healLimitMs, 'members do not respond');
     return responses;
   }
 

@@ -16,39 +16,22 @@ export interface Totals {
 }
 
 const countNames = ['faults', 'downCounts', 'situations'] as const;
+const sumNames = ['runs', 'acknowledged', 'unknown', 'durationMs', 'events', 'entries'] as const;
 
 export function emptyTotals(): Totals {
-  return {
-    runs: 0,
-    acknowledged: 0,
-    unknown: 0,
-    durationMs: 0,
-    events: 0,
-    entries: 0,
-    faults: {},
-    downCounts: {},
-    situations: {},
-  };
+  const counts = { faults: {}, downCounts: {}, situations: {} };
+  return { runs: 0, acknowledged: 0, unknown: 0, durationMs: 0, events: 0, entries: 0, ...counts };
 }
 
 export function addRun(totals: Totals, result: RunResult): void {
-  totals.runs++;
-  totals.acknowledged += result.acknowledged;
-  totals.unknown += result.unknown;
-  totals.durationMs += result.durationMs;
-  totals.events += result.events;
-  totals.entries += result.history.log.length;
+  const run = { ...result, runs: 1, entries: result.history.log.length };
+  for (const name of sumNames) totals[name] += run[name];
   for (const name of countNames) addCounts(totals[name], result[name]);
 }
 
 /** Adds the totals of a worker thread. */
 export function addTotals(totals: Totals, other: Totals): void {
-  totals.runs += other.runs;
-  totals.acknowledged += other.acknowledged;
-  totals.unknown += other.unknown;
-  totals.durationMs += other.durationMs;
-  totals.events += other.events;
-  totals.entries += other.entries;
+  for (const name of sumNames) totals[name] += other[name];
   for (const name of countNames) addCounts(totals[name], Object.entries(other[name]));
 }
 

@@ -1,3 +1,4 @@
+import type { mvccpb } from '@quorate/api';
 import { equalBytes, latin1FromBytes } from '@quorate/base';
 
 const shownMax = 48;
@@ -71,4 +72,9 @@ function format(value: unknown): string {
 export function formatBytes(bytes: Uint8Array): string {
   const text = JSON.stringify(latin1FromBytes(bytes.subarray(0, shownMax)));
   return bytes.length > shownMax ? `${text}… of ${bytes.length} bytes` : text;
+}
+
+export function areEqual(a: mvccpb.KeyValue, b: mvccpb.KeyValue): boolean {
+  const numbers = ['modRevision', 'createRevision', 'version', 'lease'] as const;
+  return numbers.every((name) => a[name] === b[name]) && equalBytes(a.key, b.key) && equalBytes(a.value, b.value);
 }

@@ -1,9 +1,9 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { equalBytes, latin1FromBytes, lowerBound } from '@quorate/base';
+import { latin1FromBytes, lowerBound } from '@quorate/base';
 import type { KeyValueRequest, KeyValueResponse } from '../history/history.ts';
 import { applyRequest } from '../model/key-value-model.ts';
 import { emptyKeys, initialState, type Keys, type ModelRequest, type ModelState } from '../model/state.ts';
-import { findDifference } from './difference.ts';
+import { areEqual, findDifference } from './difference.ts';
 import type { SequentialModel } from './linearizability.ts';
 import type { Observations } from './observations.ts';
 
@@ -99,7 +99,7 @@ export class GroupModel implements SequentialModel<GroupState, GroupOperation> {
   }
 
   equals(a: GroupState, b: GroupState): boolean {
-    return a.revision === b.revision && a.changes === b.changes && a.keys.equals(b.keys, equalKeyValues);
+    return a.revision === b.revision && a.changes === b.changes && a.keys.equals(b.keys, areEqual);
   }
 
   private nextKnown({ changes }: GroupState): number {
@@ -161,16 +161,6 @@ const noPastKeys = (): undefined => undefined;
 
 function isResponse(response: KeyValueResponse, expected: KeyValueResponse | undefined): boolean {
   return findDifference(response.message, expected?.message) === undefined;
-}
-
-function equalKeyValues(a: mvccpb.KeyValue, b: mvccpb.KeyValue): boolean {
-  return (
-    a.modRevision === b.modRevision &&
-    a.createRevision === b.createRevision &&
-    a.version === b.version &&
-    a.lease === b.lease &&
-    equalBytes(a.value, b.value)
-  );
 }
 
 /**

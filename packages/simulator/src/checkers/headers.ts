@@ -1,4 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
+import { groupBy } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { completedOperations, inOrderOfInvocation, nameOf } from './operations.ts';
 import { RunningMaximum } from './running-maximum.ts';
@@ -16,18 +17,14 @@ interface ResponseWithHeader {
  */
 export function checkHeaders({ operations }: History): Violation[] {
   const violations: Violation[] = [];
-  const ofMembers = new Map<string, ResponseWithHeader[]>();
+  const all: ResponseWithHeader[] = [];
   for (const { operation, response } of completedOperations(inOrderOfInvocation(operations))) {
     const { header } = response.message;
-    if (header === undefined) {
+    if (header === undefined)
       violations.push({ checker, text: `${nameOf(operation)} has a response without a header` });
-      continue;
-    }
-    const responses = ofMembers.get(operation.member);
-    if (responses === undefined) ofMembers.set(operation.member, [{ operation, header }]);
-    else responses.push({ operation, header });
+    else all.push({ operation, header });
   }
-  for (const responses of ofMembers.values()) {
+  for (const responses of groupBy(all, ({ operation }) => operation.member).values()) {
     for (const text of checkMember(responses)) violations.push({ checker, text });
   }
   return violations;

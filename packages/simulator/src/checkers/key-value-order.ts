@@ -1,10 +1,10 @@
 import { errors } from '@quorate/api';
-import { latin1FromBytes } from '@quorate/base';
+import { groupBy, latin1FromBytes } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
-import { initialState } from '../model/state.ts';
+import { initialState, putsOf } from '../model/state.ts';
 import { GroupModel, type GroupOperation, responseWithoutPastReads, withoutPastReads } from './group-model.ts';
 import { type Call, checkLinearizability, searchOrder } from './linearizability.ts';
-import { executedPuts, keyOfPut, nameOfPut, type Observations, observe, putsOf } from './observations.ts';
+import { executedPuts, keyOfPut, nameOfPut, type Observations, observe } from './observations.ts';
 import { hasChanged, inOrderOfInvocation, isRead, isSerializable, nameOf } from './operations.ts';
 import { Partition } from './partition.ts';
 import { knownRevisions, RunningMaximum } from './running-maximum.ts';
@@ -136,16 +136,11 @@ class Plan {
   }
 
   groups(): Map<number, GroupMember[]> {
-    const groups = new Map<number, GroupMember[]>();
-    for (const source of this.sources) {
+    const members = this.sources.map((source) => {
       this.knownRevision.advance(source.invokedMs);
-      const group = this.partition.groupOf(source.request) ?? -1;
-      const member = { source, call: this.callOf(source) };
-      const members = groups.get(group);
-      if (members === undefined) groups.set(group, [member]);
-      else members.push(member);
-    }
-    return groups;
+      return { source, call: this.callOf(source) };
+    });
+    return groupBy(members, ({ source }) => this.partition.groupOf(source.request) ?? -1);
   }
 
   private findCreators(): void {
@@ -193,9 +188,7 @@ class Plan {
       for (const { key } of puts) {
         const text = latin1FromBytes(key);
         const revisions = isSure ? known : unsure;
-        const ofKey = revisions.get(text);
-        if (ofKey === undefined) revisions.set(text, [revision]);
-        else ofKey.push(revision);
+        revisions.set(text, [...(revisions.get(text) ?? []), revision]);
       }
     }
     this.observations.accountFor(known, unsure);

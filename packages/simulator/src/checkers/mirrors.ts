@@ -1,3 +1,4 @@
+import { latin1FromBytes } from '@quorate/base';
 import type { MirrorView, Violation } from '../history/history.ts';
 import type { Keys } from '../model/state.ts';
 
@@ -17,13 +18,8 @@ export function checkMirrors(
     }
     let text = expected.get(revision);
     if (text === undefined) {
-      const live: [string, number][] = [];
-      state.scan(prefix, undefined, ({ modRevision }, key) => {
-        if (!key.startsWith(prefix)) return false;
-        live.push([key, modRevision]);
-        return true;
-      });
-      text = textOf(live);
+      const pairs = state.values(prefix, `${prefix}\uffff`);
+      text = textOf(pairs.map(({ key, modRevision }) => [latin1FromBytes(key), modRevision]));
       expected.set(revision, text);
     }
     const found = textOf([...keys]);

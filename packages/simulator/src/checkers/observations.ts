@@ -1,6 +1,6 @@
 import type { etcdserverpb, mvccpb } from '@quorate/api';
-import { equalBytes, latin1FromBytes } from '@quorate/base';
-import type { History, KeyValueRequest } from '../history/history.ts';
+import { equalBytes, latin1FromBytes, lowerBound } from '@quorate/base';
+import type { History } from '../history/history.ts';
 import type { Keys } from '../model/state.ts';
 import { completedOperations, hasChanged } from './operations.ts';
 
@@ -23,29 +23,16 @@ export class Observations {
     const { createRevision, modRevision } = keyValue;
     if (hasValue) {
       const name = nameOfPut(keyValue.key, keyValue.value);
-      const revisions = this.puts.get(name);
-      if (revisions === undefined) this.puts.set(name, new Set([modRevision]));
-      else revisions.add(modRevision);
+      this.puts.set(name, (this.puts.get(name) ?? new Set<number>()).add(modRevision));
     }
     const key = latin1FromBytes(keyValue.key);
-    let times = this.ofKeys.get(key);
-    if (times === undefined) {
-      times = {
-        unchanged: new RevisionIntervals(),
-        alive: new RevisionIntervals(),
-        explained: new RevisionIntervals(),
-        versions: new Map(),
-      };
-      this.ofKeys.set(key, times);
-    }
+    const times = this.ofKeys.get(key) ?? new KeyTimes();
+    this.ofKeys.set(key, times);
     times.unchanged.add(modRevision, seenAt);
     times.alive.add(createRevision, seenAt);
     times.versions.set(modRevision, keyValue);
-    let written = this.written.get(modRevision);
-    if (written === undefined) {
-      written = new Map();
-      this.written.set(modRevision, written);
-    }
+    const written = this.written.get(modRevision) ?? new Map();
+    this.written.set(modRevision, written);
     if (hasValue || !written.has(key)) written.set(key, { keyValue, hasValue });
   }
 
@@ -72,7 +59,7 @@ export class Observations {
       const [puts, others] = [known.get(key) ?? [], possible.get(key) ?? []];
       for (const { createRevision, modRevision, version } of versions.values()) {
         if (others.some((revision) => revision >= createRevision && revision <= modRevision)) continue;
-        const count = countUpTo(puts, modRevision) - countUpTo(puts, createRevision - 1);
+        const count = lowerBound(puts, modRevision + 1) - lowerBound(puts, createRevision);
         if (count === version) explained.add(createRevision - 1, modRevision);
       }
     }
@@ -100,20 +87,15 @@ export class Observations {
   }
 }
 
-interface KeyTimes {
+class KeyTimes {
   /** From a change up to the last revision at which it was still the newest. */
-  readonly unchanged: RevisionIntervals;
+  readonly unchanged = new RevisionIntervals();
   /** From a creation up to the last revision at which the key had existed without a break. */
-  readonly alive: RevisionIntervals;
+  readonly alive = new RevisionIntervals();
   /** From a creation up to the revision where all puts are known. */
-  readonly explained: RevisionIntervals;
+  readonly explained = new RevisionIntervals();
   /** Maps the revision of a change to the observed key-value pair. */
-  readonly versions: Map<number, mvccpb.KeyValue>;
-}
-
-/** Counts the numbers that do not exceed the limit. */
-function countUpTo(ascending: readonly number[], limit: number): number {
-  return ascending.findLastIndex((value) => value <= limit) + 1;
+  readonly versions = new Map<number, mvccpb.KeyValue>();
 }
 
 /** Intervals of revisions that do not overlap. Each has a known start and extends as far as clients observed it. */
@@ -214,18 +196,5 @@ export function executedPuts(
     if (requestPut !== undefined) return [requestPut];
     const nested = response.responses[i]?.responseTxn;
     return requestTxn === undefined || nested === undefined ? [] : executedPuts(requestTxn, nested);
-  });
-}
-
-/** Returns all puts that a request may execute, in either branch. */
-export function putsOf(request: KeyValueRequest): etcdserverpb.PutRequest[] {
-  if (request.method === 'put') return [request.message];
-  return request.method === 'txn' ? putsOfTxn(request.message) : [];
-}
-
-function putsOfTxn({ success, failure }: etcdserverpb.TxnRequest): etcdserverpb.PutRequest[] {
-  return [...success, ...failure].flatMap(({ requestPut, requestTxn }) => {
-    if (requestPut !== undefined) return [requestPut];
-    return requestTxn === undefined ? [] : putsOfTxn(requestTxn);
   });
 }

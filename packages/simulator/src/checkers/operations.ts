@@ -1,8 +1,13 @@
-import { etcdserverpb } from '@quorate/api';
+import { type etcdserverpb, type Method, services } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
 import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';
 import { isReadOnly } from '../model/key-value-model.ts';
 import { formatBytes } from './difference.ts';
+
+const { Put, Range, DeleteRange, Txn, Compact } = services.KV.methods;
+const methods = { put: Put, range: Range, delete: DeleteRange, txn: Txn, compact: Compact };
+
+export const methodOf = ({ method }: KeyValueRequest) => methods[method] as Method<object, object>;
 
 /** An operation that has a response. */
 export interface CompletedOperation {
@@ -13,14 +18,11 @@ export interface CompletedOperation {
 }
 
 export function completedOperations(operations: readonly Operation[]): CompletedOperation[] {
-  const completed: CompletedOperation[] = [];
-  for (const operation of operations) {
-    const { outcome } = operation;
-    if (outcome.kind !== 'ok') continue;
-    const { response } = outcome;
-    completed.push({ operation, response, revision: response.message.header?.revision ?? 0 });
-  }
-  return completed;
+  return operations.flatMap((operation) => {
+    if (operation.outcome.kind !== 'ok') return [];
+    const { response } = operation.outcome;
+    return { operation, response, revision: response.message.header?.revision ?? 0 };
+  });
 }
 
 /** Sorts operations by the time of their invocation. The IDs give the order of the calls of one client. */
@@ -59,22 +61,7 @@ function txnHasChanged({ responses }: etcdserverpb.TxnResponse): boolean {
 
 /** Returns equal strings only for equal requests, for use as a map key. */
 export function contentOf(request: KeyValueRequest): string {
-  return request.method + latin1FromBytes(encode(request));
-}
-
-function encode(request: KeyValueRequest): Uint8Array {
-  switch (request.method) {
-    case 'put':
-      return etcdserverpb.PutRequest.encode(request.message);
-    case 'range':
-      return etcdserverpb.RangeRequest.encode(request.message);
-    case 'delete':
-      return etcdserverpb.DeleteRangeRequest.encode(request.message);
-    case 'txn':
-      return etcdserverpb.TxnRequest.encode(request.message);
-    case 'compact':
-      return etcdserverpb.CompactionRequest.encode(request.message);
-  }
+  return request.method + latin1FromBytes(methodOf(request).request.encode(request.message));
 }
 
 /** Returns `operation 12 (client 3 at m1, put "a")`, the name that violations use. */

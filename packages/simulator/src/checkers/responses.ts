@@ -1,4 +1,5 @@
 import { errors } from '@quorate/api';
+import { groupBy } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { findDifference } from './difference.ts';
 import {
@@ -93,15 +94,8 @@ function findEntry(
  * Checks that a request is in the log at most as often as clients sent it, and that a rejected request changed nothing.
  */
 function* checkOccurrences(operations: readonly Operation[], replay: Replay): Iterable<string> {
-  const groups = new Map<string, Operation[]>();
-  for (const operation of operations) {
-    if (isRead(operation.request)) continue;
-    const content = contentOf(operation.request);
-    const group = groups.get(content);
-    if (group === undefined) groups.set(content, [operation]);
-    else group.push(operation);
-  }
-  for (const [content, group] of groups) {
+  const writes = operations.filter(({ request }) => !isRead(request));
+  for (const [content, group] of groupBy(writes, ({ request }) => contentOf(request))) {
     const entries = replay.withContent(content);
     const [first] = group as [Operation];
     // Members with automatic compaction propose compactions themselves.

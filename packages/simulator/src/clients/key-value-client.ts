@@ -1,21 +1,14 @@
-import { type AnyMethod, type etcdserverpb, type Method, services } from '@quorate/api';
+import type { etcdserverpb } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
+import { methodOf } from '../checkers/operations.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';
+import type { KeyValueResponse, Operation } from '../history/history.ts';
 import type { WriteProfile } from '../scenario.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { drawRead, drawRequest } from './draw-request.ts';
 import { type CallOutcome, memberOf } from './rpc-client.ts';
-
-const methods: Readonly<Record<KeyValueRequest['method'], AnyMethod>> = {
-  put: services.KV.methods.Put,
-  range: services.KV.methods.Range,
-  delete: services.KV.methods.DeleteRange,
-  txn: services.KV.methods.Txn,
-  compact: services.KV.methods.Compact,
-};
 
 export interface KeyValueClientDeps extends ClientDeps<Operation> {
   readonly writeProfile: WriteProfile;
@@ -84,8 +77,8 @@ export class KeyValueClient {
     const { node } = this;
     const invokedMs = scheduler.nowMs;
     const timeoutMs = pick(random, this.deps.shortTimeouts ? shortTimeoutsMs : timeoutsMs);
-    const method = methods[request.method] as Method<object, object>;
-    const outcome = await rpc.call(node, method, request.message, { timeoutMs });
+
+    const outcome = await rpc.call(node, methodOf(request), request.message, { timeoutMs });
     const isOk = outcome.kind === 'ok';
     if (isOk) this.remember({ method: request.method, message: outcome.response } as KeyValueResponse);
     if (outcome.kind === 'rejected' && outcome.code === GrpcStatus.unavailable) {

@@ -4,7 +4,7 @@ import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
-import { renewLease } from './renew-lease.ts';
+import { grantLease, renewLease } from './renew-lease.ts';
 
 /** The prefix of keys with a lease. Key-value clients do not write them. */
 export const leasePrefix = 'l/';
@@ -15,9 +15,7 @@ const pauseMs = 200;
 const leaseUseMs = 3_000;
 
 const { KV, Lease } = services;
-const { PutRequest, LeaseGrantRequest, LeaseRevokeRequest } = etcdserverpb;
-
-type Writable = { -readonly [Field in keyof LeaseRecord]: LeaseRecord[Field] };
+const { PutRequest, LeaseRevokeRequest } = etcdserverpb;
 
 /** Grants a lease, puts a key with it, renews it for a while, and then revokes it or lets it expire. */
 export class LeaseClient {
@@ -46,16 +44,11 @@ export class LeaseClient {
   private async useLease(isOver: () => boolean): Promise<void> {
     const { rpc, random, network, nodes, record } = this.deps;
     const { scheduler } = network;
-    const sentMs = scheduler.nowMs;
     const ttl = 1 + nextBelow(random, 4);
-    const granted = await rpc.call(pick(random, nodes), Lease.methods.LeaseGrant, LeaseGrantRequest.create({ ttl }), {
-      timeoutMs,
-    });
+    const granted = await grantLease(rpc, pick(random, nodes), this.number, ttl, timeoutMs);
     if (granted.kind !== 'ok') return;
-    const { id, ttl: ttlSeconds } = granted.response;
-    const renewals = [{ sentMs, receivedMs: scheduler.nowMs, ttlSeconds }];
-    const losses: { sentMs: number; receivedMs: number }[] = [];
-    const lease: Writable = { id, client: this.number, ttlSeconds, renewals, losses, revokedMs: undefined };
+    const { lease } = granted;
+    const { id, ttlSeconds, losses } = lease;
     network.trace.add(rpc.name, `lease ${id.toString(16)} ttl ${ttlSeconds}`);
     const key = utf8ToBytes(`${leasePrefix}${this.number}`);
     const put = PutRequest.create({ key, value: utf8ToBytes(id.toString(16)), lease: id });
@@ -64,7 +57,7 @@ export class LeaseClient {
     while (!isOver() && scheduler.nowMs < untilMs && losses.length === 0) {
       // Some renewals are sent close to the expiry of the lease.
       await scheduler.delay(ttlSeconds * 1000 * (chance(random, 0.15) ? between(random, 0.9, 1.2) : 1 / 3));
-      await this.renew(lease, pick(random, nodes), renewals, losses);
+      await this.renew(lease, pick(random, nodes));
     }
     if (this.verifiesRevocations || chance(random, 0.5)) {
       lease.revokedMs = scheduler.nowMs;
@@ -74,19 +67,14 @@ export class LeaseClient {
       // After a successful revocation no member may renew the lease.
       if (revoked.kind === 'ok') {
         const checkedNodes = this.verifiesRevocations ? nodes : [pick(random, nodes)];
-        await Promise.all(checkedNodes.map((node) => this.renew(lease, node, renewals, losses)));
+        await Promise.all(checkedNodes.map((node) => this.renew(lease, node)));
       }
     }
     record(lease);
   }
 
   /** Sends one renewal, over its own stream. */
-  private async renew(
-    { id }: LeaseRecord,
-    node: SimulatedNode,
-    renewals: { sentMs: number; receivedMs: number; ttlSeconds: number }[],
-    losses: { sentMs: number; receivedMs: number }[],
-  ): Promise<void> {
+  private async renew({ id, renewals, losses }: LeaseRecord, node: SimulatedNode): Promise<void> {
     const { rpc, network } = this.deps;
     const { scheduler } = network;
     const token = await rpc.tokenAt(node);

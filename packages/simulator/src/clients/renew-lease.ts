@@ -1,7 +1,20 @@
 import { etcdserverpb, services } from '@quorate/api';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { LeaseRecord } from '../history/history.ts';
 import { ClientStream } from './client-stream.ts';
 import type { RpcClient } from './rpc-client.ts';
+
+/** Grants a lease, and returns its record or the outcome of the failed call. */
+export async function grantLease(rpc: RpcClient, node: SimulatedNode, client: number, ttl: number, timeoutMs: number) {
+  const { scheduler } = rpc.network;
+  const sentMs = scheduler.nowMs;
+  const outcome = await rpc.call(node, services.Lease.methods.LeaseGrant, { id: 0n, ttl }, { timeoutMs });
+  if (outcome.kind !== 'ok') return outcome;
+  const { id, ttl: ttlSeconds } = outcome.response;
+  const renewals = [{ sentMs, receivedMs: scheduler.nowMs, ttlSeconds }];
+  const lease: LeaseRecord = { id, client, ttlSeconds, renewals, losses: [], revokedMs: undefined };
+  return { kind: outcome.kind, lease };
+}
 
 /** Sends one renewal over its own stream. Resolves with the TTL, or with undefined if there is no response. */
 export function renewLease(

@@ -133,13 +133,13 @@ export class RpcClient {
         }
         stopListening = node.onDown(() => respond(() => fail(GrpcStatus.unavailable, 'connection reset')));
         node.at(scheduler.nowMs, () => {
-          const { processNumber } = node;
-          callMember(node, this.peer, method.path, bytes, settings, token).then(
-            (response) => respond(() => end({ kind: 'ok', response: method.response.decode(response), processNumber })),
-            (error: unknown) => {
-              const { code, details } = asStatus(error);
-              respond(() => fail(code, details));
-            },
+          const { processNumber, grpc } = node;
+          // When the process of the node ends first, there is no response.
+          const answer = (action: () => void) => node.isCurrentProcess(processNumber) && respond(action);
+          const metadata = token === undefined ? [] : ([['token', token]] as const);
+          grpc?.local.unary(method.path, bytes, { timeoutMs: settings.timeoutMs, metadata, peer: this.peer }).then(
+            (response) => answer(() => end({ kind: 'ok', response: method.response.decode(response), processNumber })),
+            (error: unknown) => answer(() => fail(...statusOf(error))),
           );
         });
       });
@@ -147,36 +147,11 @@ export class RpcClient {
   }
 }
 
-/** Runs the request on the node. When the process of the node ends first, there is no response. */
-function callMember(
-  node: SimulatedNode,
-  peer: Peer,
-  path: string,
-  bytes: Uint8Array,
-  settings: CallSettings,
-  token: string | undefined,
-): Promise<Uint8Array> {
-  const { processNumber } = node;
-  const { grpc } = node;
-  return new Promise((resolve, reject) => {
-    if (grpc === undefined) return;
-    const metadata = token === undefined ? [] : ([['token', token]] as const);
-    grpc.local.unary(path, bytes, { timeoutMs: settings.timeoutMs, metadata, peer }).then(
-      (response) => {
-        if (node.isCurrentProcess(processNumber)) resolve(response);
-      },
-      (error: unknown) => {
-        if (node.isCurrentProcess(processNumber)) reject(error);
-      },
-    );
-  });
-}
-
 function isTokenError(code: number, text: string): boolean {
   return code === GrpcStatus.unauthenticated || text === errors.ErrGRPCAuthOldRevision.message;
 }
 
-function asStatus(error: unknown): { readonly code: number; readonly details: string } {
-  if (error instanceof GrpcStatusError) return error;
-  return { code: GrpcStatus.unknown, details: String(error) };
+/** Returns the gRPC status of a failed call. */
+export function statusOf(error: unknown): [code: number, message: string] {
+  return error instanceof GrpcStatusError ? [error.code, error.details] : [GrpcStatus.unknown, String(error)];
 }

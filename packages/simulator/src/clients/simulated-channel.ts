@@ -2,15 +2,11 @@ import type { Method } from '@quorate/api';
 import type { Timer } from '@quorate/base';
 import type { Channel } from '@quorate/client';
 import type { Network } from '@quorate/simulated-io';
-import {
-  type ClientStream as ClientEnd,
-  type ConnectionObserver,
-  GrpcStatus,
-  GrpcStatusError,
-} from '@quorate/transport';
+import { type ClientStream as ClientEnd, type ConnectionObserver, GrpcStatus } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { ClientProcess } from './client-process.ts';
 import { ClientStream } from './client-stream.ts';
+import { statusOf } from './rpc-client.ts';
 
 /** The time until both ends detect a broken connection. */
 const brokenAfterMs = 200;
@@ -138,11 +134,7 @@ export class SimulatedChannel implements Channel {
         };
         grpc?.local.unary(path, request, { metadata, ...(timer && { timeoutMs }) }).then(
           (response) => answer(GrpcStatus.ok, '', response),
-          (error: unknown) => {
-            const { code, details } =
-              error instanceof GrpcStatusError ? error : new GrpcStatusError(GrpcStatus.unknown, String(error));
-            answer(code, details, null);
-          },
+          (error: unknown) => answer(...statusOf(error), null),
         );
       });
     });

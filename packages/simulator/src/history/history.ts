@@ -64,11 +64,11 @@ export interface LeaseRecord {
   /** The granted time to live. */
   readonly ttlSeconds: number;
   /** The grant and all successful renewals. */
-  readonly renewals: readonly { readonly sentMs: number; readonly receivedMs: number; readonly ttlSeconds: number }[];
+  readonly renewals: { readonly sentMs: number; readonly receivedMs: number; readonly ttlSeconds: number }[];
   /** The renewals whose response said that the lease does not exist. */
-  readonly losses: readonly { readonly sentMs: number; readonly receivedMs: number }[];
+  readonly losses: { readonly sentMs: number; readonly receivedMs: number }[];
   /** The time at which the client revoked the lease; undefined if it never did. */
-  readonly revokedMs: number | undefined;
+  revokedMs: number | undefined;
 }
 
 /** A write that a lock or an election guards. */

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import type { TimedEntry } from '../history/history.ts';
-import { checkLeaseSoak, type SoakLease } from './check-lease-soak.ts';
+import type { LeaseRecord, TimedEntry } from '../history/history.ts';
+import { checkLeaseSoak } from './check-lease-soak.ts';
 
 const { InternalRaftRequest, LeaseRevokeRequest } = etcdserverpb;
 
-const lease: SoakLease = {
+const lease: LeaseRecord = {
   id: 7n,
   client: -1,
   ttlSeconds: 1_000,

@@ -1,12 +1,6 @@
 import { driftMax, revocationsOf } from '../checkers/leases.ts';
 import type { LeaseRecord, TimedEntry, Violation } from '../history/history.ts';
 
-/** A lease of a lease soak. Its client never revokes it. */
-export interface SoakLease extends LeaseRecord {
-  readonly renewals: { readonly sentMs: number; readonly receivedMs: number; readonly ttlSeconds: number }[];
-  readonly losses: { readonly sentMs: number; readonly receivedMs: number }[];
-}
-
 /** The interval between the checkpoints of a leader. */
 const checkpointMs = 300_000;
 /**
@@ -20,7 +14,7 @@ const slackMs = 30_000;
  * know of: the time since the last checkpoint, or the whole TTL without checkpoints.
  */
 export function checkLeaseSoak(
-  leases: readonly SoakLease[],
+  leases: readonly LeaseRecord[],
   log: readonly TimedEntry[],
   hasCheckpoints: boolean,
 ): Violation[] {

@@ -1,12 +1,12 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { renewLease } from '../clients/renew-lease.ts';
+import { grantLease, renewLease } from '../clients/renew-lease.ts';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { AlarmClient } from '../faults/alarm-client.ts';
 import { withFlags } from '../faults/fault-script.ts';
+import type { LeaseRecord } from '../history/history.ts';
 import type { LeaderChange, LeaseSoakPlan } from '../scenario.ts';
-import type { SoakLease } from './check-lease-soak.ts';
 
 const timeoutMs = 5_000;
 const retryMs = 500;
@@ -30,7 +30,8 @@ const { LeaseGrantRequest } = etcdserverpb;
 
 /** Runs after all other work: leases that live longer than leaders, in a cluster where nothing else happens. */
 export class LeaseSoak {
-  readonly leases: SoakLease[] = [];
+  /** The client never revokes these leases. */
+  readonly leases: LeaseRecord[] = [];
   private readonly cluster: SimulatedCluster;
   private readonly plan: LeaseSoakPlan;
   private readonly rpc: RpcClient;
@@ -92,19 +93,11 @@ export class LeaseSoak {
     const { cluster, rpc } = this;
     const { scheduler } = cluster;
     for (;;) {
-      const sentMs = scheduler.nowMs;
-      const granted = await rpc.call(
-        this.node(),
-        Lease.methods.LeaseGrant,
-        LeaseGrantRequest.create({ ttl: ttlSeconds }),
-        { timeoutMs },
-      );
+      const granted = await grantLease(rpc, this.node(), -1, ttlSeconds, timeoutMs);
       if (granted.kind === 'ok') {
-        const { id } = granted.response;
-        const renewals = [{ sentMs, receivedMs: scheduler.nowMs, ttlSeconds }];
-        const lease = { id, client: -1, ttlSeconds, renewals, losses: [], revokedMs: undefined };
+        const { lease } = granted;
         this.leases.push(lease);
-        cluster.trace.add('lease-soak', `lease ${id.toString(16)} ttl ${ttlSeconds}`);
+        cluster.trace.add('lease-soak', `lease ${lease.id.toString(16)} ttl ${ttlSeconds}`);
         for (const atMs of renewedMs) scheduler.after(atMs, () => void this.renew(lease));
         return;
       }
@@ -113,11 +106,12 @@ export class LeaseSoak {
   }
 
   /** Repeats the renewal until a member responds. */
-  private async renew(lease: SoakLease): Promise<void> {
+  private async renew(lease: LeaseRecord): Promise<void> {
     const { cluster } = this;
     for (;;) {
       const sentMs = cluster.scheduler.nowMs;
-      const ttlSeconds = await this.renewAt(this.node(), lease.id);
+      const node = this.node();
+      const ttlSeconds = await renewLease(this.rpc, node, lease.id, timeoutMs, await this.rpc.tokenAt(node));
       cluster.trace.add('lease-soak', `renew ${lease.id.toString(16)}: ${ttlSeconds}`);
       const receivedMs = cluster.scheduler.nowMs;
       if (ttlSeconds === 0) lease.losses.push({ sentMs, receivedMs });
@@ -125,10 +119,6 @@ export class LeaseSoak {
       if (ttlSeconds !== undefined) return;
       await cluster.scheduler.delay(retryMs);
     }
-  }
-
-  private async renewAt(node: SimulatedNode, id: bigint): Promise<number | undefined> {
-    return renewLease(this.rpc, node, id, timeoutMs, await this.rpc.tokenAt(node));
   }
 
   /** Changes the leader, or restarts it. */

@@ -1,7 +1,8 @@
 import { etcdserverpb } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { nameOf } from '../checkers/operations.ts';
-import type { AppliedEntry, KeyValueRequest, Operation, Violation } from '../history/history.ts';
+import type { AppliedEntry, Operation, Violation } from '../history/history.ts';
+import { putsOf } from '../model/state.ts';
 import type { BurstLimit } from '../scenario.ts';
 import { type Burst, type BurstPut, pageBytes } from './burst-client.ts';
 
@@ -52,16 +53,8 @@ function* checkCauses(operations: readonly Operation[]): Iterable<string> {
     const limit = limitOf(operation.outcome);
     if (limit === undefined) continue;
     if (limit.startsWith('warn')) yield `${nameOf(operation)} was rejected by ${limit}, which only warns`;
-    if (!hasPut(operation.request)) yield `${nameOf(operation)} was rejected by ${limit}, but has no put`;
+    if (putsOf(operation.request).length === 0) yield `${nameOf(operation)} was rejected by ${limit}, but has no put`;
   }
-}
-
-function hasPut({ method, message }: KeyValueRequest): boolean {
-  if (method !== 'txn') return method === 'put';
-  return [...message.success, ...message.failure].some(
-    ({ requestPut, requestTxn }) =>
-      requestPut !== undefined || (requestTxn !== undefined && hasPut({ method, message: requestTxn })),
-  );
 }
 
 function* checkRejections({ client, puts, deletion }: Burst, ids: ReadonlyMap<string, bigint>): Iterable<string> {

@@ -173,12 +173,11 @@ export class AuthModel {
   /** Revoking a lease, or putting another key with it, requires write permission for all keys of the lease. */
   private refuseLease(id: bigint, caller: Caller, { keys }: ModelState): ErrorSymbol | undefined {
     if (id === 0n || this.isAdmin(caller)) return undefined;
-    let error: ErrorSymbol | undefined;
-    keys.scan('', undefined, ({ key, lease }) => {
-      if (lease === id) error = this.refuseAccess({ key, rangeEnd: key.subarray(0, 0) }, 'write', caller);
-      return error === undefined;
-    });
-    return error;
+    return keys
+      .values()
+      .filter(({ lease }) => lease === id)
+      .map(({ key }) => this.refuseAccess({ key, rangeEnd: key.subarray(0, 0) }, 'write', caller))
+      .find((error) => error !== undefined);
   }
 
   private refuseAccess(

@@ -1,6 +1,6 @@
 import { type ErrorSymbol, etcdserverpb, mvccpb } from '@quorate/api';
 import { emptyBytes, latin1FromBytes } from '@quorate/base';
-import { type Keys, type ModelState, scanInterval } from './state.ts';
+import { type Keys, type ModelState, pairsIn } from './state.ts';
 
 /** Collects the changes to a state that become one revision. */
 export class Draft {
@@ -43,11 +43,7 @@ export class Draft {
   }
 
   deleteRange(request: etcdserverpb.DeleteRangeRequest): etcdserverpb.DeleteRangeResponse {
-    const deleted: mvccpb.KeyValue[] = [];
-    scanInterval(this.keys, request.key, request.rangeEnd, (keyValue) => {
-      deleted.push(keyValue);
-      return true;
-    });
+    const deleted = pairsIn(this.keys, request);
     this.delete(deleted);
     return etcdserverpb.DeleteRangeResponse.create({
       header: headerOf(this.revision),

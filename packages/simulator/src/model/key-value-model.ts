@@ -11,6 +11,7 @@ import {
   type ModelRequest,
   type ModelState,
   type Past,
+  putsOf,
 } from './state.ts';
 import { planTransaction, refusePlan, runPlan } from './transaction.ts';
 
@@ -61,27 +62,10 @@ export function applyRequest(state: ModelState, request: ModelRequest, past: Pas
 function alarmErrorOf({ alarms }: ModelState, request: ModelRequest): ErrorSymbol | undefined {
   if (alarms.size === 0 || request.method === 'range' || request.method === 'alarm') return undefined;
   if (request.method === 'txn' && isReadOnly(request.message)) return undefined;
-  if (hasAlarm(alarms, AlarmType.CORRUPT)) return 'ErrGRPCCorrupt';
-  const needsSpace =
-    request.method === 'put' ||
-    request.method === 'lease-grant' ||
-    (request.method === 'txn' && hasPut(request.message));
-  return needsSpace && hasAlarm(alarms, AlarmType.NOSPACE) ? 'ErrGRPCNoSpace' : undefined;
-}
-
-function hasAlarm(alarms: ModelState['alarms'], type: etcdserverpb.AlarmType): boolean {
-  let found = false;
-  alarms.scan(`${type}:`, `${type};`, () => {
-    found = true;
-    return false;
-  });
-  return found;
-}
-
-function hasPut({ success, failure }: etcdserverpb.TxnRequest): boolean {
-  return [...success, ...failure].some(
-    ({ requestPut, requestTxn }) => requestPut !== undefined || (requestTxn !== undefined && hasPut(requestTxn)),
-  );
+  const hasAlarm = (type: etcdserverpb.AlarmType) => alarms.values(`${type}:`, `${type};`).length > 0;
+  if (hasAlarm(AlarmType.CORRUPT)) return 'ErrGRPCCorrupt';
+  const needsSpace = request.method === 'lease-grant' || putsOf(request).length > 0;
+  return needsSpace && hasAlarm(AlarmType.NOSPACE) ? 'ErrGRPCNoSpace' : undefined;
 }
 
 /**
@@ -119,13 +103,9 @@ function grantLease(state: ModelState, { id, ttl }: etcdserverpb.LeaseGrantReque
 /** Deletes all keys of the lease in one revision. */
 function revokeLease(state: ModelState, id: bigint): Applied {
   if (!state.leases.has(String(id))) return rejected(state, 'ErrGRPCLeaseNotFound');
-  const deleted: mvccpb.KeyValue[] = [];
-  state.keys.scan('', undefined, (keyValue) => {
-    if (keyValue.lease === id) deleted.push(keyValue);
-    return true;
-  });
+
   const draft = new Draft({ ...state, leases: state.leases.delete(String(id)) });
-  draft.delete(deleted);
+  draft.delete(state.keys.values().filter(({ lease }) => lease === id));
   return changed(draft);
 }
 

@@ -1,16 +1,12 @@
 import { etcdserverpb, type mvccpb } from '@quorate/api';
 import { compareBytes, emptyBytes } from '@quorate/base';
-import { type Keys, scanInterval } from './state.ts';
+import { type Keys, pairsIn } from './state.ts';
 
 const { SortOrder, SortTarget } = etcdserverpb;
 
 /** Returns the response of a range on one state of the keys, without its header. */
 export function readRange(keys: Keys, request: etcdserverpb.RangeRequest): etcdserverpb.RangeResponse {
-  const all: mvccpb.KeyValue[] = [];
-  scanInterval(keys, request.key, request.rangeEnd, (keyValue) => {
-    all.push(keyValue);
-    return true;
-  });
+  const all = pairsIn(keys, request);
   const count = all.length;
   if (request.countOnly) return etcdserverpb.RangeResponse.create({ count, kvs: [] });
   const { limit } = request;

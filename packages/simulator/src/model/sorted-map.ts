@@ -61,6 +61,13 @@ export class SortedMap<V> {
     scanNode(this.root, from, end, visit);
   }
 
+  /** Returns the values of the keys that `scan` visits. */
+  values(from = '', end?: string): V[] {
+    const values: V[] = [];
+    this.scan(from, end, (value) => values.push(value) > 0);
+    return values;
+  }
+
   equals(other: SortedMap<V>, equalValues: (a: V, b: V) => boolean): boolean {
     return equalNodes(this.root, other.root, equalValues);
   }

@@ -53,20 +53,13 @@ function hashKeyValue({ createRevision, modRevision, version }: mvccpb.KeyValue)
 }
 
 /**
- * Visits the key-value pairs of an interval of the API in key order until the visitor returns false. Without a range
- * end the interval contains only the key; the range end `\0` means all keys from the key on.
+ * Returns the key-value pairs of an interval of the API in key order. Without a range end the interval contains only
+ * the key; the range end `\0` means all keys from the key on.
  */
-export function scanInterval(
-  keys: Keys,
-  key: Uint8Array,
-  rangeEnd: Uint8Array,
-  visit: (keyValue: mvccpb.KeyValue, key: string) => boolean,
-): void {
+export function pairsIn(keys: Keys, { key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): mvccpb.KeyValue[] {
   const from = latin1FromBytes(key);
-  if (rangeEnd.length === 0) {
-    const found = keys.get(from);
-    if (found !== undefined) visit(found, from);
-  } else keys.scan(from, isOpenEnd(rangeEnd) ? undefined : latin1FromBytes(rangeEnd), visit);
+  if (rangeEnd.length === 0) return keys.values(from, `${from}\0`);
+  return keys.values(from, isOpenEnd(rangeEnd) ? undefined : latin1FromBytes(rangeEnd));
 }
 
 export function isInInterval(text: string, from: string, rangeEnd: Uint8Array): boolean {
@@ -76,4 +69,14 @@ export function isInInterval(text: string, from: string, rangeEnd: Uint8Array): 
 
 function isOpenEnd(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
+}
+
+/** Returns all puts that a request may execute, in either branch. */
+export function putsOf(request: ModelRequest): etcdserverpb.PutRequest[] {
+  if (request.method === 'put') return [request.message];
+  if (request.method !== 'txn') return [];
+  return [...request.message.success, ...request.message.failure].flatMap(
+    ({ requestPut, requestTxn }) =>
+      requestPut ?? (requestTxn === undefined ? [] : putsOf({ method: 'txn', message: requestTxn })),
+  );
 }

@@ -2,7 +2,7 @@ import { type ErrorSymbol, etcdserverpb, type mvccpb } from '@quorate/api';
 import { compareBytes, emptyBytes } from '@quorate/base';
 import { type Draft, headerOf, refusePut } from './draft.ts';
 import { readRange } from './range.ts';
-import { type ModelState, type Past, scanInterval } from './state.ts';
+import { type ModelState, type Past, pairsIn } from './state.ts';
 
 const { CompareResult, CompareTarget } = etcdserverpb;
 
@@ -12,33 +12,26 @@ interface Plan {
   readonly steps: readonly Step[];
 }
 
-type Step =
-  | { readonly kind: 'range'; readonly request: etcdserverpb.RangeRequest }
-  | { readonly kind: 'put'; readonly request: etcdserverpb.PutRequest }
-  | { readonly kind: 'delete'; readonly request: etcdserverpb.DeleteRangeRequest }
-  | { readonly kind: 'txn'; readonly plan: Plan };
+/** An operation, with the plan of its nested transaction. */
+type Step = etcdserverpb.RequestOp & { readonly nested: Plan | undefined };
 
 /** Evaluates all compares on the chosen path, on the state before the transaction. */
 export function planTransaction(state: ModelState, request: etcdserverpb.TxnRequest): Plan {
   const succeeded = request.compare.every((compare) => holds(state, compare));
-  const steps: Step[] = [];
-  for (const operation of succeeded ? request.success : request.failure) {
-    const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
-    if (requestRange !== undefined) steps.push({ kind: 'range', request: requestRange });
-    else if (requestPut !== undefined) steps.push({ kind: 'put', request: requestPut });
-    else if (requestDeleteRange !== undefined) steps.push({ kind: 'delete', request: requestDeleteRange });
-    else if (requestTxn !== undefined) steps.push({ kind: 'txn', plan: planTransaction(state, requestTxn) });
-  }
+  const steps = (succeeded ? request.success : request.failure).map((operation) => ({
+    ...operation,
+    nested: operation.requestTxn && planTransaction(state, operation.requestTxn),
+  }));
   return { succeeded, steps };
 }
 
 /** Returns the error of an operation on the chosen path that is impossible in the state before the transaction. */
 export function refusePlan(state: ModelState, plan: Plan): ErrorSymbol | undefined {
-  for (const step of plan.steps) {
-    let error: ErrorSymbol | undefined;
-    if (step.kind === 'range') error = refuseRangeInTransaction(state, step.request.revision);
-    else if (step.kind === 'put') error = refusePut(state, step.request);
-    else if (step.kind === 'txn') error = refusePlan(state, step.plan);
+  for (const { requestRange, requestPut, nested } of plan.steps) {
+    const error =
+      (requestRange && refuseRangeInTransaction(state, requestRange.revision)) ??
+      (requestPut && refusePut(state, requestPut)) ??
+      (nested && refusePlan(state, nested));
     if (error !== undefined) return error;
   }
   return undefined;
@@ -57,22 +50,17 @@ export function runPlan(draft: Draft, plan: Plan, past: Past): etcdserverpb.TxnR
   return etcdserverpb.TxnResponse.create({ header: headerOf(0), succeeded: plan.succeeded, responses });
 }
 
-function runStep(draft: Draft, step: Step, past: Past): etcdserverpb.ResponseOp {
-  const { ResponseOp } = etcdserverpb;
-  switch (step.kind) {
-    case 'range': {
-      const { request } = step;
-      const keys = request.revision > 0 ? past(request.revision) : draft.keys;
-      const range = readRange(keys ?? draft.keys, request);
-      return ResponseOp.create({ responseRange: { ...range, header: headerOf(draft.revision) } });
-    }
-    case 'put':
-      return ResponseOp.create({ responsePut: draft.put(step.request) });
-    case 'delete':
-      return ResponseOp.create({ responseDeleteRange: draft.deleteRange(step.request) });
-    case 'txn':
-      return ResponseOp.create({ responseTxn: runPlan(draft, step.plan, past) });
-  }
+function runStep(draft: Draft, { requestRange, requestPut, requestDeleteRange, nested }: Step, past: Past) {
+  const read = (request: etcdserverpb.RangeRequest) => {
+    const keys = request.revision > 0 ? past(request.revision) : draft.keys;
+    return { ...readRange(keys ?? draft.keys, request), header: headerOf(draft.revision) };
+  };
+  return etcdserverpb.ResponseOp.create({
+    responseRange: requestRange && read(requestRange),
+    responsePut: requestPut && draft.put(requestPut),
+    responseDeleteRange: requestDeleteRange && draft.deleteRange(requestDeleteRange),
+    responseTxn: nested && runPlan(draft, nested, past),
+  });
 }
 
 /**
@@ -80,14 +68,8 @@ function runStep(draft: Draft, step: Step, past: Past): etcdserverpb.ResponseOp 
  * compare of values fails.
  */
 function holds({ keys }: ModelState, compare: etcdserverpb.Compare): boolean {
-  let isEmpty = true;
-  let all = true;
-  scanInterval(keys, compare.key, compare.rangeEnd, (keyValue) => {
-    isEmpty = false;
-    all = holdsFor(keyValue, compare);
-    return all;
-  });
-  return isEmpty ? holdsFor(undefined, compare) : all;
+  const pairs = pairsIn(keys, compare);
+  return pairs.length === 0 ? holdsFor(undefined, compare) : pairs.every((pair) => holdsFor(pair, compare));
 }
 
 function holdsFor(keyValue: mvccpb.KeyValue | undefined, compare: etcdserverpb.Compare): boolean {

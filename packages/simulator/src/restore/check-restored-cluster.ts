@@ -1,11 +1,11 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import type { Bootstrap } from '@quorate/state-machine';
+import { areEqual } from '../checkers/difference.ts';
 import { ClientStream } from '../clients/client-stream.ts';
 import type { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { areEqual } from './check-snapshot.ts';
 import { type DatabaseContent, liveKeys } from './database-content.ts';
 
 /** The context of the checks of a restored cluster. */

@@ -1,5 +1,6 @@
 import { mvccpb } from '@quorate/api';
 import { equalBytes, latin1FromBytes } from '@quorate/base';
+import { areEqual } from '../checkers/difference.ts';
 import { type Replay, replayLog } from '../checkers/replay.ts';
 import type { AppliedEntry, Violation } from '../history/history.ts';
 import { type DatabaseContent, liveKeys } from './database-content.ts';
@@ -82,15 +83,4 @@ function differentKeys(content: DatabaseContent, replay: Replay): string[] {
   }
   if (live.size < keys.size) found.push(`${live.size} keys of ${keys.size}`);
   return found;
-}
-
-export function areEqual(one: mvccpb.KeyValue, other: mvccpb.KeyValue): boolean {
-  return (
-    equalBytes(one.key, other.key) &&
-    equalBytes(one.value, other.value) &&
-    one.createRevision === other.createRevision &&
-    one.modRevision === other.modRevision &&
-    one.version === other.version &&
-    one.lease === other.lease
-  );
 }

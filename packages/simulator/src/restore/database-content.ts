@@ -65,15 +65,11 @@ function contentOf(backend: BackendReader): Omit<DatabaseContent, 'index' | 'pro
     return true;
   });
   const leases = new Map<bigint, number>();
-  for (const value of valuesOf(backend, BucketId.lease)) {
+  for (const { value } of entriesOf(backend, BucketId.lease)) {
     const { id, ttl, remainingTtl } = leasepb.Lease.decode(value);
     leases.set(id, remainingTtl > 0 ? remainingTtl : ttl);
   }
-  const users: string[] = [];
-  backend.range(BucketId.authUsers, firstKey, undefined, Number.MAX_SAFE_INTEGER, (key) => {
-    users.push(latin1FromBytes(key));
-    return true;
-  });
+
   const scheduled = readRevisionMark(backend, MetaKey.scheduledCompactRevision);
   const finishedCompactRevision = readRevisionMark(backend, MetaKey.finishedCompactRevision);
   const compactRevision = Math.max(scheduled, finishedCompactRevision);
@@ -83,19 +79,22 @@ function contentOf(backend: BackendReader): Omit<DatabaseContent, 'index' | 'pro
     finishedCompactRevision,
     records,
     leases,
-    users,
+    users: entriesOf(backend, BucketId.authUsers).map(({ key }) => latin1FromBytes(key)),
     isAuthEnabled: backend.get(BucketId.auth, latin1ToBytes('authEnabled'))?.[0] === 1,
-    alarms: valuesOf(backend, BucketId.alarm).length,
+    alarms: entriesOf(backend, BucketId.alarm).length,
   };
 }
 
-function valuesOf(backend: BackendReader, bucket: PlainBucketId): Uint8Array[] {
-  const values: Uint8Array[] = [];
-  backend.range(bucket, firstKey, undefined, Number.MAX_SAFE_INTEGER, (_key, value) => {
-    values.push(copyBytes(value));
-    return true;
-  });
-  return values;
+function entriesOf(backend: BackendReader, bucket: PlainBucketId) {
+  const entries: { key: Uint8Array; value: Uint8Array }[] = [];
+  backend.range(
+    bucket,
+    firstKey,
+    undefined,
+    Number.MAX_SAFE_INTEGER,
+    (key, value) => entries.push({ key: copyBytes(key), value: copyBytes(value) }) > 0,
+  );
+  return entries;
 }
 
 /** Returns the revision of a compaction mark, -1 when it is missing. */

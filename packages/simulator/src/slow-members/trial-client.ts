@@ -1,6 +1,6 @@
 import { etcdserverpb, type Init, type Method, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { renewLease } from '../clients/renew-lease.ts';
+import { grantLease, renewLease } from '../clients/renew-lease.ts';
 import { type CallOutcome, describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -11,14 +11,9 @@ const timeoutMs = 3_000;
 const memberTimeoutMs = 8_000;
 const put = etcdserverpb.PutRequest.create({ key: utf8ToBytes('trial'), value: utf8ToBytes('value') });
 
-interface TrialLease extends LeaseRecord {
-  readonly renewals: LeaseRecord['renewals'][number][];
-  revokedMs: number | undefined;
-}
-
 /** Makes the calls of a trial, and records its leases for the checker `leases`. */
 export class TrialClient {
-  readonly leases: TrialLease[] = [];
+  readonly leases: LeaseRecord[] = [];
   private readonly cluster: SimulatedCluster;
   private readonly rpc: RpcClient;
 
@@ -55,18 +50,14 @@ export class TrialClient {
     this.cluster.trace.add('trial', `move-leader from ${from.name} to ${to.name}: ${describeOutcome(outcome)}`);
   }
 
-  async grant(node: SimulatedNode, ttlSeconds: number): Promise<TrialLease> {
-    const { scheduler } = this.cluster;
-    const sentMs = scheduler.nowMs;
-    const outcome = await this.rpc.call(node, Lease.methods.LeaseGrant, { id: 0n, ttl: ttlSeconds }, { timeoutMs });
+  async grant(node: SimulatedNode, ttlSeconds: number): Promise<LeaseRecord> {
+    const outcome = await grantLease(this.rpc, node, 0, ttlSeconds, timeoutMs);
     if (outcome.kind !== 'ok') throw new Error(`a healthy cluster grants no lease: ${describeOutcome(outcome)}`);
-    const renewals = [{ sentMs, receivedMs: scheduler.nowMs, ttlSeconds }];
-    const lease = { id: outcome.response.id, client: 0, ttlSeconds, renewals, losses: [], revokedMs: undefined };
-    this.leases.push(lease);
-    return lease;
+    this.leases.push(outcome.lease);
+    return outcome.lease;
   }
 
-  async renew(node: SimulatedNode, { id, renewals }: TrialLease, waitMs = timeoutMs): Promise<boolean> {
+  async renew(node: SimulatedNode, { id, renewals }: LeaseRecord, waitMs = timeoutMs): Promise<boolean> {
     const { scheduler, trace } = this.cluster;
     const sentMs = scheduler.nowMs;
     const ttlSeconds = await renewLease(this.rpc, node, id, waitMs);
@@ -75,7 +66,7 @@ export class TrialClient {
     return Boolean(ttlSeconds);
   }
 
-  async revoke(node: SimulatedNode, lease: TrialLease): Promise<void> {
+  async revoke(node: SimulatedNode, lease: LeaseRecord): Promise<void> {
     lease.revokedMs = this.cluster.scheduler.nowMs;
     await this.rpc.call(node, Lease.methods.LeaseRevoke, { id: lease.id }, { timeoutMs });
   }
