@@ -74,26 +74,13 @@ export class Gateway {
   /** Calls without an endpoint go to this one. By default `quorate dashboard` chooses any endpoint that responds. */
   preferredEndpoint: number | undefined;
   private readonly deps: GatewayDeps;
-  private token = '';
-  private user = '';
+  /** The token of the session; empty without a login. */
+  token = '';
+  /** The user of the token; empty if it is unknown. */
+  user = '';
 
   constructor(deps: GatewayDeps) {
     this.deps = deps;
-  }
-
-  /** The token of the session; empty without a login. */
-  get currentToken(): string {
-    return this.token;
-  }
-
-  /** The user of the token; empty if it is unknown. */
-  get currentUser(): string {
-    return this.user;
-  }
-
-  setToken(token: string, user = ''): void {
-    this.user = user;
-    this.token = token;
   }
 
   /** Waits for a new login, unless another call has got a new token since `usedToken` was sent. */

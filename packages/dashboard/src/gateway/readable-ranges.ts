@@ -39,7 +39,7 @@ export function rangesWithin(ranges: readonly KeyRange[], bounds: KeyRange): rea
  * own roles.
  */
 export async function readableRanges(gateway: Gateway, signal?: AbortSignal): Promise<readonly KeyRange[] | undefined> {
-  const name = gateway.currentUser;
+  const name = gateway.user;
   const user = name === '' ? undefined : await ifPermitted(gateway.call('auth/user/get', { name }, { signal }));
   if (user === undefined || user.roles?.includes(rootRole)) return undefined;
   const roles = await Promise.all(

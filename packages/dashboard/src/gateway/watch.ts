@@ -44,7 +44,7 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
   const position = { next: options.startRevision ?? 0 };
   let failures = 0;
   while (!signal.aborted) {
-    const token = gateway.currentToken;
+    const token = gateway.token;
     try {
       const isCompacted = await watchOnce(gateway, key, options, position, () => {
         failures = 0;

@@ -1,30 +1,21 @@
-import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { fromText, prefixRange } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
 import { Checkbox, SelectField, TextField } from '../shell/fields.tsx';
 import type { AccessState } from './access-state.ts';
 import type { Role, User } from './permissions.ts';
 
-interface DialogProps {
-  readonly onClose: () => void;
-  readonly onDone: () => void;
-}
-
-export function AddUserDialog({ onClose, onDone }: DialogProps) {
+export function AddUserDialog(props: DialogCallbacks) {
   const { gateway } = useDashboard();
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
   return (
     <ActionDialog
+      {...props}
       title="Add a user"
       action="Add"
-      onClose={onClose}
-      onAction={async () => {
-        await gateway.call('auth/user/add', { name, password });
-        onDone();
-      }}
+      onAction={() => gateway.call('auth/user/add', { name, password })}
     >
       <TextField label="User" value={name} onInput={setName} autocomplete="off" required />
       <TextField
@@ -39,19 +30,11 @@ export function AddUserDialog({ onClose, onDone }: DialogProps) {
   );
 }
 
-export function AddRoleDialog({ onClose, onDone }: DialogProps) {
+export function AddRoleDialog(props: DialogCallbacks) {
   const { gateway } = useDashboard();
   const [name, setName] = useState('');
   return (
-    <ActionDialog
-      title="Add a role"
-      action="Add"
-      onClose={onClose}
-      onAction={async () => {
-        await gateway.call('auth/role/add', { name });
-        onDone();
-      }}
-    >
+    <ActionDialog {...props} title="Add a role" action="Add" onAction={() => gateway.call('auth/role/add', { name })}>
       <TextField label="Role" value={name} onInput={setName} autocomplete="off" required />
     </ActionDialog>
   );
@@ -61,9 +44,8 @@ export function AddRoleDialog({ onClose, onDone }: DialogProps) {
 export function UserRolesDialog({
   user,
   roles,
-  onClose,
-  onDone,
-}: DialogProps & { readonly user: User } & Pick<AccessState, 'roles'>) {
+  ...props
+}: DialogCallbacks & { readonly user: User } & Pick<AccessState, 'roles'>) {
   const { gateway } = useDashboard();
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set(user.roles));
   const toggle = (role: string, isOn: boolean) => {
@@ -74,16 +56,15 @@ export function UserRolesDialog({
   };
   return (
     <ActionDialog
+      {...props}
       title={`Roles of ${user.name}`}
       action="Save"
-      onClose={onClose}
       onAction={async () => {
         for (const { name: role } of roles) {
           const had = user.roles.includes(role);
           if (chosen.has(role) && !had) await gateway.call('auth/user/grant', { user: user.name, role });
           if (!chosen.has(role) && had) await gateway.call('auth/user/revoke', { name: user.name, role });
         }
-        onDone();
       }}
     >
       {roles.length === 0 && <p>The cluster has no roles yet.</p>}
@@ -97,20 +78,19 @@ export function UserRolesDialog({
 const permissionTypes = { READ: 'Read', WRITE: 'Write', READWRITE: 'Read and write' };
 
 /** Adds a permission to a role. */
-export function GrantDialog({ role, onClose, onDone }: DialogProps & { readonly role: Role }) {
+export function GrantDialog({ role, ...props }: DialogCallbacks & { readonly role: Role }) {
   const { gateway } = useDashboard();
   const [key, setKey] = useState('');
   const [isPrefix, setPrefix] = useState(true);
   const [permType, setType] = useState('READ');
   return (
     <ActionDialog
+      {...props}
       title={`Add a permission to ${role.name}`}
       action="Add"
-      onClose={onClose}
       onAction={async () => {
         const range = isPrefix ? prefixRange(fromText(key)) : { key: btoa(fromText(key)) };
         await gateway.call('auth/role/grant', { name: role.name, perm: { permType, ...range } });
-        onDone();
       }}
     >
       <TextField
@@ -122,32 +102,6 @@ export function GrantDialog({ role, onClose, onDone }: DialogProps & { readonly 
       />
       <Checkbox label="All keys with this prefix" checked={isPrefix} onChange={setPrefix} />
       <SelectField label="Permission" value={permType} onChange={setType} options={permissionTypes} />
-    </ActionDialog>
-  );
-}
-
-interface DeleteNamedProps extends DialogProps {
-  readonly title: string;
-  readonly name: string;
-  readonly children: ComponentChildren;
-  readonly run: () => Promise<unknown>;
-}
-
-/** Deletes a user, a role or one of its permissions after the name was typed. */
-export function DeleteNamedDialog({ title, name, children, run, onClose, onDone }: DeleteNamedProps) {
-  return (
-    <ActionDialog
-      title={title}
-      action="Delete"
-      dangerous
-      confirmation={name}
-      onClose={onClose}
-      onAction={async () => {
-        await run();
-        onDone();
-      }}
-    >
-      {children}
     </ActionDialog>
   );
 }

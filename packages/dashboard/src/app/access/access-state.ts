@@ -29,8 +29,8 @@ async function readEnabled(gateway: Gateway, signal: AbortSignal): Promise<boole
 export async function readAccess(gateway: Gateway, signal: AbortSignal): Promise<AccessState> {
   const isEnabled = await ifPermitted(readEnabled(gateway, signal));
   const listing = gateway.call('auth/user/list', {}, { signal });
-  const isRestricted = (await ifPermitted(listing)) === undefined && gateway.currentUser !== '';
-  const userNames = isRestricted ? [gateway.currentUser] : ((await listing).users ?? []);
+  const isRestricted = (await ifPermitted(listing)) === undefined && gateway.user !== '';
+  const userNames = isRestricted ? [gateway.user] : ((await listing).users ?? []);
   const users: User[] = [];
   for (const name of userNames) {
     const { roles = [] } = await gateway.call('auth/user/get', { name }, { signal });

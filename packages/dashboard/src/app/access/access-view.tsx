@@ -1,11 +1,13 @@
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { rootRole } from '../../gateway/readable-ranges.ts';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
+import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { Line } from '../shell/text.tsx';
 import { AccessCheck } from './access-check.tsx';
-import { AddRoleDialog, AddUserDialog, DeleteNamedDialog, GrantDialog, UserRolesDialog } from './access-dialogs.tsx';
+import { AddRoleDialog, AddUserDialog, GrantDialog, UserRolesDialog } from './access-dialogs.tsx';
 import { type AccessState, readAccess } from './access-state.ts';
 import type { Grant, Role, User } from './permissions.ts';
 import { RangeName } from './range-name.tsx';
@@ -117,15 +119,19 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
   );
 }
 
-interface AccessDialogProps {
+interface AccessDialogProps extends DialogCallbacks {
   readonly dialog: OpenDialog;
   readonly state: AccessState;
-  readonly onClose: () => void;
-  readonly onDone: () => void;
 }
 
 function AccessDialog({ dialog, state, ...props }: AccessDialogProps) {
   const { gateway } = useDashboard();
+  // The user must type the name of the user or role before a deletion.
+  const deletion = (title: string, name: string, text: ComponentChildren, run: () => Promise<unknown>) => (
+    <ActionDialog {...props} title={title} action="Delete" dangerous confirmation={name} onAction={run}>
+      <p>{text}</p>
+    </ActionDialog>
+  );
   switch (dialog.kind) {
     case 'addUser':
       return <AddUserDialog {...props} />;
@@ -138,32 +144,22 @@ function AccessDialog({ dialog, state, ...props }: AccessDialogProps) {
     case 'revoke': {
       const { role, grant } = dialog;
       const request = { role: role.name, key: btoa(grant.key), range_end: btoa(grant.end) };
-      const run = () => gateway.call('auth/role/revoke', request);
-      return (
-        <DeleteNamedDialog {...props} title="Delete a permission" name={role.name} run={run}>
-          <p>
-            {verbOf(grant)} <RangeName range={grant} />: all users of this role lose that at once.
-          </p>
-        </DeleteNamedDialog>
+      const text = (
+        <>
+          {verbOf(grant)} <RangeName range={grant} />: all users of this role lose that at once.
+        </>
       );
+      return deletion('Delete a permission', role.name, text, () => gateway.call('auth/role/revoke', request));
     }
     case 'deleteUser': {
       const { name } = dialog.user;
-      const run = () => gateway.call('auth/user/delete', { name });
-      return (
-        <DeleteNamedDialog {...props} title="Delete the user" name={name} run={run}>
-          <p>Programs that use this user lose their access at once.</p>
-        </DeleteNamedDialog>
-      );
+      const text = 'Programs that use this user lose their access at once.';
+      return deletion('Delete the user', name, text, () => gateway.call('auth/user/delete', { name }));
     }
     case 'deleteRole': {
       const { name } = dialog.role;
-      const run = () => gateway.call('auth/role/delete', { role: name });
-      return (
-        <DeleteNamedDialog {...props} title="Delete the role" name={name} run={run}>
-          <p>All users lose the permissions of this role at once.</p>
-        </DeleteNamedDialog>
-      );
+      const text = 'All users lose the permissions of this role at once.';
+      return deletion('Delete the role', name, text, () => gateway.call('auth/role/delete', { role: name }));
     }
     default:
       return dialog satisfies never;

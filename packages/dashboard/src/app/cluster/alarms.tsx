@@ -14,7 +14,7 @@ const solutions: Readonly<Record<string, string>> = {
 
 /** Lists the alarms, each with a button that clears it. */
 export function Alarms({ view }: { readonly view: ClusterView }) {
-  const { gateway, monitor, notices } = useDashboard();
+  const { gateway, monitor } = useDashboard();
   const [chosen, setChosen] = useState<Alarm>();
   // The member with the newest log comes first, and knows which alarms have ended.
   const alarms = view.responders.map(({ now }) => statusOf(now)).find(Boolean)?.alarms ?? [];
@@ -42,9 +42,9 @@ export function Alarms({ view }: { readonly view: ClusterView }) {
           onAction={async () => {
             const [memberID, alarm] = [String(chosen.memberId), chosen.name];
             await gateway.call('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm });
-            notices.show('The alarm is cleared');
-            monitor.refresh();
           }}
+          notice="The alarm is cleared"
+          onDone={monitor.refresh}
         >
           <p>The cluster works as usual again. If the cause remains, the alarm comes back.</p>
         </ActionDialog>

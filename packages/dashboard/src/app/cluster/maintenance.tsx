@@ -1,31 +1,23 @@
 import { useState } from 'preact/hooks';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
+import { ActionDialog, type DialogCallbacks, useCloseSignal } from '../shell/dialog.tsx';
 import { Checkbox, TextField } from '../shell/fields.tsx';
 import { formatBytes } from '../shell/format.ts';
 import { saveFile } from '../shell/save-file.ts';
 import { downloadSnapshot } from './snapshot.ts';
 
-interface DialogProps {
-  readonly onClose: () => void;
-  readonly onDone: () => void;
-}
-
-function AddMemberDialog({ onClose, onDone }: DialogProps) {
-  const { gateway, notices } = useDashboard();
+function AddMemberDialog(props: DialogCallbacks) {
+  const { gateway } = useDashboard();
   const [urls, setUrls] = useState('');
   const [isLearner, setLearner] = useState(true);
   return (
     <ActionDialog
       title="Add a member"
       action="Add"
-      onClose={onClose}
-      onAction={async () => {
-        await gateway.call('cluster/member/add', { peerURLs: urls.trim().split(/[\s,]+/), isLearner });
-        notices.show('The member is added. Start it now.');
-        onDone();
-      }}
+      onAction={() => gateway.call('cluster/member/add', { peerURLs: urls.trim().split(/[\s,]+/), isLearner })}
+      notice="The member is added. Start it now."
+      {...props}
     >
       <p>
         This tells the cluster about a new member. Start the member afterwards, with{' '}
@@ -48,8 +40,8 @@ function AddMemberDialog({ onClose, onDone }: DialogProps) {
   );
 }
 
-function CompactDialog({ revision, onClose, onDone }: DialogProps & { readonly revision: number }) {
-  const { gateway, notices } = useDashboard();
+function CompactDialog({ revision, ...props }: DialogCallbacks & { readonly revision: number }) {
+  const { gateway } = useDashboard();
   const [typed, setTyped] = useState(String(revision));
   return (
     <ActionDialog
@@ -57,12 +49,9 @@ function CompactDialog({ revision, onClose, onDone }: DialogProps & { readonly r
       action="Compact"
       dangerous
       confirmation="compact"
-      onClose={onClose}
-      onAction={async () => {
-        await gateway.call('kv/compaction', { revision: Number(typed), physical: true });
-        notices.show(`The history before revision ${typed} is removed`);
-        onDone();
-      }}
+      onAction={() => gateway.call('kv/compaction', { revision: Number(typed), physical: true })}
+      notice={`The history before revision ${typed} is removed`}
+      {...props}
     >
       <p>
         This removes the old versions of all keys before the revision. Nobody can read them again. The current keys
@@ -73,7 +62,7 @@ function CompactDialog({ revision, onClose, onDone }: DialogProps & { readonly r
   );
 }
 
-function SnapshotDialog({ onClose }: DialogProps) {
+function SnapshotDialog({ onClose }: DialogCallbacks) {
   const { gateway } = useDashboard();
   const [progress, setProgress] = useState<{ readonly received: number; readonly total: number }>();
   const signal = useCloseSignal();

@@ -68,7 +68,7 @@ function useActions({ member, examination, isFollower }: MemberActionsProps): re
 }
 
 export function MemberActions(props: MemberActionsProps) {
-  const { monitor, notices } = useDashboard();
+  const { monitor } = useDashboard();
   const [open, setOpen] = useState<string>();
   const actions = useActions(props);
   const action = actions.find(({ label }) => label === open);
@@ -88,11 +88,9 @@ export function MemberActions(props: MemberActionsProps) {
           dangerous={action.isDangerous}
           confirmation={action.isDangerous ? name : undefined}
           onClose={() => setOpen(undefined)}
-          onAction={async () => {
-            await action.run();
-            notices.show(action.done);
-            monitor.refresh();
-          }}
+          onAction={action.run}
+          notice={action.done}
+          onDone={monitor.refresh}
         >
           <p>{action.explanation}</p>
         </ActionDialog>

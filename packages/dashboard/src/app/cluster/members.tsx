@@ -2,6 +2,7 @@ import type { MemberLoad } from '@quorate/api';
 import { type Reading, statusOf, type ViewedMember } from '@quorate/doctor';
 import { DashboardLink } from '../monitor/dashboard-link.tsx';
 import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
+import { Facts } from '../shell/facts.tsx';
 import { formatBytes, formatCount, formatMilliseconds, formatNumber, formatRate } from '../shell/format.ts';
 import { Line } from '../shell/text.tsx';
 import { MemberActions, nameOf } from './member-actions.tsx';
@@ -44,7 +45,7 @@ function loadFacts({ total, latency }: MemberLoad): Readonly<Record<string, stri
   };
 }
 
-function Facts({ member, examination, now }: MemberProps & { readonly now: Reading }) {
+function MemberFacts({ member, examination, now }: MemberProps & { readonly now: Reading }) {
   const { view } = examination;
   const reported = loadOf(examination)?.members ?? [];
   const loads = new Map(reported.flatMap((one) => (one.state === 'reporting' ? [[one.id, one.load]] : [])));
@@ -60,15 +61,9 @@ function Facts({ member, examination, now }: MemberProps & { readonly now: Readi
     ...(load?.isCounting && loadFacts(load)),
   };
   return (
-    <dl class="facts">
-      {Object.entries(facts).map(([label, text]) => (
-        <div key={label}>
-          <dt>{label}</dt>
-          <dd>{text}</dd>
-        </div>
-      ))}
+    <Facts facts={facts}>
       <DatabaseSize name={nameOf(member)} now={now} />
-    </dl>
+    </Facts>
   );
 }
 
@@ -118,7 +113,7 @@ function MemberCard(props: MemberProps) {
         <span class="quiet mono">{member.clientUrls.join(', ')}</span>
         {now?.version && <span class="quiet">version {now.version}</span>}
       </div>
-      {now === undefined ? <MissingStatus member={member} /> : <Facts {...props} now={now} />}
+      {now === undefined ? <MissingStatus member={member} /> : <MemberFacts {...props} now={now} />}
       <MemberActions {...props} isFollower={role === 'Follower'} />
     </li>
   );

@@ -6,6 +6,7 @@ import { ActionDialog } from '../shell/dialog.tsx';
 import { formatCount, formatId, formatNumber, formatSeconds } from '../shell/format.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
+import { type Column, Table } from '../shell/table.tsx';
 import { KeyName, Line } from '../shell/text.tsx';
 import { type Contest, type LeaseState, type LeasesState, leasesReadMax, readLeases } from './lease-state.ts';
 
@@ -16,39 +17,22 @@ const timeText = (seconds: number | undefined): string => (seconds === undefined
 
 function Contests({ contests }: { readonly contests: readonly Contest[] }) {
   if (contests.length === 0) return <p class="message quiet">Nobody holds a lock or takes part in an election.</p>;
-  return (
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">Name</th>
-          <th scope="col">Held by lease</th>
-          <th scope="col">Value</th>
-          <th scope="col">Since revision</th>
-          <th scope="col">Waiting</th>
-        </tr>
-      </thead>
-      <tbody>
-        {contests.map(({ name, holder, waiting, isTruncated }) => (
-          <tr key={name}>
-            <th scope="row">
-              <a href={formatRoute('keys', { prefix: `${name}/`, key: holder.key })}>
-                <KeyName value={name} />
-              </a>
-            </th>
-            <td class="mono" data-label="Held by lease">
-              {formatId(holder.lease)}
-            </td>
-            <td data-label="Value">{holder.value === '' ? '–' : <Line text={preview(holder.value, 100)} />}</td>
-            <td data-label="Since revision">{formatNumber(holder.createRevision)}</td>
-            <td data-label="Waiting">
-              {isTruncated && 'at least '}
-              {waiting.length}
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
-  );
+  const columns: Column<Contest>[] = [
+    {
+      title: 'Name',
+      kind: 'header',
+      cell: ({ name, holder }) => (
+        <a href={formatRoute('keys', { prefix: `${name}/`, key: holder.key })}>
+          <KeyName value={name} />
+        </a>
+      ),
+    },
+    { title: 'Held by lease', class: 'mono', cell: ({ holder }) => formatId(holder.lease) },
+    { title: 'Value', cell: ({ holder }) => (holder.value === '' ? '–' : <Line text={preview(holder.value, 100)} />) },
+    { title: 'Since revision', cell: ({ holder }) => formatNumber(holder.createRevision) },
+    { title: 'Waiting', cell: ({ waiting, isTruncated }) => `${isTruncated ? 'at least ' : ''}${waiting.length}` },
+  ];
+  return <Table columns={columns} rows={contests} keyOf={({ name }) => name} />;
 }
 
 function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onRevoke: (lease: LeaseState) => void }) {
@@ -62,57 +46,39 @@ function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onR
             : 'The cluster has no leases.'}
       </p>
     );
-  return (
-    <table>
-      <thead>
-        <tr>
-          <th scope="col">Lease</th>
-          <th scope="col">Expires in</th>
-          <th scope="col">Granted</th>
-          <th scope="col">Keys</th>
-          <th scope="col">
-            <span class="hidden">Actions</span>
-          </th>
-        </tr>
-      </thead>
-      <tbody>
-        {state.leases.map((lease) => (
-          <tr key={lease.id}>
-            <th scope="row" class="mono">
-              {formatId(lease.id)}
-            </th>
-            <td data-label="Expires in">{timeText(lease.remainingSeconds)}</td>
-            <td data-label="Granted">{timeText(lease.grantedSeconds)}</td>
-            <td data-label="Keys">
-              <ul>
-                {lease.keys.slice(0, keysShown).map((key) => (
-                  <li key={key}>
-                    <a href={formatRoute('keys', { key })}>
-                      <KeyName value={key} />
-                    </a>
-                  </li>
-                ))}
-                {lease.keys.length === 0 && <li class="quiet">none</li>}
-                {lease.keys.length > keysShown && (
-                  <li class="quiet">and {formatCount(lease.keys.length - keysShown, 'other key')}</li>
-                )}
-              </ul>
-            </td>
-            <td>
-              <ActionButton aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
-                Revoke…
-              </ActionButton>
-            </td>
-          </tr>
-        ))}
-      </tbody>
-    </table>
+  const keyList = (lease: LeaseState) => (
+    <ul>
+      {lease.keys.slice(0, keysShown).map((key) => (
+        <li key={key}>
+          <a href={formatRoute('keys', { key })}>
+            <KeyName value={key} />
+          </a>
+        </li>
+      ))}
+      {lease.keys.length === 0 && <li class="quiet">none</li>}
+      {lease.keys.length > keysShown && (
+        <li class="quiet">and {formatCount(lease.keys.length - keysShown, 'other key')}</li>
+      )}
+    </ul>
   );
+  const revokeButton = (lease: LeaseState) => (
+    <ActionButton aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
+      Revoke…
+    </ActionButton>
+  );
+  const columns: Column<LeaseState>[] = [
+    { title: 'Lease', kind: 'header', class: 'mono', cell: ({ id }) => formatId(id) },
+    { title: 'Expires in', cell: (lease) => timeText(lease.remainingSeconds) },
+    { title: 'Granted', cell: (lease) => timeText(lease.grantedSeconds) },
+    { title: 'Keys', cell: keyList },
+    { title: 'Actions', kind: 'actions', cell: revokeButton },
+  ];
+  return <Table columns={columns} rows={state.leases} keyOf={({ id }) => id} />;
 }
 
 /** Shows the locks and elections with their holders, and all leases. */
 export function LeasesView() {
-  const { gateway, notices } = useDashboard();
+  const { gateway } = useDashboard();
   const loading = useLoad((signal) => readLeases(gateway, signal), [], refreshMs);
   const [revoked, setRevoked] = useState<LeaseState>();
   return (
@@ -152,11 +118,9 @@ export function LeasesView() {
           dangerous
           confirmation={formatId(revoked.id)}
           onClose={() => setRevoked(undefined)}
-          onAction={async () => {
-            await gateway.call('lease/revoke', { ID: revoked.id });
-            notices.show('The lease is revoked');
-            loading.reload();
-          }}
+          onAction={() => gateway.call('lease/revoke', { ID: revoked.id })}
+          notice="The lease is revoked"
+          onDone={loading.reload}
         >
           <p>
             This ends the lease at once and deletes its {formatCount(revoked.keys.length, 'key')}. A lock or an election

@@ -1,9 +1,21 @@
-import type { LoadMember } from '@quorate/api';
+import type { LoadMember, SlowRequest } from '@quorate/api';
 import { formatBytes, formatMilliseconds } from '../shell/format.ts';
+import { type Column, Table } from '../shell/table.tsx';
 import { Line } from '../shell/text.tsx';
 
 const shownMax = 10;
-const titles = ['Took', 'Ended at', 'Client', 'Method', 'Prefix', 'Request / response', 'Member'] as const;
+const columns: readonly Column<SlowRequest & { readonly member: string }>[] = [
+  { title: 'Took', cell: ({ tookMs }) => formatMilliseconds(tookMs) },
+  { title: 'Ended at', cell: ({ timeMs }) => new Date(timeMs).toLocaleTimeString('en-GB') },
+  { title: 'Client', cell: ({ client }) => <Line text={client} /> },
+  { title: 'Method', cell: ({ method, status }) => (status === 'OK' ? method : `${method} (${status})`) },
+  { title: 'Prefix', cell: ({ prefix }) => <Line text={prefix || '–'} /> },
+  {
+    title: 'Request / response',
+    cell: (one) => `${formatBytes(one.requestBytes)} / ${formatBytes(one.responseBytes)}`,
+  },
+  { title: 'Member', cell: ({ member }) => <Line text={member} /> },
+];
 
 /** Lists the slowest requests that the members have received in the last ten minutes. */
 export function SlowRequests({ members }: { readonly members: readonly LoadMember[] }) {
@@ -14,41 +26,5 @@ export function SlowRequests({ members }: { readonly members: readonly LoadMembe
     .sort((a, b) => b.tookMs - a.tookMs)
     .slice(0, shownMax);
   if (requests.length === 0) return <p class="message quiet">None in the last ten minutes.</p>;
-  return (
-    <table>
-      <thead>
-        <tr>
-          {titles.map((title) => (
-            <th key={title} scope="col">
-              {title}
-            </th>
-          ))}
-        </tr>
-      </thead>
-      <tbody>
-        {requests.map(
-          ({ tookMs, timeMs, client, method, status, prefix, requestBytes, responseBytes, member }, index) => {
-            const cells = {
-              Took: formatMilliseconds(tookMs),
-              'Ended at': new Date(timeMs).toLocaleTimeString('en-GB'),
-              Client: <Line text={client} />,
-              Method: status === 'OK' ? method : `${method} (${status})`,
-              Prefix: <Line text={prefix || '–'} />,
-              'Request / response': `${formatBytes(requestBytes)} / ${formatBytes(responseBytes)}`,
-              Member: <Line text={member} />,
-            };
-            return (
-              <tr key={index}>
-                {titles.map((title) => (
-                  <td key={title} data-label={title}>
-                    {cells[title]}
-                  </td>
-                ))}
-              </tr>
-            );
-          },
-        )}
-      </tbody>
-    </table>
-  );
+  return <Table columns={columns} rows={requests} keyOf={(_, index) => index} />;
 }

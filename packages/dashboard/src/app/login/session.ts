@@ -43,7 +43,8 @@ export class Session {
 
   /** Uses a token that the user has got elsewhere, for example a JWT. */
   useToken(gateway: Gateway, token: string, name: string = userOfToken(token)): void {
-    gateway.setToken(token, name);
+    gateway.token = token;
+    gateway.user = name;
     this.user.value = name || 'token';
     this.finish(({ resolve }) => resolve());
   }
@@ -53,7 +54,8 @@ export class Session {
   }
 
   signOut(gateway: Gateway): void {
-    gateway.setToken('');
+    gateway.token = '';
+    gateway.user = '';
     this.user.value = '';
     this.signOuts.value++;
   }

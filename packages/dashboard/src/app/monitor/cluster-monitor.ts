@@ -78,7 +78,7 @@ export class ClusterMonitor {
   private async examine(signal: AbortSignal): Promise<void> {
     const { gateway } = this;
     const previous = this.examination.peek();
-    const caller = { gateway, token: gateway.currentToken, signal };
+    const caller = { gateway, token: gateway.token, signal };
     const isWell =
       gateway.service.peek() === 'full' &&
       previous !== undefined &&

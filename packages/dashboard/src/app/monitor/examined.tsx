@@ -7,7 +7,7 @@ import type { Examination } from './examine-cluster.ts';
 function SignIn() {
   const { gateway, monitor } = useDashboard();
   // A refusal leaves this message on the page.
-  const signIn = () => gateway.renewLogin(gateway.currentToken).then(monitor.refresh, () => {});
+  const signIn = () => gateway.renewLogin(gateway.token).then(monitor.refresh, () => {});
   useEffect(() => void signIn(), []);
   return (
     <div class="message warning">

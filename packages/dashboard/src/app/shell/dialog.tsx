@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { isAbort } from '../../gateway/errors.ts';
 import { useObstacle } from './action-button.tsx';
+import { useDashboard } from './context.ts';
 import { TextField } from './fields.tsx';
 import { ErrorMessage } from './load.tsx';
 import { visibleParts } from './visible-text.ts';
@@ -14,6 +15,12 @@ export function useCloseSignal(): AbortSignal {
   const [controller] = useState(() => new AbortController());
   useEffect(() => () => controller.abort(), [controller]);
   return controller.signal;
+}
+
+/** The view that opens a dialog passes these callbacks. */
+export interface DialogCallbacks {
+  readonly onClose: () => void;
+  readonly onDone: () => void;
 }
 
 interface DialogProps {
@@ -63,6 +70,10 @@ interface ActionDialogProps extends DialogProps {
    * shows.
    */
   readonly onAction: () => Promise<unknown>;
+  /** The page shows this notice when the action has succeeded. */
+  readonly notice?: string;
+  /** Runs when the action has succeeded. */
+  readonly onDone?: () => void;
 }
 
 const canBeTyped = (text: string): boolean => visibleParts(text, true).every(({ meaning }) => meaning === undefined);
@@ -75,12 +86,15 @@ export function ActionDialog(props: ActionDialogProps) {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>();
   const obstacle = useObstacle(props.isLocal);
+  const { notices } = useDashboard();
   const submit = async (event: Event) => {
     event.preventDefault();
     setBusy(true);
     setError(undefined);
     try {
       if ((await onAction()) !== stayOpen) {
+        if (props.notice !== undefined) notices.show(props.notice);
+        props.onDone?.();
         onClose();
         return;
       }

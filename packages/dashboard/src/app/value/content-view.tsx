@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { type ByteString, toText } from '../../gateway/bytes.ts';
+import { Facts } from '../shell/facts.tsx';
 import { formatBytes } from '../shell/format.ts';
 import { Line, ScrollArea, TextBlock } from '../shell/text.tsx';
 import { contentNames, contentOf, hexLines } from './content.ts';
@@ -58,21 +59,9 @@ function YamlView({ text }: { readonly text: string }) {
 function KubernetesFacts({ object }: { readonly object: KubernetesObject | undefined }) {
   if (object === undefined) return null;
   const { apiVersion, kind, namespace, name } = object;
-  const rows = Object.entries({ Kind: kind, Name: name, Namespace: namespace, 'API version': apiVersion });
-  return (
-    <dl class="facts">
-      {rows
-        .filter(([, text]) => text !== '')
-        .map(([label, text]) => (
-          <div key={label}>
-            <dt>{label}</dt>
-            <dd>
-              <Line text={text} />
-            </dd>
-          </div>
-        ))}
-    </dl>
-  );
+  const line = (text: string) => text !== '' && <Line text={text} />;
+  const facts = { Kind: line(kind), Name: line(name), Namespace: line(namespace), 'API version': line(apiVersion) };
+  return <Facts facts={facts} />;
 }
 
 const representations = ['auto', 'text', 'bytes'] as const;

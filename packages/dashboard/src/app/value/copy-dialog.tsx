@@ -2,16 +2,14 @@ import { useState } from 'preact/hooks';
 import { displayName, fromEditedName } from '../../gateway/bytes.ts';
 import { copyKey, type KeyValue } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
 import { KeyName } from '../shell/text.tsx';
 import { LeaseInfo } from './lease-info.tsx';
 
-interface CopyDialogProps {
+interface CopyDialogProps extends DialogCallbacks {
   readonly action: 'Copy' | 'Rename';
   readonly source: KeyValue;
-  readonly onClose: () => void;
-  readonly onDone: () => void;
 }
 
 const problems = {

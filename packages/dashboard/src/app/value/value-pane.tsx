@@ -4,7 +4,8 @@ import { deleteKey, type KeyValue } from '../../gateway/keys.ts';
 import { HistoryView } from '../history/history-view.tsx';
 import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import { ActionDialog, type DialogCallbacks } from '../shell/dialog.tsx';
+import { Facts } from '../shell/facts.tsx';
 import { formatNumber } from '../shell/format.ts';
 import { Loaded } from '../shell/load.tsx';
 import { KeyName } from '../shell/text.tsx';
@@ -24,55 +25,26 @@ interface ValuePaneProps {
   readonly onChanged: () => void;
 }
 
-function Facts({ keyValue: { modRevision, createRevision, version, lease } }: { readonly keyValue: KeyValue }) {
-  return (
-    <dl class="facts">
-      <div>
-        <dt>Changed in revision</dt>
-        <dd>{formatNumber(modRevision)}</dd>
-      </div>
-      <div>
-        <dt>Created in revision</dt>
-        <dd>{formatNumber(createRevision)}</dd>
-      </div>
-      <div>
-        <dt>Version</dt>
-        <dd>{formatNumber(version)}</dd>
-      </div>
-      {lease !== '0' && (
-        <div>
-          <dt>Lease</dt>
-          <dd>
-            <LeaseInfo id={lease} />
-          </dd>
-        </div>
-      )}
-    </dl>
-  );
-}
+const factsOf = ({ modRevision, createRevision, version, lease }: KeyValue) => ({
+  'Changed in revision': formatNumber(modRevision),
+  'Created in revision': formatNumber(createRevision),
+  Version: formatNumber(version),
+  Lease: lease !== '0' && <LeaseInfo id={lease} />,
+});
 
-function DeleteDialog({
-  keyValue: { key, modRevision },
-  onClose,
-  onDeleted,
-}: {
-  readonly keyValue: KeyValue;
-  readonly onClose: () => void;
-  readonly onDeleted: () => void;
-}) {
-  const { gateway, notices } = useDashboard();
+function DeleteDialog({ source: { key, modRevision }, ...props }: DialogCallbacks & { readonly source: KeyValue }) {
+  const { gateway } = useDashboard();
   return (
     <ActionDialog
       title="Delete the key"
       action="Delete"
       dangerous
-      onClose={onClose}
       onAction={async () => {
         if (!(await deleteKey(gateway, key, modRevision)))
           throw new Error('Somebody else has changed this key meanwhile. It was not deleted; look at it again.');
-        notices.show('The key is deleted');
-        onDeleted();
       }}
+      notice="The key is deleted"
+      {...props}
     >
       <p>
         This deletes <KeyName value={key} /> for all clients. Its history remains until the next compaction.
@@ -96,7 +68,7 @@ function CurrentValue({
   const close = () => setDialog(undefined);
   return (
     <>
-      {keyValue && <Facts keyValue={keyValue} />}
+      {keyValue && <Facts facts={factsOf(keyValue)} />}
       {edited !== undefined ? (
         <Editor
           base={edited}
@@ -126,7 +98,7 @@ function CurrentValue({
         </ContentView>
       )}
       {dialog?.action === 'Delete' ? (
-        <DeleteDialog keyValue={dialog.source} onClose={close} onDeleted={onChanged} />
+        <DeleteDialog source={dialog.source} onClose={close} onDone={onChanged} />
       ) : (
         dialog && <CopyDialog action={dialog.action} source={dialog.source} onClose={close} onDone={onChanged} />
       )}

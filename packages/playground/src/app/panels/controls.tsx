@@ -108,19 +108,3 @@ export function Switch({ isOn, onChange, children }: SwitchProps) {
     </label>
   );
 }
-
-/** Shows names with their values, and omits those without one. */
-export function Facts({ facts }: { readonly facts: Readonly<Record<string, string | number | false | undefined>> }) {
-  return (
-    <dl class="facts">
-      {Object.entries(facts).map(([name, value]) =>
-        value === undefined || value === false ? undefined : (
-          <div key={name}>
-            <dt>{name}</dt>
-            <dd>{value}</dd>
-          </div>
-        ),
-      )}
-    </dl>
-  );
-}

@@ -1,11 +1,12 @@
 import { useComputed } from '@preact/signals';
 import { hexFromBytes } from '@quorate/base';
+import { Facts } from '@quorate/dashboard/parts';
 import { type Entry, type Message, MessageType, messageTypeName } from '@quorate/raft';
 import { delayMs } from '../../cluster/flights.ts';
 import { entryViewOf } from '../../cluster/register.ts';
 import { nameOf } from '../../model/words.ts';
 import { usePlayer } from '../context.ts';
-import { ActionButton, Card, Facts } from './controls.tsx';
+import { ActionButton, Card } from './controls.tsx';
 
 const entriesShownMax = 6;
 

@@ -1,10 +1,11 @@
 import { useComputed } from '@preact/signals';
+import { Facts } from '@quorate/dashboard/parts';
 import type { NodeAction } from '../../model/actions.ts';
 import { leaderOf, nodeOf } from '../../model/queries.ts';
 import type { DiskView, HardStateView, NodeView } from '../../model/views.ts';
 import { entriesOf, membersOf, nameOf } from '../../model/words.ts';
 import { useMarked, usePlayer } from '../context.ts';
-import { ActionButton, Card, Facts } from './controls.tsx';
+import { ActionButton, Card } from './controls.tsx';
 
 /** Returns the selected node, or the first one in a frame that lacks it. */
 export function useSelectedNode(which: 'node' | 'readyNode' = 'node'): NodeView {

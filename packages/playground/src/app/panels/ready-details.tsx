@@ -1,10 +1,11 @@
+import { Facts } from '@quorate/dashboard/parts';
 import { isLocalMessage, type Ready } from '@quorate/raft';
 import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
 import type { ReadyTask, ReadyView } from '../../model/views.ts';
 import { counted, entriesOf, messagesOf, nameOf } from '../../model/words.ts';
 import { useMarked } from '../context.ts';
-import { Card, Facts } from './controls.tsx';
+import { Card } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';
 import { describeHardState, useSelectedNode } from './node-details.tsx';
 
