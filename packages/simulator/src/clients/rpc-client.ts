@@ -134,13 +134,16 @@ export class RpcClient {
         stopListening = node.onDown(() => respond(() => fail(GrpcStatus.unavailable, 'connection reset')));
         node.at(scheduler.nowMs, () => {
           const { processNumber, grpc } = node;
-          // When the process of the node ends first, there is no response.
-          const answer = (action: () => void) => node.isCurrentProcess(processNumber) && respond(action);
+
           const metadata = token === undefined ? [] : ([['token', token]] as const);
-          grpc?.local.unary(method.path, bytes, { timeoutMs: settings.timeoutMs, metadata, peer: this.peer }).then(
-            (response) => answer(() => end({ kind: 'ok', response: method.response.decode(response), processNumber })),
-            (error: unknown) => answer(() => fail(...statusOf(error))),
-          );
+          grpc?.local
+            .unary(method.path, bytes, { timeoutMs: settings.timeoutMs, metadata, peer: this.peer })
+            .then(
+              (response) => () => end({ kind: 'ok', response: method.response.decode(response), processNumber }),
+              (error: unknown) => () => fail(...statusOf(error)),
+            )
+            // When the process of the node ends first, there is no response.
+            .then((action) => node.isCurrentProcess(processNumber) && respond(action));
         });
       });
     });
