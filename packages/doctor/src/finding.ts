@@ -1,3 +1,5 @@
+import { groupBy } from '@quorate/base';
+
 /** The severities, worst first. A note does not change the exit code. */
 export const severities = ['critical', 'warning', 'note'] as const;
 export type Severity = (typeof severities)[number];
@@ -116,11 +118,5 @@ export function firstOf(items: readonly string[], total = items.length): string[
 
 /** Groups items by a key. The largest group is the first. */
 export function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {
-  const groups = new Map<unknown, [Item, ...Item[]]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item));
-    if (group === undefined) groups.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return [...groups.values()].sort((a, b) => b.length - a.length);
+  return ([...groupBy(items, keyOf).values()] as [Item, ...Item[]][]).sort((a, b) => b.length - a.length);
 }

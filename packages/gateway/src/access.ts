@@ -4,29 +4,20 @@ const allowedMethods = 'POST, GET, OPTIONS, PUT, DELETE';
 const allowedHeaders = 'accept, content-type, authorization';
 
 /** Tells whether a list allows every name, because it is empty or has `*`. */
-function allowsAll(names: ReadonlySet<string>): boolean {
-  return names.size === 0 || names.has('*');
-}
+const allowsAll = (names: readonly string[]): boolean => names.length === 0 || names.includes('*');
 
-/** Returns the CORS headers, which let scripts of other origins read a response. */
-export class Cors {
-  private readonly origins: ReadonlySet<string>;
-
-  /** @param origins the origins as browsers send them; `*` or an empty list allows all */
-  constructor(origins: readonly string[]) {
-    this.origins = new Set(origins);
-  }
-
-  headersFor(request: HttpRequest): HeaderList {
-    const requestOrigin = request.headers.get('origin') ?? '';
-    if (!allowsAll(this.origins) && !this.origins.has(requestOrigin)) return [];
-    const origin = allowsAll(this.origins) ? '*' : requestOrigin;
-    return [
-      ['Access-Control-Allow-Headers', allowedHeaders],
-      ['Access-Control-Allow-Methods', allowedMethods],
-      ['Access-Control-Allow-Origin', origin],
-    ];
-  }
+/**
+ * Returns the CORS headers, which let scripts of other origins read a response.
+ * @param origins the origins as browsers send them; `*` or an empty list allows all
+ */
+export function corsHeaders(request: HttpRequest, origins: readonly string[]): HeaderList {
+  const requestOrigin = request.headers.get('origin') ?? '';
+  if (!allowsAll(origins) && !origins.includes(requestOrigin)) return [];
+  return [
+    ['Access-Control-Allow-Headers', allowedHeaders],
+    ['Access-Control-Allow-Methods', allowedMethods],
+    ['Access-Control-Allow-Origin', allowsAll(origins) ? '*' : requestOrigin],
+  ];
 }
 
 /** Removes the port from `example.com:2379` and `[::1]:2379`, and the brackets too. */
@@ -36,24 +27,15 @@ export function hostWithoutPort(host: string): string {
 }
 
 /**
- * Rejects requests with an unknown host name. By DNS rebinding a web page can make a browser send requests for the host
- * name of that page to this server (CVE-2018-5702). Over TLS this is not possible, because the certificate proves the
- * name of the server.
+ * Returns the host name of a request if it is not allowed. By DNS rebinding a web page can make a browser send requests
+ * for the host name of that page to this server (CVE-2018-5702). Over TLS this is not possible, because the certificate
+ * proves the name of the server.
+ * @param hosts names without a port; `*` or an empty list allows all
  */
-export class HostCheck {
-  private readonly hosts: ReadonlySet<string>;
-
-  /** @param hosts names without a port; `*` or an empty list allows all */
-  constructor(hosts: readonly string[]) {
-    this.hosts = new Set(hosts);
-  }
-
-  /** Returns the host name if it is not allowed, and undefined if it is. */
-  rejectedHost(request: HttpRequest): string | undefined {
-    if (request.secure || allowsAll(this.hosts)) return undefined;
-    const host = hostWithoutPort(request.headers.get('host') ?? '');
-    return this.hosts.has(host) ? undefined : host;
-  }
+export function rejectedHost(request: HttpRequest, hosts: readonly string[]): string | undefined {
+  if (request.secure || allowsAll(hosts)) return undefined;
+  const host = hostWithoutPort(request.headers.get('host') ?? '');
+  return hosts.includes(host) ? undefined : host;
 }
 
 export function rejectedHostText(host: string): string {

@@ -1,6 +1,6 @@
 import { etcdVersion } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import { Cors, HostCheck, rejectedHostText } from './access.ts';
+import { corsHeaders, rejectedHost, rejectedHostText } from './access.ts';
 import { cleanPath } from './clean-path.ts';
 import { type Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';
 import type { DebugPages } from './debug-pages.ts';
@@ -52,13 +52,11 @@ const commonNameText =
 /** Serves all requests on the client port that are not gRPC. It checks the host and the certificate first. */
 export class HttpRouter {
   private readonly deps: HttpRouterDeps;
-  private readonly cors: Cors;
-  private readonly hostCheck: HostCheck;
+  private readonly options: HttpRouterOptions;
 
   constructor(deps: HttpRouterDeps, options: HttpRouterOptions) {
     this.deps = deps;
-    this.cors = new Cors(options.corsOrigins);
-    this.hostCheck = new HostCheck(options.hosts);
+    this.options = options;
   }
 
   readonly serve = (originalRequest: HttpRequest, originalResponse: HttpResponse): void => {
@@ -66,7 +64,7 @@ export class HttpRouter {
     const request = isOldPath
       ? { ...originalRequest, target: originalRequest.target.replace('/v3beta/', '/v3/') }
       : originalRequest;
-    const host = this.hostCheck.rejectedHost(request);
+    const host = rejectedHost(request, this.options.hosts);
     if (host !== undefined) {
       this.deps.logger.warn('rejecting HTTP request to prevent DNS rebinding attacks', { host });
       sendError(originalResponse, 421, rejectedHostText(host));
@@ -76,7 +74,7 @@ export class HttpRouter {
       sendError(originalResponse, 400, commonNameText);
       return;
     }
-    const response = withHeaders(originalResponse, this.cors.headersFor(request));
+    const response = withHeaders(originalResponse, corsHeaders(request, this.options.corsOrigins));
     if (request.method === 'OPTIONS') response.send(200, [], '');
     else this.route(request, response);
   };

@@ -47,7 +47,7 @@ export type {
 } from './server/calls.ts';
 export { createGrpcServer, type GrpcServer, type GrpcServerDeps } from './server/grpc-server.ts';
 export type { HttpFallback, HttpRequest, HttpResponse } from './server/http-fallback.ts';
-export { metered, meteredSteps } from './server/metered.ts';
+export { metered } from './server/metered.ts';
 export { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from './server/observed-call.ts';
 export {
   type CallObserver,

@@ -2,7 +2,7 @@ import { listed } from '@quorate/text-formats';
 import { type Explanation, nearestName } from 'quorate/config';
 import type { CommandTree } from './command.ts';
 import type { FoundCommand } from './find-command.ts';
-import { expectedValues, type Flag } from './flag.ts';
+import { expectedValue, type Flag } from './flag.ts';
 import { useLine } from './help.ts';
 import type { FlagMistake } from './read-flags.ts';
 import { didYouMean, suggestCommands } from './suggest-command.ts';
@@ -38,7 +38,7 @@ export function explainFlagMistake(found: FoundCommand, mistake: FlagMistake): E
     case 'invalid-value':
       return {
         problem: `${JSON.stringify(mistake.text)} is not a valid value for --${mistake.flag.name}`,
-        advice: `Use ${expectedValues[mistake.flag.kind]}.`,
+        advice: `Use ${expectedValue(mistake.flag)}.`,
       };
     default:
       return mistake satisfies never;

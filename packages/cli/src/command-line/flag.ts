@@ -20,25 +20,21 @@ export function flag(name: string, kind: Flag['kind'], meaning: string, more?: P
   return { name, kind, meaning, ...more };
 }
 
+/** Gives each kind its default, and describes its valid values to a person. */
+const kinds: Readonly<Record<Flag['kind'], { readonly default: string; readonly expected: string }>> = {
+  string: { default: '', expected: 'a value' },
+  strings: { default: '', expected: 'a value' },
+  bool: { default: 'false', expected: 'true or false' },
+  int: { default: '0', expected: 'a whole number' },
+  uint: { default: '0', expected: 'a whole number that is not negative' },
+  uint32: { default: '0', expected: 'a whole number from 0 to 4294967295' },
+  duration: { default: '0s', expected: 'a duration with a unit, such as 500ms, 5s or 1h' },
+};
+
 /** The default of a flag as text, also if its definition has none. */
-export function defaultOf({ kind, default: text }: Flag): string {
-  if (text !== undefined) return text;
-  switch (kind) {
-    case 'bool':
-      return 'false';
-    case 'int':
-    case 'uint':
-    case 'uint32':
-      return '0';
-    case 'duration':
-      return '0s';
-    case 'string':
-    case 'strings':
-      return '';
-    default:
-      return kind satisfies never;
-  }
-}
+export const defaultOf = (flag: Flag): string => flag.default ?? kinds[flag.kind].default;
+
+export const expectedValue = ({ kind }: Flag): string => kinds[kind].expected;
 
 const quote = (text: string): string => JSON.stringify(text);
 
@@ -64,17 +60,6 @@ export function valueProblem(kind: Flag['kind'], text: string): string | undefin
       return kind satisfies never;
   }
 }
-
-/** Describes the valid values of each kind to a person. */
-export const expectedValues: Readonly<Record<Flag['kind'], string>> = {
-  string: 'a value',
-  strings: 'a value',
-  bool: 'true or false',
-  int: 'a whole number',
-  uint: 'a whole number that is not negative',
-  uint32: 'a whole number from 0 to 4294967295',
-  duration: 'a duration with a unit, such as 500ms, 5s or 1h',
-};
 
 /** The flags of a command with their values. */
 export class FlagValues {

@@ -52,23 +52,16 @@ function groupsOf({ commands = [] }: Command, sorted: readonly Command[]): [stri
   ]);
 }
 
-const kindNames: Readonly<Record<Flag['kind'], string>> = {
-  bool: '',
-  int: ' int',
-  uint: ' uint',
-  uint32: ' uint32',
-  string: ' string',
-  strings: ' strings',
-  duration: ' duration',
-};
-
 /** Lists flags in alphabetical order, with their meanings in one column. */
 export function flagLines(flags: readonly Flag[]): string {
   const rows = flags
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map((flag) => {
       const short = flag.short === undefined ? '    ' : `-${flag.short}, `;
-      return { left: `  ${short}--${flag.name}${kindNames[flag.kind]}`, right: `${flag.meaning}${shownDefault(flag)}` };
+      return {
+        left: `  ${short}--${flag.name}${flag.kind === 'bool' ? '' : ` ${flag.kind}`}`,
+        right: `${flag.meaning}${shownDefault(flag)}`,
+      };
     });
   const width = Math.max(...rows.map(({ left }) => left.length));
   return rows.map(({ left, right }) => `${left.padEnd(width)}   ${right}`).join('\n');

@@ -54,28 +54,17 @@ export function jsonLine(value: object): string {
   return JSON.stringify(value).replace(/[\x7f-\x9f]/g, (character) => `\\u00${character.charCodeAt(0).toString(16)}`);
 }
 
-function render(format: Format, rendering: Rendering): Uint8Array | string {
-  switch (format) {
-    case 'simple':
-    case 'fields': {
-      const write = rendering[format];
-      if (write === undefined) throw missingFormat(format);
-      const out = new ByteText();
-      write(out);
-      return out.toBytes();
-    }
-    case 'json':
-      if (rendering.json === undefined) throw missingFormat(format);
-      return `${rendering.json()}\n`;
-    case 'protobuf':
-      if (rendering.protobuf === undefined) throw missingFormat(format);
-      return rendering.protobuf();
-    case 'table':
-      if (rendering.table === undefined) throw missingFormat(format);
-      return drawTable(rendering.table());
-    default:
-      return format satisfies never;
+function render(format: Format, { simple, fields, json, protobuf, table }: Rendering): Uint8Array | string {
+  const write = format === 'simple' ? simple : format === 'fields' ? fields : undefined;
+  if (write !== undefined) {
+    const out = new ByteText();
+    write(out);
+    return out.toBytes();
   }
+  if (format === 'json' && json !== undefined) return `${json()}\n`;
+  if (format === 'protobuf' && protobuf !== undefined) return protobuf();
+  if (format === 'table' && table !== undefined) return drawTable(table());
+  throw missingFormat(format);
 }
 
 /** Collects text and bytes. Keys and values may be no text at all, and must reach a file unchanged. */
@@ -90,6 +79,12 @@ export class ByteText {
 
   line(text = ''): this {
     this.pending += `${text}\n`;
+    return this;
+  }
+
+  /** Adds a line in the format `fields` for each value. */
+  fields(values: Readonly<Record<string, unknown>>, prefix = ''): this {
+    for (const [name, value] of Object.entries(values)) this.line(`"${prefix}${name}" : ${value}`);
     return this;
   }
 

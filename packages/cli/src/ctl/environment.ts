@@ -1,6 +1,6 @@
 import type { Invocation } from '../command-line/command.ts';
 import { ExitError, exitCodes, SilentExit } from '../command-line/command.ts';
-import { expectedValues, type Flag, type FlagValues, valueProblem } from '../command-line/flag.ts';
+import { expectedValue, type Flag, type FlagValues, valueProblem } from '../command-line/flag.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { writeLog } from './log.ts';
 
@@ -31,7 +31,7 @@ export function addEnvironment({ program, flags, path }: Invocation, shared: rea
       throw new SilentExit(exitCodes.failure);
     }
     if (valueProblem(flag.kind, text) === undefined) flags.set(flag.name, text);
-    else tellPerson(program, `Warning: ${variable} has no effect, because it is not ${expectedValues[flag.kind]}.`);
+    else tellPerson(program, `Warning: ${variable} has no effect, because it is not ${expectedValue(flag)}.`);
   }
   const known = new Set([...shared.map(variableOf), ...(path.endsWith(' watch') ? watchVariables : [])]);
   for (const [name, value] of Object.entries(program.env)) {

@@ -10,8 +10,9 @@ const unweightedOneIn = 100;
 /** Chooses among the reachable servers with the best priority: by weight, or in turn if they have no weights. */
 export class EndpointPicker {
   readonly endpoints: readonly Endpoint[];
+  /** The servers that were not reachable. */
+  readonly inactive = new Set<Endpoint>();
   private readonly random: Random;
-  private readonly inactive = new Set<Endpoint>();
   private nextIndex = 0;
 
   constructor(endpoints: readonly Endpoint[], random: Random) {
@@ -37,18 +38,5 @@ export class EndpointPicker {
       left -= weight;
       return left < 0;
     });
-  }
-
-  deactivate(endpoint: Endpoint): void {
-    this.inactive.add(endpoint);
-  }
-
-  activate(endpoint: Endpoint): void {
-    this.inactive.delete(endpoint);
-  }
-
-  /** Returns the servers that were not reachable. */
-  get inactiveEndpoints(): readonly Endpoint[] {
-    return [...this.inactive];
   }
 }

@@ -43,13 +43,13 @@ test('without weights the reachable servers with the best priority are used in t
   const [a, b, c] = [at(1, 1), at(2, 1), at(3, 2)] as const;
   const picker = new EndpointPicker([a, b, c], new SeededRandom(1));
   assert.deepEqual(portsOf(picker, 4), [1, 2, 1, 2]);
-  picker.deactivate(a);
+  picker.inactive.add(a);
   assert.deepEqual(portsOf(picker, 2), [2, 2]);
-  picker.deactivate(b);
+  picker.inactive.add(b);
   assert.deepEqual(portsOf(picker, 1), [3]);
-  picker.deactivate(c);
+  picker.inactive.add(c);
   assert.equal(picker.pick(), undefined);
-  picker.activate(a);
+  picker.inactive.delete(a);
   assert.deepEqual(portsOf(picker, 1), [1]);
 });
 

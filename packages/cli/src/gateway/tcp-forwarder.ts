@@ -48,7 +48,7 @@ export async function startForwarder(
     }
     const outgoing = track(connect({ ...socketOptions, host: endpoint.host, port: endpoint.port }));
     const onError = (error: Error) => {
-      picker.deactivate(endpoint);
+      picker.inactive.add(endpoint);
       logger.warn('deactivated endpoint', { address: addressOf(endpoint), interval, error: error.message });
       forward(incoming);
     };
@@ -62,7 +62,7 @@ export async function startForwarder(
   await bindServer(server, { host: options.host, port: options.port });
   server.on('error', () => {});
   const retry = new PeriodicTask(new NodeClock(), options.retryDelayMs, () => {
-    for (const endpoint of picker.inactiveEndpoints) probe(logger, picker, endpoint, interval, track);
+    for (const endpoint of picker.inactive) probe(logger, picker, endpoint, interval, track);
   });
   retry.start();
   return {
@@ -99,7 +99,7 @@ function probe(
   const address = addressOf(endpoint);
   socket.once('connect', () => {
     socket.destroy();
-    picker.activate(endpoint);
+    picker.inactive.delete(endpoint);
     logger.info('activated', { address });
   });
   socket.once('error', (error) => {

@@ -26,7 +26,7 @@ export function makePages(deps: PagesDeps): Server {
     request.resume();
     if (deps.profiles?.(request, response) === true) return;
     const [path = '/'] = (request.url ?? '/').split('?');
-    if (path === '/metrics' || path === '/health') forward(deps, request.url ?? path, response);
+    if (path === '/metrics' || path === '/health') void forward(deps, request.url ?? path, response);
     else if (path === '/proxy/metrics') sendText(response, 200, metricsType, deps.ownMetrics());
     else if (path === '/proxy/health') sendText(response, 200, 'application/json', '{"health":"true","reason":""}');
     else sendText(response, 404, 'text/plain; charset=utf-8', '404 page not found\n');
@@ -40,46 +40,30 @@ function sendText(response: ServerResponse, status: number, type: string, body: 
 }
 
 /** Forwards the request to one server after the other until one responds. */
-function forward(deps: PagesDeps, target: string, response: ServerResponse): void {
-  const endpoints = [...deps.endpoints()];
+async function forward(deps: PagesDeps, target: string, response: ServerResponse): Promise<void> {
+  const endpoints = deps.endpoints();
   const start = Math.floor(Math.random() * endpoints.length);
-  const attempt = (tried: number) => {
-    if (tried === endpoints.length) {
-      sendText(response, 503, 'application/json', '{"health":"false","reason":"no server answers"}\n');
-      return;
-    }
-    const endpoint = endpoints[(start + tried) % endpoints.length] as string;
-    get(endpoint, target, deps.tls, (upstreamResponse) => {
-      if (upstreamResponse === undefined) attempt(tried + 1);
-      else {
-        response.writeHead(upstreamResponse.statusCode ?? 502, {
-          'Content-Type': upstreamResponse.headers['content-type'] ?? metricsType,
-        });
-        upstreamResponse.on('error', () => response.destroy());
-        upstreamResponse.pipe(response);
-      }
-    });
-  };
-  attempt(0);
+  for (const endpoint of [...endpoints.slice(start), ...endpoints.slice(0, start)]) {
+    const answer = await get(endpoint, target, deps.tls);
+    if (answer === undefined) continue;
+    response.writeHead(answer.statusCode ?? 502, { 'Content-Type': answer.headers['content-type'] ?? metricsType });
+    answer.on('error', () => response.destroy()).pipe(response);
+    return;
+  }
+  sendText(response, 503, 'application/json', '{"health":"false","reason":"no server answers"}\n');
 }
 
-/** Sends a GET request. Calls `callback` exactly once, with undefined if the server does not respond. */
-function get(
-  endpoint: string,
-  target: string,
-  tls: RequestOptions | undefined,
-  callback: (response: IncomingMessage | undefined) => void,
-): void {
+/** Sends a GET request. Resolves with undefined if the server does not respond. */
+function get(endpoint: string, target: string, tls: RequestOptions | undefined): Promise<IncomingMessage | undefined> {
   const url = `${tls === undefined ? 'http' : 'https'}://${endpoint}${target}`;
-  const options = { timeout: backendTimeoutMs, ...tls };
-  let isDone = false;
-  const once = (response: IncomingMessage | undefined) => {
-    if (isDone) return;
-    isDone = true;
-    callback(response);
-  };
-  const request = tls === undefined ? httpRequest(url, options, once) : httpsRequest(url, options, once);
-  request.on('error', () => once(undefined));
-  request.on('timeout', () => request.destroy());
-  request.end();
+  return new Promise((resolve) => {
+    const request = (tls === undefined ? httpRequest : httpsRequest)(
+      url,
+      { timeout: backendTimeoutMs, ...tls },
+      resolve,
+    );
+    request.on('error', () => resolve(undefined));
+    request.on('timeout', () => request.destroy());
+    request.end();
+  });
 }

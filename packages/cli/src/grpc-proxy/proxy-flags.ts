@@ -4,7 +4,6 @@ import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
 import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
-import type { DiscoveryOptions } from '../discover-servers.ts';
 
 interface ProxyFlag extends Flag {
   /** The reason why this flag must not be set. */
@@ -88,44 +87,7 @@ export const tree = treeOf({
 });
 
 /** Times are in milliseconds. */
-export interface ProxyConfig extends Omit<DiscoveryOptions, 'trustedCaFile'> {
-  readonly listenAddress: string;
-  readonly endpoints: readonly string[];
-  /** It is true if an endpoint begins with `https`. */
-  readonly isUpstreamSecure: boolean;
-  /** 0 means never. */
-  readonly syncIntervalMs: number;
-  readonly metricsUrls: readonly string[];
-  readonly hostname: string;
-  readonly advertiseAddress: string;
-  readonly resolverPrefix: string;
-  readonly resolverTtlSeconds: number;
-  readonly namespace: string;
-  readonly requestBytesMax: number;
-  readonly responseBytesMax: number;
-  readonly streamsMax: number;
-  /** 0 means never. */
-  readonly dialKeepaliveMs: number;
-  readonly dialKeepaliveTimeoutMs: number;
-  readonly dialWithoutStream: boolean;
-  readonly keepaliveMinTimeMs: number;
-  readonly keepaliveIntervalMs: number;
-  readonly keepaliveTimeoutMs: number;
-  /** Connections to the servers use these PEM files. */
-  readonly certFile: string;
-  readonly keyFile: string;
-  readonly caFile: string;
-  readonly skipsVerification: boolean;
-  /** Client listeners use these settings. Without a certificate the proxy does not use TLS. */
-  readonly clientTls: TlsSettings;
-  /** The proxy stores a self-signed certificate here, which is valid for `selfSignedValidityYears`. */
-  readonly dataDir: string;
-  readonly selfSignedValidityYears: number;
-  readonly servesProfiles: boolean;
-  /** If it is true, a read never returns an older revision than an earlier one. */
-  readonly isOrdered: boolean;
-  readonly isVerbose: boolean;
-}
+export type ProxyConfig = Readonly<ReturnType<typeof configOf>>;
 
 /** The command line is invalid. The message has the reason. */
 export class ProxyUsageError extends Error {}
@@ -136,7 +98,13 @@ export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readon
   if ('text' in read) return read;
   const { values } = read;
   refuseUnsupported(values);
-  const config: ProxyConfig = {
+  const config = configOf(values);
+  refuseInvalid(config);
+  return { ...config, warning: read.warning };
+}
+
+function configOf(values: FlagValues) {
+  return {
     listenAddress: values.text('listen-addr'),
     endpoints: itemsOf(values, 'endpoints').map((endpoint) => {
       const address = endpointAddress(endpoint);
@@ -147,6 +115,7 @@ export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readon
     discoveryDomain: values.text('discovery-srv'),
     discoverySuffix: values.text('discovery-srv-name'),
     acceptsInsecure: values.isOn('insecure-discovery'),
+    /** 0 means never. */
     syncIntervalMs: values.durationMs('endpoints-auto-sync-interval'),
     metricsUrls: itemsOf(values, 'metrics-addr'),
     hostname: hostname(),
@@ -157,25 +126,28 @@ export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readon
     requestBytesMax: wholeNumber(values, 'max-send-bytes'),
     responseBytesMax: wholeNumber(values, 'max-recv-bytes'),
     streamsMax: wholeNumber(values, 'max-concurrent-streams'),
+    /** 0 means never. */
     dialKeepaliveMs: values.durationMs('dial-keepalive-time'),
     dialKeepaliveTimeoutMs: values.durationMs('dial-keepalive-timeout'),
     dialWithoutStream: values.isOn('permit-without-stream'),
     keepaliveMinTimeMs: values.durationMs('grpc-keepalive-min-time'),
     keepaliveIntervalMs: values.durationMs('grpc-keepalive-interval'),
     keepaliveTimeoutMs: values.durationMs('grpc-keepalive-timeout'),
+    /** Connections to the servers use these PEM files. */
     certFile: values.text('cert'),
     keyFile: values.text('key'),
     caFile: values.text('cacert'),
     skipsVerification: values.isOn('insecure-skip-tls-verify'),
+    /** Client listeners use these settings. Without a certificate the proxy does not use TLS. */
     clientTls: clientTlsOf(values),
+    /** The proxy stores a self-signed certificate here, which is valid for `selfSignedValidityYears`. */
     dataDir: values.text('data-dir'),
     selfSignedValidityYears: wholeNumber(values, 'self-signed-cert-validity'),
     servesProfiles: values.isOn('enable-pprof'),
+    /** If it is true, a read never returns an older revision than an earlier one. */
     isOrdered: values.isOn('experimental-serializable-ordering'),
     isVerbose: values.isOn('debug'),
   };
-  refuseInvalid(config);
-  return { ...config, warning: read.warning };
 }
 
 function refuseUnsupported(values: FlagValues): void {

@@ -36,11 +36,7 @@ export async function hashkv({ program, args, flags }: Invocation): Promise<void
   const row = [hash, hashRevision, compactRevision].map(String);
   print(program, format, {
     simple: (out) => out.line(row.join(', ')),
-    fields: (out) =>
-      out
-        .line(`"Hash" : ${hash}`)
-        .line(`"Hash revision" : ${hashRevision}`)
-        .line(`"Compact revision" : ${compactRevision}`),
+    fields: (out) => out.fields({ Hash: hash, 'Hash revision': hashRevision, 'Compact revision': compactRevision }),
     json: () => JSON.stringify({ hash, hashRevision, compactRevision }),
     table: () => ({ columns: ['hash', 'hash revision', 'compact revision'], rows: [row] }),
   });

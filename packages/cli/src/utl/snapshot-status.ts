@@ -55,13 +55,7 @@ export async function snapshotStatus(invocation: Invocation): Promise<void> {
   const row = [hash.toString(16), String(revision), String(keys), humanBytes(sizeBytes), version];
   print(program, format, {
     simple: (out) => out.line(row.join(', ')),
-    fields: (out) =>
-      out
-        .line(`"Hash" : ${hash}`)
-        .line(`"Revision" : ${revision}`)
-        .line(`"Keys" : ${keys}`)
-        .line(`"Size" : ${sizeBytes}`)
-        .line(`"Version" : ${version}`),
+    fields: (out) => out.fields({ Hash: hash, Revision: revision, Keys: keys, Size: sizeBytes, Version: version }),
     json: () => JSON.stringify({ hash, revision, totalKey: keys, totalSize: sizeBytes, version }),
     table: () => ({ columns: ['hash', 'revision', 'total keys', 'total size', 'version'], rows: [row] }),
   });

@@ -32,8 +32,7 @@ export function healthRendering(list: readonly EndpointHealth[], writeError: (li
     },
     fields: (out) => {
       for (const { endpoint, isHealthy, took, error } of list) {
-        out.line(`"Endpoint" : ${goQuote(endpoint)}`).line(`"Health" : ${isHealthy}`);
-        out.line(`"Took" : ${took}`).line(`"Error" : ${error}`).line();
+        out.fields({ Endpoint: goQuote(endpoint), Health: isHealthy, Took: took, Error: error }).line();
       }
     },
     json: () =>
@@ -120,8 +119,7 @@ export function hashRendering(list: readonly Answer<etcdserverpb.HashKVResponse>
     fields: (out) => {
       for (const { endpoint, response } of list) {
         headerFields(out, response, isHex);
-        out.line(`"Endpoint" : ${goQuote(endpoint)}`).line(`"Hash" : ${response.hash}`);
-        out.line(`"HashRevision" : ${response.hashRevision}`).line();
+        out.fields({ Endpoint: goQuote(endpoint), Hash: response.hash, HashRevision: response.hashRevision }).line();
       }
     },
     json: () =>

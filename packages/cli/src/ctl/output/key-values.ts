@@ -27,85 +27,69 @@ function writePair(out: ByteText, { key, value }: KeyValue, { isHex, isValueOnly
 }
 
 function pairFields(out: ByteText, prefix: string, pair: KeyValue, { isHex }: KeyStyle): void {
-  out.line(`"${prefix}Key" : ${goQuote(pair.key)}`);
-  out.line(`"${prefix}CreateRevision" : ${pair.createRevision}`);
-  out.line(`"${prefix}ModRevision" : ${pair.modRevision}`);
-  out.line(`"${prefix}Version" : ${pair.version}`);
-  out.line(`"${prefix}Value" : ${goQuote(pair.value)}`);
-  out.line(`"${prefix}Lease" : ${isHex ? hexId(pair.lease) : pair.lease}`);
+  const { key, createRevision, modRevision, version, value, lease } = pair;
+  out.fields({ Key: goQuote(key), CreateRevision: createRevision, ModRevision: modRevision }, prefix);
+  out.fields({ Version: version, Value: goQuote(value), Lease: isHex ? hexId(lease) : lease }, prefix);
 }
 
 export function rangeRendering(response: RangeResponse, style: KeyStyle): Rendering {
   return responseRendering(RangeResponse, response, {
-    simple: (out) => rangeLines(out, response, style),
-    fields: (out) => rangeFields(out, response, style),
+    simple: (out) => {
+      for (const pair of response.kvs) writePair(out, pair, style);
+    },
+    fields: (out) => {
+      headerFields(out, response, style.isHex);
+      for (const pair of response.kvs) pairFields(out, '', pair, style);
+      out.fields({ More: response.more, Count: response.count });
+    },
   });
-}
-
-function rangeLines(out: ByteText, { kvs }: RangeResponse, style: KeyStyle): void {
-  for (const pair of kvs) writePair(out, pair, style);
-}
-
-function rangeFields(out: ByteText, response: RangeResponse, style: KeyStyle): void {
-  headerFields(out, response, style.isHex);
-  for (const pair of response.kvs) pairFields(out, '', pair, style);
-  out.line(`"More" : ${response.more}`).line(`"Count" : ${response.count}`);
 }
 
 export function putRendering(response: PutResponse, style: KeyStyle): Rendering {
   return responseRendering(PutResponse, response, {
-    simple: (out) => putLines(out, response, style),
-    fields: (out) => putFields(out, response, style),
+    simple: (out) => {
+      out.line('OK');
+      if (response.prevKv !== undefined) writePair(out, response.prevKv, style);
+    },
+    fields: (out) => {
+      headerFields(out, response, style.isHex);
+      if (response.prevKv !== undefined) pairFields(out, 'Prev', response.prevKv, style);
+    },
   });
-}
-
-function putLines(out: ByteText, { prevKv }: PutResponse, style: KeyStyle): void {
-  out.line('OK');
-  if (prevKv !== undefined) writePair(out, prevKv, style);
-}
-
-function putFields(out: ByteText, response: PutResponse, style: KeyStyle): void {
-  headerFields(out, response, style.isHex);
-  if (response.prevKv !== undefined) pairFields(out, 'Prev', response.prevKv, style);
 }
 
 export function deleteRendering(response: DeleteRangeResponse, style: KeyStyle): Rendering {
   return responseRendering(DeleteRangeResponse, response, {
-    simple: (out) => deleteLines(out, response, style),
-    fields: (out) => deleteFields(out, response, style),
+    simple: (out) => {
+      out.line(String(response.deleted));
+      for (const pair of response.prevKvs) writePair(out, pair, style);
+    },
+    fields: (out) => {
+      headerFields(out, response, style.isHex);
+      out.fields({ Deleted: response.deleted });
+      for (const pair of response.prevKvs) pairFields(out, 'Prev', pair, style);
+    },
   });
 }
 
-function deleteLines(out: ByteText, { deleted, prevKvs }: DeleteRangeResponse, style: KeyStyle): void {
-  out.line(String(deleted));
-  for (const pair of prevKvs) writePair(out, pair, style);
-}
-
-function deleteFields(out: ByteText, response: DeleteRangeResponse, style: KeyStyle): void {
-  headerFields(out, response, style.isHex);
-  out.line(`"Deleted" : ${response.deleted}`);
-  for (const pair of response.prevKvs) pairFields(out, 'Prev', pair, style);
-}
-
 export function transactionRendering(response: TxnResponse, style: KeyStyle): Rendering {
+  const parts = response.responses.map(({ responseRange, responsePut, responseDeleteRange }) => {
+    if (responseRange !== undefined) return rangeRendering(responseRange, style);
+    if (responsePut !== undefined) return putRendering(responsePut, style);
+    return responseDeleteRange && deleteRendering(responseDeleteRange, style);
+  });
   return {
     simple: (out) => {
       out.line(response.succeeded ? 'SUCCESS' : 'FAILURE');
-      for (const { responseRange, responsePut, responseDeleteRange } of response.responses) {
+      for (const part of parts) {
         out.line();
-        if (responseRange !== undefined) rangeLines(out, responseRange, style);
-        else if (responsePut !== undefined) putLines(out, responsePut, style);
-        else if (responseDeleteRange !== undefined) deleteLines(out, responseDeleteRange, style);
+        part?.simple?.(out);
       }
     },
     fields: (out) => {
       headerFields(out, response, style.isHex);
-      out.line(`"Succeeded" : ${response.succeeded}`);
-      for (const { responseRange, responsePut, responseDeleteRange } of response.responses) {
-        if (responseRange !== undefined) rangeFields(out, responseRange, style);
-        else if (responsePut !== undefined) putFields(out, responsePut, style);
-        else if (responseDeleteRange !== undefined) deleteFields(out, responseDeleteRange, style);
-      }
+      out.fields({ Succeeded: response.succeeded });
+      for (const part of parts) part?.fields?.(out);
     },
     json: () => transactionJson(response),
     protobuf: () => TxnResponse.encode(response),

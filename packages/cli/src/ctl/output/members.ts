@@ -8,7 +8,7 @@ import { headerFields, type Response, responseRendering } from './response.ts';
 const { MemberListResponse } = etcdserverpb;
 type Member = etcdserverpb.Member;
 
-interface MembersResponse extends Response {
+export interface MembersResponse extends Response {
   readonly members: readonly Member[];
   readonly member?: Member | undefined;
 }

@@ -18,9 +18,9 @@ export function responseRendering<Message extends object>(
 
 /** Writes the header in the format `fields`. */
 export function headerFields(out: ByteText, { header }: Response, isHex: boolean): void {
-  const id = (value: bigint): string => (isHex ? value.toString(16) : String(value));
-  out.line(`"ClusterID" : ${id(header?.clusterId ?? 0n)}`);
-  out.line(`"MemberID" : ${id(header?.memberId ?? 0n)}`);
+  const radix = isHex ? 16 : 10;
+  const { clusterId = 0n, memberId = 0n } = header ?? {};
+  out.fields({ ClusterID: clusterId.toString(radix), MemberID: memberId.toString(radix) });
   if (header !== undefined && header.revision > 0) out.line(`"Revision" : ${header.revision}`);
   out.line(`"RaftTerm" : ${header?.raftTerm ?? 0}`);
 }

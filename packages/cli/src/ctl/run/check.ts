@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb, prefixRangeEnd, services } from '@quorate/api';
 import type { Client } from '@quorate/client';
 import { badFeature, ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
@@ -10,42 +11,21 @@ import { type Session, withSession } from '../session.ts';
 const { Compact, DeleteRange, Put, Range } = services.KV.methods;
 const { Defragment } = services.Maintenance.methods;
 
-interface Load {
-  readonly clients: number;
-  /** The number of writes per second, or the number of keys. */
-  readonly writes: number;
-}
-
-const loadNames: Readonly<Record<string, 's' | 'm' | 'l' | 'xl'>> = {
-  s: 's',
-  small: 's',
-  m: 'm',
-  medium: 'm',
-  l: 'l',
-  large: 'l',
-  xl: 'xl',
-  xLarge: 'xl',
-};
-const rates = {
-  s: { clients: 50, writes: 150 },
-  m: { clients: 200, writes: 1_000 },
-  l: { clients: 500, writes: 8_000 },
-  xl: { clients: 1_000, writes: 15_000 },
-} as const;
-const sizes = {
-  s: { clients: 50, writes: 10_000 },
-  m: { clients: 200, writes: 100_000 },
-  l: { clients: 500, writes: 1_000_000 },
-  xl: { clients: 1_000, writes: 3_000_000 },
-} as const;
+/** `check perf` makes `writesPerSecond` writes, and `check datascale` writes `keys` keys. */
+const loads = [
+  { names: ['s', 'small'], clients: 50, writesPerSecond: 150, keys: 10_000 },
+  { names: ['m', 'medium'], clients: 200, writesPerSecond: 1_000, keys: 100_000 },
+  { names: ['l', 'large'], clients: 500, writesPerSecond: 8_000, keys: 1_000_000 },
+  { names: ['xl', 'xLarge'], clients: 1_000, writesPerSecond: 15_000, keys: 3_000_000 },
+];
 
 const perfSeconds = 60;
 const cleanupMs = 30_000;
 
-function chosenLoad({ flags }: Invocation, loads: Readonly<Record<'s' | 'm' | 'l' | 'xl', Load>>): Load {
-  const name = loadNames[flags.text('load')];
-  if (name === undefined) throw badFeature(`unknown load option ${flags.text('load')}`, 'ctl/load');
-  return loads[name];
+function chosenLoad({ flags }: Invocation) {
+  const load = loads.find(({ names }) => names.includes(flags.text('load')));
+  if (load === undefined) throw badFeature(`unknown load option ${flags.text('load')}`, 'ctl/load');
+  return load;
 }
 
 /** Writes random keys, and measures the time of each write. */
@@ -135,11 +115,9 @@ class Writer {
   }
 }
 
-const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-
 /** Writes at a fixed rate for a minute, and tells whether the cluster keeps up. */
 export async function perf(invocation: Invocation): Promise<void> {
-  const load = chosenLoad(invocation, rates);
+  const load = chosenLoad(invocation);
   await withSession(invocation, async (session) => {
     const { stdout, stderr } = session.program;
     const writer = new Writer(session, load.clients, 256, 1024);
@@ -149,18 +127,18 @@ export async function perf(invocation: Invocation): Promise<void> {
     const endMs = startMs + perfSeconds * 1000;
     let count = 0;
     await writer.run(async () => {
-      const dueMs = startMs + (count++ * 1000) / load.writes;
+      const dueMs = startMs + (count++ * 1000) / load.writesPerSecond;
       if (dueMs >= endMs) return false;
-      progress.report(count, perfSeconds * load.writes);
+      progress.report(count, perfSeconds * load.writesPerSecond);
       const pauseMs = dueMs - performance.now();
-      if (pauseMs > 0) await wait(pauseMs);
+      if (pauseMs > 0) await setTimeout(pauseMs);
       return performance.now() < endMs;
     });
     const seconds = (performance.now() - startMs) / 1000;
     progress.end();
     await writer.cleanUp();
     const hasNoErrors = writer.reportErrors();
-    const isFast = reportSpeed(stdout, writer.latenciesMs, { seconds, rate: load.writes });
+    const isFast = reportSpeed(stdout, writer.latenciesMs, { seconds, rate: load.writesPerSecond });
     stdout.write(hasNoErrors && isFast ? 'PASS\n' : 'FAIL\n');
     if (!hasNoErrors || !isFast) throw new SilentExit(exitCodes.failure);
   });
@@ -195,20 +173,20 @@ const megabyte = 1024 * 1024;
 
 /** Writes many keys, and tells how much memory the server needs for them. */
 export async function datascale(invocation: Invocation): Promise<void> {
-  const load = chosenLoad(invocation, sizes);
+  const load = chosenLoad(invocation);
   await withSession(invocation, async (session) => {
     const { stdout, stderr } = session.program;
     const writer = new Writer(session, load.clients, 512, 512);
     await writer.checkPrefix('');
     const before = await residentBytes(session, 'before');
     stdout.write(
-      `Start data scale check for work load [${load.writes} key-value pairs, 1024 bytes per key-value, ${load.clients} concurrent clients].\n`,
+      `Start data scale check for work load [${load.keys} key-value pairs, 1024 bytes per key-value, ${load.clients} concurrent clients].\n`,
     );
     const progress = new Progress(stderr, 'check datascale', String);
     let count = 0;
     await writer.run(async () => {
-      progress.report(count, load.writes);
-      return count++ < load.writes;
+      progress.report(count, load.keys);
+      return count++ < load.keys;
     });
     progress.end();
     const after = await residentBytes(session, 'after');

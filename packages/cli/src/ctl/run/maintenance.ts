@@ -43,8 +43,7 @@ function printAlarms(session: Session, response: etcdserverpb.AlarmResponse): vo
       fields: (out) => {
         headerFields(out, response, session.isHex);
         for (const { memberId, alarm } of alarms) {
-          out.line(`"MemberID" : ${session.isHex ? memberId.toString(16) : memberId}`);
-          out.line(`"AlarmType" : ${alarmName(alarm)}`).line();
+          out.fields({ MemberID: memberId.toString(session.isHex ? 16 : 10), AlarmType: alarmName(alarm) }).line();
         }
       },
     }),

@@ -1,4 +1,4 @@
-import { services } from '@quorate/api';
+import { type Method, services } from '@quorate/api';
 import { quorumOf } from '@quorate/base';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
@@ -6,7 +6,7 @@ import { goQuote } from '../../command-line/go-text.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
 import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { readMemberId } from '../member-id.ts';
-import { memberListRendering, membersRendering } from '../output/members.ts';
+import { type MembersResponse, memberListRendering, membersRendering } from '../output/members.ts';
 import { withSession } from '../session.ts';
 import { isSerializable } from './key-requests.ts';
 
@@ -71,32 +71,35 @@ export async function add(invocation: Invocation): Promise<void> {
   });
 }
 
-export async function remove(invocation: Invocation): Promise<void> {
-  const id = await memberId(invocation);
-  await withSession(invocation, async (session) => {
-    const response = await session.call(MemberRemove, { id });
-    const sentence = `Member ${padded(id)} removed from cluster ${padded(response.header?.clusterId)}`;
-    session.print(membersRendering(MemberRemove.response, response, sentence, session.isHex));
+/** Changes the member with the id of the request. `done` is the middle of the sentence for a person. */
+function change<Request extends { id: bigint }, Message extends MembersResponse>(
+  invocation: Invocation,
+  method: Method<Request, Message>,
+  request: Request,
+  done: string,
+): Promise<void> {
+  return withSession(invocation, async (session) => {
+    const response = await session.call(method, request);
+    const sentence = `Member ${padded(request.id)} ${done} cluster ${padded(response.header?.clusterId)}`;
+    session.print(membersRendering(method.response, response, sentence, session.isHex));
   });
+}
+
+export async function remove(invocation: Invocation): Promise<void> {
+  await change(invocation, MemberRemove, { id: await memberId(invocation) }, 'removed from');
 }
 
 export async function update(invocation: Invocation): Promise<void> {
-  const id = await memberId(invocation);
-  const request = { id, peerUrls: peerUrls(invocation) };
-  await withSession(invocation, async (session) => {
-    const response = await session.call(MemberUpdate, request);
-    const sentence = `Member ${padded(id)} updated in cluster ${padded(response.header?.clusterId)}`;
-    session.print(membersRendering(MemberUpdate.response, response, sentence, session.isHex));
-  });
+  await change(
+    invocation,
+    MemberUpdate,
+    { id: await memberId(invocation), peerUrls: peerUrls(invocation) },
+    'updated in',
+  );
 }
 
 export async function promote(invocation: Invocation): Promise<void> {
-  const id = await memberId(invocation);
-  await withSession(invocation, async (session) => {
-    const response = await session.call(MemberPromote, { id });
-    const sentence = `Member ${padded(id)} promoted in cluster ${padded(response.header?.clusterId)}`;
-    session.print(membersRendering(MemberPromote.response, response, sentence, session.isHex));
-  });
+  await change(invocation, MemberPromote, { id: await memberId(invocation) }, 'promoted in');
 }
 
 export async function list(invocation: Invocation): Promise<void> {

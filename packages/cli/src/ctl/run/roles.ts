@@ -70,10 +70,7 @@ export function roleRendering(role: string, response: etcdserverpb.AuthRoleGetRe
       headerFields(out, response, isHex);
       for (const { permType, key, rangeEnd } of perm) {
         const name = Object.entries(PermissionType).find(([, number]) => number === permType)?.[0];
-        out
-          .line(`"PermType" :  ${name}`)
-          .line(`"Key" : ${goQuote(key)}`)
-          .line(`"RangeEnd" : ${goQuote(rangeEnd)}`);
+        out.fields({ PermType: name, Key: goQuote(key), RangeEnd: goQuote(rangeEnd) });
       }
     },
   });

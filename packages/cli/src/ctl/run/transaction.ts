@@ -90,24 +90,14 @@ export function readComparison(line: string): Compare {
     return value;
   };
   const common = { key: key.value, result };
-  switch (target) {
-    case 'ver':
-    case 'version':
-      return Compare.create({ ...common, target: CompareTarget.VERSION, version: Number(integer()) });
-    case 'c':
-    case 'create':
-      return Compare.create({ ...common, target: CompareTarget.CREATE, createRevision: Number(integer()) });
-    case 'm':
-    case 'mod':
-      return Compare.create({ ...common, target: CompareTarget.MOD, modRevision: Number(integer()) });
-    case 'val':
-    case 'value':
-      return Compare.create({ ...common, target: CompareTarget.VALUE, value: operand.value });
-    case 'lease':
-      return Compare.create({ ...common, target: CompareTarget.LEASE, lease: integer(16) });
-    default:
-      throw invalidInput(`malformed comparison: ${line} (unknown target ${target})`);
-  }
+  const { VERSION, CREATE, MOD, VALUE, LEASE } = CompareTarget;
+  const is = (...names: string[]): boolean => names.includes(target);
+  if (is('ver', 'version')) return Compare.create({ ...common, target: VERSION, version: Number(integer()) });
+  if (is('c', 'create')) return Compare.create({ ...common, target: CREATE, createRevision: Number(integer()) });
+  if (is('m', 'mod')) return Compare.create({ ...common, target: MOD, modRevision: Number(integer()) });
+  if (is('val', 'value')) return Compare.create({ ...common, target: VALUE, value: operand.value });
+  if (is('lease')) return Compare.create({ ...common, target: LEASE, lease: integer(16) });
+  throw invalidInput(`malformed comparison: ${line} (unknown target ${target})`);
 }
 
 const requestCommands = {
