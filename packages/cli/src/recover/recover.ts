@@ -6,8 +6,8 @@ import { describeFindings, type Findings, type Plan, planRecovery, type Verdict 
 import { parseMemberUrl, printable } from '@quorate/text-formats';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
+import { readLine } from '../command-line/read-line.ts';
 import { badArguments } from '../ctl/arguments.ts';
-import { readLine } from '../ctl/password.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';
