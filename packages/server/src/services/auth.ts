@@ -4,12 +4,11 @@ import {
   emptyBytes,
   encodeBase64,
   etcdserverpb,
-  GrpcStatus,
   isUtf8Text,
   type MessageCodec,
   services,
 } from '@quorate/api';
-import { type Logger, messageOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { type Logger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
@@ -19,9 +18,9 @@ import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall } from './preconditions.ts';
+import { serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, replyMessage } from './responses.ts';
+import { failCall, failUnexpectedly, replyMessage } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of the auth service, besides the member. */
@@ -38,21 +37,34 @@ export interface AuthSource {
 
 const { methods } = services.Auth;
 type Header = etcdserverpb.ResponseHeader;
+type Login = etcdserverpb.AuthenticateRequest;
 
 /** Serves etcdserverpb.Auth. */
 export function registerAuth(server: GrpcServer, member: MemberContext, source: AuthSource): void {
   for (const route of routes) {
-    server.registerUnary(route.path, (call, bytes) => {
-      const request = refuseCall(call, member, false) ? undefined : decodeRequest(call, route.request, bytes);
-      if (request !== undefined) propose(call, member, route, canonicalEncoding(route.request, request, bytes));
+    serveMethod(server, member, route, (call, request, bytes) => {
+      propose(call, member, route, canonicalEncoding(route.request, request, bytes));
     });
   }
-  server.registerUnary(methods.AuthStatus.path, (call, bytes) => serveStatus(call, bytes, member, source));
-  server.registerUnary(methods.UserAdd.path, (call, bytes) => serveUserAdd(call, bytes, member, source));
-  server.registerUnary(methods.UserChangePassword.path, (call, bytes) => {
-    serveChangePassword(call, bytes, member, source);
+  serveMethod(server, member, status, (call) => serveStatus(call, member, source));
+  serveMethod(server, member, methods.UserAdd, (call, { name, password, options: given }) => {
+    // The first patches of 3.4 store no password without the options.
+    const options = { noPassword: given?.noPassword ?? false };
+    const proposeWith = (fields: PasswordFields) =>
+      propose(call, member, addUser, etcdserverpb.AuthUserAddRequest.encode({ name, options, ...fields }));
+    if (options.noPassword) proposeWith(noPassword);
+    else preparePassword(call, password, member, source, proposeWith);
   });
-  server.registerUnary(methods.Authenticate.path, (call, bytes) => serveAuthenticate(call, bytes, member, source));
+  serveMethod(server, member, methods.UserChangePassword, (call, { name, password }) => {
+    const proposeWith = (fields: PasswordFields) =>
+      propose(call, member, changePassword, etcdserverpb.AuthUserChangePasswordRequest.encode({ name, ...fields }));
+    // Since 3.5, a user cannot authenticate after a change to an empty password.
+    if (password === '') proposeWith(noPassword);
+    else preparePassword(call, password, member, source, proposeWith);
+  });
+  serveMethod(server, member, methods.Authenticate, (call, request) =>
+    serveAuthenticate(call, request, member, source),
+  );
 }
 
 type Reply = (call: UnaryCall, header: Header, result: ApplyResult) => void;
@@ -72,7 +84,7 @@ function route<Request extends object, Response>(
 ): Route {
   const { path, request, response } = method;
   const reply: Reply = (call, header, result) => {
-    replyMessage(call, response, response.create({ header, ...fields(result) } as unknown as Partial<Response>));
+    replyMessage(call, response, { header, ...fields(result) });
   };
   return { path, field, request: request as MessageCodec<object>, reply };
 }
@@ -119,8 +131,7 @@ class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContex
  * Members before 3.5 fail on an AuthStatus entry. While the cluster may have such members, each member responds from
  * its own state.
  */
-function serveStatus(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
-  if (refuseCall(call, member, false) || decodeRequest(call, status.request, bytes) === undefined) return;
+function serveStatus(call: UnaryCall, member: MemberContext, source: AuthSource): void {
   if (source.passwordForm() === 'hashed') {
     propose(call, member, status, emptyBytes);
     return;
@@ -133,31 +144,6 @@ function serveStatus(call: UnaryCall, bytes: Uint8Array, member: MemberContext, 
       status.reply(call, makeHeader(member), { kind: 'auth-status', isEnabled, authRevision, revision });
     });
   });
-}
-
-function serveUserAdd(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.AuthUserAddRequest, bytes);
-  if (request === undefined) return;
-  const { name } = request;
-  // The first patches of 3.4 store no password without the options.
-  const options = { noPassword: request.options?.noPassword ?? false };
-  const proposeWith = (password: PasswordFields) =>
-    propose(call, member, addUser, etcdserverpb.AuthUserAddRequest.encode({ name, options, ...password }));
-  if (options.noPassword) proposeWith(noPassword);
-  else preparePassword(call, request.password, member, source, proposeWith);
-}
-
-function serveChangePassword(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.AuthUserChangePasswordRequest, bytes);
-  if (request === undefined) return;
-  const { name } = request;
-  const proposeWith = (password: PasswordFields) =>
-    propose(call, member, changePassword, etcdserverpb.AuthUserChangePasswordRequest.encode({ name, ...password }));
-  // Since 3.5, a user cannot authenticate after a change to an empty password.
-  if (request.password === '') proposeWith(noPassword);
-  else preparePassword(call, request.password, member, source, proposeWith);
 }
 
 /** The password fields of a request. They replace what the client sent in them. */
@@ -203,14 +189,7 @@ function preparePassword(
   );
 }
 
-function failUnexpectedly(call: UnaryCall): (error: unknown) => void {
-  return (error) => call.fail(GrpcStatus.Unknown, messageOf(error));
-}
-
-function serveAuthenticate(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.AuthenticateRequest, bytes);
-  if (request === undefined) return;
+function serveAuthenticate(call: UnaryCall, request: Login, member: MemberContext, source: AuthSource): void {
   const { name, password } = request;
   const respond = () => {
     authenticate(call, name, password, source).then((authenticated) => {
@@ -232,8 +211,7 @@ function replyToken(call: UnaryCall, member: MemberContext, authenticated: Authe
     return;
   }
   const header = makeHeader(member, authenticated.revision);
-  const response = etcdserverpb.AuthenticateResponse.create({ header, token: issued.token });
-  replyMessage(call, etcdserverpb.AuthenticateResponse, response);
+  replyMessage(call, etcdserverpb.AuthenticateResponse, { header, token: issued.token });
 }
 
 /**

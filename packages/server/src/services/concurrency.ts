@@ -64,7 +64,7 @@ function serveUnary<Q extends object, A extends object>(
     handle(callsFor(call), request, cancellation)
       .finally(leave)
       .then(
-        (response) => replyMessage(call, method.response, method.response.create(response as A)),
+        (response) => replyMessage(call, method.response, response as A),
         (error: unknown) => failWith(call, error),
       );
   });

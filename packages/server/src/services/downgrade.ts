@@ -30,7 +30,7 @@ export async function serveDowngrade(
     return;
   }
   const response = { header: makeHeader(member), version: version.replace(/\.0$/, '') };
-  replyMessage(call, etcdserverpb.DowngradeResponse, etcdserverpb.DowngradeResponse.create(response));
+  replyMessage(call, etcdserverpb.DowngradeResponse, response);
 }
 
 async function perform(

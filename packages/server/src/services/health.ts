@@ -21,12 +21,12 @@ export function registerHealth(server: GrpcServer, member: MemberContext, status
       failCall(call, 'HealthUnknownService');
       return;
     }
-    replyMessage(call, healthpb.HealthCheckResponse, healthpb.HealthCheckResponse.create(current()));
+    replyMessage(call, healthpb.HealthCheckResponse, current());
   });
   server.registerUnary(services.Health.methods.List.path, (call) => {
     if (refuseCall(call, member, false)) return;
     const statuses = new Map([...knownServices].map((name) => [name, healthpb.HealthCheckResponse.create(current())]));
-    replyMessage(call, healthpb.HealthListResponse, healthpb.HealthListResponse.create({ statuses }));
+    replyMessage(call, healthpb.HealthListResponse, { statuses });
   });
   const serveWatch: StreamHandler = (call) => {
     if (refuseStream(call, member)) return;

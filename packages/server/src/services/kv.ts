@@ -1,4 +1,4 @@
-import { canonicalEncoding, etcdserverpb, GrpcStatus, services, varintLength, writeField } from '@quorate/api';
+import { canonicalEncoding, etcdserverpb, services, writeField } from '@quorate/api';
 import { type ApplyResult, checkDeleteRangeRequest, checkPutRequest, putCost } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
@@ -7,10 +7,19 @@ import { CallOutcome } from './call-outcome.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
-import { refuseCall } from './preconditions.ts';
+import { refuseCall, serveMethod } from './preconditions.ts';
 import { registerRange } from './range.ts';
 import { compactAttributes, deleteAttributes, putAttributes } from './request-spans.ts';
-import { decodeRequest, failCall, replyBuffer, replyChunks, replyMessage, responseBuffer } from './responses.ts';
+import { makeHeader } from './response-header.ts';
+import {
+  decodeRequest,
+  failCall,
+  failUnexpectedly,
+  replyBuffer,
+  replyChunks,
+  replyMessage,
+  responseBuffer,
+} from './responses.ts';
 import { type KeyValueSource, serveTxn } from './txn.ts';
 
 const methods = services.KV.methods;
@@ -21,7 +30,7 @@ export function registerKeyValue(server: GrpcServer, member: MemberContext, sour
   server.registerUnary(methods.Put.path, (call, bytes) => servePut(call, bytes, member, source));
   server.registerUnary(methods.DeleteRange.path, (call, bytes) => serveDeleteRange(call, bytes, member, source));
   server.registerUnary(methods.Txn.path, (call, bytes) => serveTxn(call, bytes, member, source));
-  server.registerUnary(methods.Compact.path, (call, bytes) => serveCompact(call, bytes, member, source));
+  serveMethod(server, member, methods.Compact, (call, request, bytes) => serveCompact(call, request, bytes, member));
 }
 
 function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
@@ -94,19 +103,21 @@ class DeleteOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
   }
 }
 
-function serveCompact(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.CompactionRequest, bytes);
-  if (request === undefined) return;
+function serveCompact(
+  call: UnaryCall,
+  request: etcdserverpb.CompactionRequest,
+  bytes: Uint8Array,
+  member: MemberContext,
+): void {
   member.spans?.begin(call, 'compact', request, compactAttributes);
-  const outcome = new CompactOutcome(call, { source, physical: request.physical });
+  const outcome = new CompactOutcome(call, { member, physical: request.physical });
   const { access } = member;
   const proposal = canonicalEncoding(etcdserverpb.CompactionRequest, request, bytes);
   access.propose(call, RequestField.compaction, proposal, outcome, access.checkAdmin);
 }
 
 interface CompactContext {
-  readonly source: KeyValueSource;
+  readonly member: MemberContext;
   readonly physical: boolean;
 }
 
@@ -120,20 +131,9 @@ class CompactOutcome extends CallOutcome<UnaryCall, CompactContext> {
 
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'compaction') return;
-    const { source, physical } = this.context;
-    const { header, store } = source;
-    const reply = () => {
-      const response = { header: header.encode(store.currentRevision) };
-      replyMessage(this.call, compactionResponse, response);
-    };
-    if (physical) result.physical.then(reply, (error: Error) => this.call.fail(GrpcStatus.Unknown, error.message));
+    const { member, physical } = this.context;
+    const reply = () => replyMessage(this.call, etcdserverpb.CompactionResponse, { header: makeHeader(member) });
+    if (physical) result.physical.then(reply, failUnexpectedly(this.call));
     else reply();
   }
 }
-
-/** Encodes a CompactionResponse around an encoded header. */
-const compactionResponse = {
-  byteLength: (message: { header: Uint8Array }) => 1 + varintLength(message.header.length) + message.header.length,
-  write: (message: { header: Uint8Array }, target: Uint8Array, position: number) =>
-    writeField(0x0a, message.header, target, position),
-};

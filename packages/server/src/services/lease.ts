@@ -1,5 +1,5 @@
-import { canonicalEncoding, type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { messageOf, nextUint64, type Random, type Steps } from '@quorate/base';
+import { canonicalEncoding, type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
+import { nextUint64, type Random, type Steps } from '@quorate/base';
 import {
   type ApplyResult,
   type Identity,
@@ -16,10 +16,10 @@ import { KeepAliveStream } from './keep-alive.ts';
 import type { LeaderLeases } from './leader-leases.ts';
 import { finishResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall, refuseStream } from './preconditions.ts';
+import { refuseCall, refuseStream, serveMethod } from './preconditions.ts';
 import { grantAttributes, leaseAttributes } from './request-spans.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, replyChunks, replyMessage } from './responses.ts';
+import { failCall, failUnexpectedly, replyChunks, replyMessage } from './responses.ts';
 
 /** The dependencies of the lease service, besides the member. */
 export interface LeaseSource {
@@ -39,17 +39,27 @@ const listedLeaseBytes = 20;
 
 /** Serves etcdserverpb.Lease. Only the leader can renew leases and report their remaining TTL. */
 export function registerLease(server: GrpcServer, member: MemberContext, source: LeaseSource): void {
-  server.registerUnary(methods.LeaseGrant.path, (call, bytes) => serveGrant(call, bytes, member, source));
-  server.registerUnary(methods.LeaseRevoke.path, (call, bytes) => {
-    if (refuseCall(call, member, false)) return;
-    const request = decodeRequest(call, etcdserverpb.LeaseRevokeRequest, bytes);
-    if (request === undefined) return;
-    const { access, spans } = member;
+  const { access, spans } = member;
+  serveMethod(server, member, methods.LeaseGrant, (call, { id: wantedId, ttl }) => {
+    if (!source.quota.allows(leaseCost)) return source.refuseForSpace(call);
+    // The id is random, so it must be generated before the proposal and be part of the entry.
+    const id = wantedId === 0n ? generateId(source) : wantedId;
+    const proposal = etcdserverpb.LeaseGrantRequest.encode({ id, ttl });
+    spans?.begin(call, 'lease_grant', { id, ttl }, grantAttributes);
+    access.propose(call, RequestField.leaseGrant, proposal, new LeaseOutcome(call, member), access.checkUser);
+  });
+  serveMethod(server, member, methods.LeaseRevoke, (call, request, bytes) => {
     spans?.begin(call, 'lease_revoke', request.id, leaseAttributes);
     const proposal = canonicalEncoding(etcdserverpb.LeaseRevokeRequest, request, bytes);
-    access.propose(call, RequestField.leaseRevoke, proposal, new RevokeOutcome(call, member), access.checkUser);
+    access.propose(call, RequestField.leaseRevoke, proposal, new LeaseOutcome(call, member), access.checkUser);
   });
-  server.registerUnary(methods.LeaseTimeToLive.path, (call, bytes) => serveTimeToLive(call, bytes, member, source));
+  serveMethod(server, member, methods.LeaseTimeToLive, (call, { id, keys: wantsKeys }) => {
+    const check = (identity: Identity) =>
+      access.checkUser(identity) ?? (wantsKeys ? access.permissions.checkLeaseKeys(identity, id, 'read') : undefined);
+    access.admit(call, check, (recheck) => {
+      replyTimeToLive(call, id, wantsKeys, member, source, wantsKeys ? recheck : undefined);
+    });
+  });
   server.registerUnary(methods.LeaseLeases.path, (call) => {
     if (!refuseCall(call, member, false)) serveLeases(call, member, source);
   });
@@ -66,45 +76,19 @@ function generateId(source: LeaseSource): bigint {
   }
 }
 
-function serveGrant(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: LeaseSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.LeaseGrantRequest, bytes);
-  if (request === undefined) return;
-  if (!source.quota.allows(leaseCost)) {
-    source.refuseForSpace(call);
-    return;
-  }
-  // The id is random, so it must be generated before the proposal and be part of the entry.
-  const id = request.id === 0n ? generateId(source) : request.id;
-  const proposal = etcdserverpb.LeaseGrantRequest.encode({ id, ttl: request.ttl });
-  const { access, spans } = member;
-  spans?.begin(call, 'lease_grant', { id, ttl: request.ttl }, grantAttributes);
-  access.propose(call, RequestField.leaseGrant, proposal, new GrantOutcome(call, member), access.checkUser);
-}
-
-class GrantOutcome extends CallOutcome<UnaryCall, MemberContext> {
+class LeaseOutcome extends CallOutcome<UnaryCall, MemberContext> {
   protected respond(result: ApplyResult): void {
-    if (result.kind !== 'lease-grant') return;
     const header = makeHeader(this.context, result.revision);
-    const response = etcdserverpb.LeaseGrantResponse.create({ header, id: result.id, ttl: result.ttlSeconds });
-    replyMessage(this.call, etcdserverpb.LeaseGrantResponse, response);
-  }
-}
-
-class RevokeOutcome extends CallOutcome<UnaryCall, MemberContext> {
-  protected respond(result: ApplyResult): void {
-    if (result.kind !== 'lease-revoke') return;
-    const response = etcdserverpb.LeaseRevokeResponse.create({ header: makeHeader(this.context, result.revision) });
-    replyMessage(this.call, etcdserverpb.LeaseRevokeResponse, response);
+    if (result.kind === 'lease-revoke') replyMessage(this.call, etcdserverpb.LeaseRevokeResponse, { header });
+    else if (result.kind === 'lease-grant')
+      replyMessage(this.call, etcdserverpb.LeaseGrantResponse, { header, id: result.id, ttl: result.ttlSeconds });
   }
 }
 
 function serveLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
   member.access.asUser(call, () => {
     const size = { bytes: 0 };
-    finishResponse(call, member.slices, replyLeases(call, member, source, size), size).catch((error: unknown) =>
-      call.fail(GrpcStatus.Unknown, messageOf(error)),
-    );
+    finishResponse(call, member.slices, replyLeases(call, member, source, size), size).catch(failUnexpectedly(call));
   });
 }
 
@@ -132,19 +116,6 @@ function* replyLeases(
   replyChunks(call, chunks);
 }
 
-function serveTimeToLive(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: LeaseSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.LeaseTimeToLiveRequest, bytes);
-  if (request === undefined) return;
-  const { access } = member;
-  const { id, keys: wantsKeys } = request;
-  const check = (identity: Identity) =>
-    access.checkUser(identity) ?? (wantsKeys ? access.permissions.checkLeaseKeys(identity, id, 'read') : undefined);
-  access.admit(call, check, (recheck) => {
-    replyTimeToLive(call, id, wantsKeys, member, source, wantsKeys ? recheck : undefined);
-  });
-}
-
 function replyTimeToLive(
   call: UnaryCall,
   id: bigint,
@@ -153,21 +124,18 @@ function replyTimeToLive(
   source: LeaseSource,
   recheck?: Recheck,
 ): void {
-  source.leaderLeases.timeToLive(id, wantsKeys).then(
-    (result) => {
-      const error = result.kind === 'failed' ? result.symbol : recheck?.();
-      if (result.kind === 'failed' || error !== undefined) {
-        failCall(call, error as ErrorSymbol);
-        return;
-      }
-      const response = etcdserverpb.LeaseTimeToLiveResponse.create({ header: makeHeader(member), id, ttl: -1 });
-      if (result.kind === 'found') {
-        response.ttl = result.lease.ttlSeconds;
-        response.grantedTtl = result.lease.grantedTtlSeconds;
-        response.keys = [...result.lease.keys];
-      }
-      replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
-    },
-    (error: unknown) => call.fail(GrpcStatus.Unknown, messageOf(error)),
-  );
+  source.leaderLeases.timeToLive(id, wantsKeys).then((result) => {
+    const error = result.kind === 'failed' ? result.symbol : recheck?.();
+    if (result.kind === 'failed' || error !== undefined) {
+      failCall(call, error as ErrorSymbol);
+      return;
+    }
+    const response = etcdserverpb.LeaseTimeToLiveResponse.create({ header: makeHeader(member), id, ttl: -1 });
+    if (result.kind === 'found') {
+      response.ttl = result.lease.ttlSeconds;
+      response.grantedTtl = result.lease.grantedTtlSeconds;
+      response.keys = [...result.lease.keys];
+    }
+    replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
+  }, failUnexpectedly(call));
 }

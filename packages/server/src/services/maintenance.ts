@@ -15,7 +15,7 @@ import { etcdVersion } from '../version.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { type DowngradeSource, serveDowngrade } from './downgrade.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall } from './preconditions.ts';
+import { refuseCall, serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
 import { decodeRequest, failCall, replyMessage } from './responses.ts';
 import { type Digest, SnapshotStreams } from './snapshot-streams.ts';
@@ -54,18 +54,15 @@ const instanceRequest = encodeInstanceField('');
 
 /** Serves etcdserverpb.Maintenance. */
 export function registerMaintenance(server: GrpcServer, member: MemberContext, source: MaintenanceSource): void {
-  /**
-   * Wraps a handler for administrators: rejects the call on a learner, and fails it when an asynchronous handler fails.
-   */
-  const serveAdmin = (handle: (call: UnaryCall, bytes: Uint8Array) => Promise<void> | void) => {
-    return (call: UnaryCall, bytes: Uint8Array) => {
+  /** Serves a method for administrators: rejects the call on a learner, and fails it when the handler rejects. */
+  const serveAdmin = (path: string, handle: (call: UnaryCall, bytes: Uint8Array) => Promise<void>) => {
+    server.registerUnary(path, (call, bytes) => {
       if (refuseCall(call, member, false)) return;
       const request = member.access.isAuthEnabled ? copyBytes(bytes) : bytes;
       member.access.asAdmin(call, () => {
-        const running = handle(call, request);
-        running?.catch((error: unknown) => failUnexpectedly(call, member, error));
+        handle(call, request).catch((error: unknown) => failUnexpectedly(call, member, error));
       });
-    };
+    });
   };
   const snapshots = new SnapshotStreams({
     clock: member.clock,
@@ -78,39 +75,32 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
     const asksForInstance = equalBytes(bytes, instanceRequest);
     member.access.asUser(call, () => serveStatus(call, member, source, asksForInstance));
   });
-  server.registerUnary(methods.Alarm.path, (call, bytes) => {
-    if (!refuseCall(call, member, false)) serveAlarm(call, bytes, member);
+  serveMethod(server, member, methods.Alarm, (call, request, bytes) => serveAlarm(call, request, bytes, member));
+  serveAdmin(methods.Hash.path, async (call) => {
+    const hash = await source.backend.hash();
+    replyMessage(call, etcdserverpb.HashResponse, { header: makeHeader(member), hash });
   });
-  server.registerUnary(
-    methods.Hash.path,
-    serveAdmin(async (call) => {
-      const hash = await source.backend.hash();
-      replyMessage(
-        call,
-        etcdserverpb.HashResponse,
-        etcdserverpb.HashResponse.create({ header: makeHeader(member), hash }),
-      );
-    }),
-  );
-  server.registerUnary(
-    methods.HashKV.path,
-    serveAdmin((call, bytes) => serveHashKeys(call, bytes, member, source)),
-  );
-  server.registerUnary(
-    methods.Defragment.path,
-    serveAdmin(async (call) => {
-      await source.defragment();
-      replyMessage(call, etcdserverpb.DefragmentResponse, etcdserverpb.DefragmentResponse.create());
-    }),
-  );
-  server.registerUnary(
-    methods.MoveLeader.path,
-    serveAdmin((call, bytes) => serveMoveLeader(call, bytes, member, source)),
-  );
-  server.registerUnary(
-    methods.Downgrade.path,
-    serveAdmin((call, bytes) => serveDowngrade(call, bytes, member, source)),
-  );
+  serveAdmin(methods.HashKV.path, async (call, bytes) => {
+    const request = decodeRequest(call, etcdserverpb.HashKVRequest, bytes);
+    if (request === undefined) return;
+    const result = await source.hashKeyValues(request.revision);
+    if (typeof result === 'string') failCall(call, result);
+    else replyMessage(call, etcdserverpb.HashKVResponse, { header: makeHeader(member), ...result });
+  });
+  serveAdmin(methods.Defragment.path, async (call) => {
+    await source.defragment();
+    replyMessage(call, etcdserverpb.DefragmentResponse);
+  });
+  serveAdmin(methods.MoveLeader.path, async (call, bytes) => {
+    const targetId = decodeRequest(call, etcdserverpb.MoveLeaderRequest, bytes)?.targetId;
+    if (targetId === undefined) return;
+    if (!source.isLeader()) failCall(call, 'ErrGRPCNotLeader');
+    else if (!source.isVoter(targetId)) failCall(call, 'ErrGRPCBadLeaderTransferee');
+    else if (targetId !== member.memberId && !(await source.moveLeader(targetId)))
+      failCall(call, 'LeaderTransferTimeout');
+    else replyMessage(call, etcdserverpb.MoveLeaderResponse);
+  });
+  serveAdmin(methods.Downgrade.path, (call, bytes) => serveDowngrade(call, bytes, member, source));
   server.registerStream(methods.Snapshot.path, (call) => serveSnapshot(call, member, snapshots), 'server_stream');
 }
 
@@ -121,22 +111,6 @@ function serveSnapshot(call: StreamCall, member: MemberContext, snapshots: Snaps
   member.access.asAdmin(call, () => {
     snapshots.send(call).catch((error: unknown) => failUnexpectedly(call, member, error));
   });
-}
-
-async function serveHashKeys(
-  call: UnaryCall,
-  bytes: Uint8Array,
-  member: MemberContext,
-  source: MaintenanceSource,
-): Promise<void> {
-  const request = decodeRequest(call, etcdserverpb.HashKVRequest, bytes);
-  if (request === undefined) return;
-  const result = await source.hashKeyValues(request.revision);
-  if (typeof result === 'string') failCall(call, result);
-  else {
-    const response = etcdserverpb.HashKVResponse.create({ header: makeHeader(member), ...result });
-    replyMessage(call, etcdserverpb.HashKVResponse, response);
-  }
 }
 
 function failUnexpectedly(call: Call, member: MemberContext, error: unknown): void {
@@ -185,9 +159,12 @@ export function alarmName(type: number): string {
   return ['NONE', 'NOSPACE', 'CORRUPT'][type] ?? String(type);
 }
 
-function serveAlarm(call: UnaryCall, bytes: Uint8Array, member: MemberContext): void {
-  const request = decodeRequest(call, etcdserverpb.AlarmRequest, bytes);
-  if (request === undefined) return;
+function serveAlarm(
+  call: UnaryCall,
+  request: etcdserverpb.AlarmRequest,
+  bytes: Uint8Array,
+  member: MemberContext,
+): void {
   const { access } = member;
   const { action, alarm } = request;
   const outcome = new AlarmOutcome(call, member);
@@ -214,21 +191,6 @@ class AlarmOutcome extends CallOutcome<UnaryCall, MemberContext> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'alarm') return;
     const response = { header: makeHeader(this.context), alarms: [...result.alarms] };
-    replyMessage(this.call, etcdserverpb.AlarmResponse, etcdserverpb.AlarmResponse.create(response));
-  }
-}
-
-function serveMoveLeader(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: MaintenanceSource): void {
-  const request = decodeRequest(call, etcdserverpb.MoveLeaderRequest, bytes);
-  if (request === undefined) return;
-  if (!source.isLeader()) failCall(call, 'ErrGRPCNotLeader');
-  else if (!source.isVoter(request.targetId)) failCall(call, 'ErrGRPCBadLeaderTransferee');
-  else if (request.targetId === member.memberId) {
-    replyMessage(call, etcdserverpb.MoveLeaderResponse, etcdserverpb.MoveLeaderResponse.create());
-  } else {
-    source.moveLeader(request.targetId).then((isDone) => {
-      if (!isDone) failCall(call, 'LeaderTransferTimeout');
-      else replyMessage(call, etcdserverpb.MoveLeaderResponse, etcdserverpb.MoveLeaderResponse.create());
-    });
+    replyMessage(this.call, etcdserverpb.AlarmResponse, response);
   }
 }

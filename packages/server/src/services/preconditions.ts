@@ -1,6 +1,7 @@
-import type { Call } from '@quorate/transport';
+import type { Method } from '@quorate/api';
+import type { Call, GrpcServer, UnaryCall } from '@quorate/transport';
 import type { MemberContext } from './member-context.ts';
-import { failCall } from './responses.ts';
+import { decodeRequest, failCall } from './responses.ts';
 
 /** Another member could not answer these calls, or tools need them to find the other members. */
 const callsForOneMember = /^\/(?:grpc\.health\.v1\.Health|etcdserverpb\.Maintenance)\/|\/MemberList$/;
@@ -25,6 +26,21 @@ export function refuseCall(call: Call, member: MemberContext, servedByLearner: b
     return true;
   }
   return false;
+}
+
+/**
+ * Serves a unary method that a learner rejects. The handler gets only calls that pass {@link refuseCall} and decode.
+ */
+export function serveMethod<Request>(
+  server: GrpcServer,
+  member: MemberContext,
+  method: Pick<Method<Request, unknown>, 'path' | 'request'>,
+  handle: (call: UnaryCall, request: Request, bytes: Uint8Array) => void,
+): void {
+  server.registerUnary(method.path, (call, bytes) => {
+    const request = refuseCall(call, member, false) ? undefined : decodeRequest(call, method.request, bytes);
+    if (request !== undefined) handle(call, request, bytes);
+  });
 }
 
 /**

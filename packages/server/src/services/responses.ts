@@ -4,10 +4,12 @@ import {
   type ErrorSymbol,
   errors,
   etcdserverpb,
+  GrpcStatus,
   hasTooManyFields,
+  type Init,
   type MessageCodec,
 } from '@quorate/api';
-import { allocateUnsafe } from '@quorate/base';
+import { allocateUnsafe, messageOf } from '@quorate/base';
 import type { StreamCall, UnaryCall } from '@quorate/transport';
 
 /** A request up to this size is cheap to decode and to check, whatever it contains. */
@@ -37,6 +39,11 @@ export function decodeRequest<M>(
 export function failCall(call: { fail(code: number, message: string): void }, symbol: ErrorSymbol): void {
   const { sentCode, message } = errors[symbol];
   call.fail(sentCode, message);
+}
+
+/** Returns a handler that fails a call with an error that is not in the error table. */
+export function failUnexpectedly(call: UnaryCall): (error: unknown) => void {
+  return (error) => call.fail(GrpcStatus.Unknown, messageOf(error));
 }
 
 /** Larger responses are sent by reference instead of being copied. */
@@ -72,8 +79,9 @@ export function replyChunks(call: UnaryCall, chunks: readonly Uint8Array[]): voi
   call.reply(sharedBuffer, 0, position);
 }
 
-/** Encodes a message and sends it as the response of a unary call. */
-export function replyMessage<M>(call: UnaryCall, codec: MessageCodec<M> | Encoder<M>, message: M): void {
+/** Sends a message with these fields as the response of a unary call. */
+export function replyMessage<M>(call: UnaryCall, codec: MessageCodec<M>, fields?: Init<M>): void {
+  const message = codec.create(fields);
   const buffer = responseBuffer(codec.byteLength(message));
   replyBuffer(call, buffer, codec.write(message, buffer, 0));
 }
