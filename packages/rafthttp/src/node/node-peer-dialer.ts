@@ -9,7 +9,7 @@ import { request as httpsRequest, Agent as SecureAgent } from 'node:https';
 import { clearImmediate, setImmediate } from 'node:timers';
 import { concatBytes, emptyBytes } from '@quorate/base';
 import type { PeerDialer, PeerExchange, PeerRequest, PeerResponse, PeerStreamEvents } from '../peer-http.ts';
-import { type PeerConnectOptions, peerTarget, prepareSocket, secureOptions } from './peer-target.ts';
+import { headerOf, type PeerConnectOptions, peerTarget, prepareSocket, secureOptions } from './peer-target.ts';
 import { RequestPool, responseBytesMax } from './request-pool.ts';
 import { openResponseStream } from './response-stream.ts';
 import { cancelled, unreachable } from './unreachable.ts';
@@ -111,11 +111,6 @@ export class NodePeerDialer implements PeerDialer {
 function headersOf(request: PeerRequest): Record<string, string> {
   const { body, headers } = request;
   return body === undefined ? headers : { ...headers, 'Content-Length': String(body.length) };
-}
-
-function headerOf(response: IncomingMessage, name: string): string | undefined {
-  const value = response.headers[name];
-  return Array.isArray(value) ? value.join(', ') : value;
 }
 
 async function readResponse(response: IncomingMessage): Promise<PeerResponse> {

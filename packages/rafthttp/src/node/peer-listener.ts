@@ -1,15 +1,14 @@
 import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
-import type { Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
-import type { TLSSocket } from 'node:tls';
 import { CodedError, type Logger } from '@quorate/base';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { withoutWaiting } from '../protocol/headers.ts';
 import { noMemberYet } from '../protocol/responses.ts';
+import { headerOf } from './peer-target.ts';
 import { ResponseSink } from './response-sink.ts';
 
 /** The options of `listenPeers`. */
@@ -88,7 +87,8 @@ async function bind(url: string, onRequest: RequestListener, options: PeerListen
   if (match === null) throw new CodedError('peer/listen', `cannot listen on ${url}`);
   const [, scheme, address] = match as unknown as [string, string, string];
   const isSecure = scheme === 'https' || scheme === 'unixs';
-  const server = isSecure ? secureServer(url, onRequest, options) : createHttpServer(settingsFor(onRequest)).server;
+  const settings = { headersTimeoutMs, idleTimeoutMs, onRequest };
+  const server = isSecure ? secureServer(url, settings, options) : createHttpServer(settings).server;
   const isUnix = scheme === 'unix' || scheme === 'unixs';
   // If a killed member has left its socket file, the bind would fail.
   if (isUnix) rmSync(address, { force: true });
@@ -106,17 +106,13 @@ function hostAndPort(url: string): { readonly host: string; readonly port: numbe
   return { host: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? standard : Number(port) };
 }
 
-function settingsFor(onRequest: RequestListener): HttpServerSettings {
-  return { headersTimeoutMs, idleTimeoutMs, onRequest: onRequest };
-}
-
-function secureServer(url: string, onRequest: RequestListener, options: PeerListenOptions): HttpServer {
+function secureServer(url: string, settings: HttpServerSettings, options: PeerListenOptions): HttpServer {
   const { logger, tls, resolver } = options;
   if (tls?.serverContext === undefined) {
     throw new CodedError('peer/listen', `cannot listen on TLS for ${url}: KeyFile and CertFile are not presented`);
   }
   const { server } = createHttpServer({
-    ...settingsFor(onRequest),
+    ...settings,
     tls: { ...tls.serverOptions, ALPNProtocols: ['http/1.1'] },
   });
   guardServer(server as SecureServer, tls, {
@@ -164,19 +160,12 @@ function toPeerRequest(request: IncomingMessage): IncomingPeerRequest {
   return {
     method: request.method ?? '',
     path: (request.url ?? '').replace(/[?#].*$/s, ''),
-    remote: remoteText(request.socket),
-    header: (name) => {
-      const value = request.headers[name];
-      return Array.isArray(value) ? value.join(', ') : value;
-    },
+    remote: `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? ''}`,
+    header: (name) => headerOf(request, name),
     // If the handler does not read the whole body, the connection must stay open, since the response still has to be
     // sent.
     body: { [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }) as AsyncIterator<Uint8Array> },
   };
-}
-
-function remoteText(socket: Socket | TLSSocket): string {
-  return `${socket.remoteAddress ?? ''}:${socket.remotePort ?? ''}`;
 }
 
 function respond(request: IncomingMessage, response: ServerResponse, result: HandlerResponse): void {

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
@@ -110,4 +111,10 @@ export function probePeer(url: string, timeoutMs: number): Promise<'accepted' | 
       resolve('accepted');
     });
   });
+}
+
+/** Returns a header of a request or a response. */
+export function headerOf({ headers }: IncomingMessage, name: string): string | undefined {
+  const value = headers[name];
+  return Array.isArray(value) ? value.join(', ') : value;
 }

@@ -120,3 +120,8 @@ export function senderUrlsOf(header: ReadHeader): string[] | undefined {
   const urls = header('x-peerurls') ?? '';
   return urls === '' || urls.length > urlsLengthMax ? undefined : urls.split(',');
 }
+
+/** Returns the header by which a response names the cluster. */
+export function clusterHeader({ clusterId }: LocalPeer): Record<string, string> {
+  return { [PeerHeader.clusterId]: idText(clusterId) };
+}

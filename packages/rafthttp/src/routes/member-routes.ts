@@ -3,7 +3,7 @@ import { CodedError, hasCode, messageOf, withTimeout } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
-import { idText, implementationName, PeerHeader } from '../protocol/headers.ts';
+import { clusterHeader, idText, implementationName, PeerHeader } from '../protocol/headers.ts';
 import {
   decodeRenewRequest,
   decodeRenewRequests,
@@ -13,7 +13,6 @@ import {
   encodeTimeToLiveResponse,
 } from '../protocol/lease-codec.ts';
 import {
-  type Headers,
   internalError,
   jsonResponse,
   methodNotAllowed,
@@ -21,7 +20,6 @@ import {
   type WholeResponse,
 } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
-import { serveJson } from './json-routes.ts';
 import { readSmallBody } from './small-body.ts';
 
 /** A response about several leases does not wait longer for those that cannot be renewed yet, such as expired ones. */
@@ -41,7 +39,10 @@ export class MemberRoutes {
   members(request: IncomingPeerRequest): HandlerResponse {
     if (request.method !== 'GET') return methodNotAllowed('GET');
     const instance = this.source.instance?.text();
-    const headers = { ...this.clusterHeader(), ...(instance === undefined ? {} : { [PeerHeader.instance]: instance }) };
+    const headers = {
+      ...clusterHeader(this.context.local),
+      ...(instance === undefined ? {} : { [PeerHeader.instance]: instance }),
+    };
     return jsonResponse(`${membersJson(this.source.members())}\n`, headers);
   }
 
@@ -56,7 +57,7 @@ export class MemberRoutes {
   /** POST /members/promote/ID, the id in decimal */
   async promote(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed('POST');
-    const headers = this.clusterHeader();
+    const headers = clusterHeader(this.context.local);
     const idText = request.path.slice('/members/promote/'.length);
     const id = /^\d{1,20}$/.test(idText) ? BigInt(idText) : undefined;
     if (id === undefined || id > 0xffff_ffff_ffff_ffffn)
@@ -90,7 +91,7 @@ export class MemberRoutes {
     const revision = parseHashRequest(body);
     if (revision === undefined) return plainError(400, 'error unmarshalling request');
     try {
-      return jsonResponse(hashJson(await this.source.hashKeys(revision)), this.clusterHeader());
+      return jsonResponse(hashJson(await this.source.hashKeys(revision)), clusterHeader(this.context.local));
     } catch (error) {
       if (error instanceof CodedError) return plainError(400, error.message);
       throw error;
@@ -100,7 +101,7 @@ export class MemberRoutes {
   /** GET /downgrade/enabled */
   async isDowngradeEnabled(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'GET') return methodNotAllowed('GET');
-    const headers = this.clusterHeader();
+    const headers = clusterHeader(this.context.local);
     try {
       const isEnabled = await this.source.isDowngradeEnabled();
       return {
@@ -167,29 +168,8 @@ export class MemberRoutes {
     }
   }
 
-  autopilot(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveJson(this.context.clock, request, this.source.autopilot);
-  }
-
-  instance(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    const { instance } = this.source;
-    return serveJson(this.context.clock, request, instance && ((text) => instance.handle(text)));
-  }
-
-  leaseTimes(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveJson(this.context.clock, request, this.source.leaseTimes);
-  }
-
-  load(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveJson(this.context.clock, request, this.source.load);
-  }
-
   private readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {
     return readSmallBody(this.context.clock, request, this.context.limits.stallMs);
-  }
-
-  private clusterHeader(): Headers {
-    return { [PeerHeader.clusterId]: idText(this.context.local.clusterId) };
   }
 }
 

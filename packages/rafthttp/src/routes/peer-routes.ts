@@ -7,6 +7,7 @@ import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from
 import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
+import { serveJson } from './json-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { RaftRoutes } from './raft-routes.ts';
 
@@ -14,25 +15,25 @@ type Route = (request: IncomingPeerRequest) => HandlerResponse | Promise<Handler
 /** A path with a slash at its end stands for all paths below it. */
 type Routes = readonly (readonly [path: string, route: Route])[];
 
-const raftPaths = (raft: RaftRoutes): Routes => [
+const raftPaths = ({ clock, source }: PeerContext, raft: RaftRoutes): Routes => [
   ['/raft', (request) => raft.message(request)],
   ['/raft/snapshot', (request) => raft.snapshot(request)],
   ['/raft/probing', () => raft.probing()],
   ['/raft/stream/', (request) => raft.stream(request)],
-  [speedPath, (request) => raft.speed(request)],
+  [speedPath, (request) => serveJson(clock, request, source.speed)],
 ];
 
-const memberPaths = (member: MemberRoutes): Routes => [
+const memberPaths = ({ clock }: PeerContext, source: MemberPeerSource, member: MemberRoutes): Routes => [
   ['/members', (request) => member.members(request)],
   ['/members/hashkv', (request) => member.hash(request)],
   ['/members/promote/', (request) => member.promote(request)],
   ['/version', (request) => member.version(request)],
   ['/leases', (request) => member.renewLease(request)],
   ['/quorate/leases', (request) => member.renewLeases(request)],
-  [autopilotPath, (request) => member.autopilot(request)],
-  [instancePath, (request) => member.instance(request)],
-  [leaseTimesPath, (request) => member.leaseTimes(request)],
-  [loadPath, (request) => member.load(request)],
+  [autopilotPath, (request) => serveJson(clock, request, source.autopilot)],
+  [instancePath, (request) => serveJson(clock, request, source.instance?.handle.bind(source.instance))],
+  [leaseTimesPath, (request) => serveJson(clock, request, source.leaseTimes)],
+  [loadPath, (request) => serveJson(clock, request, source.load)],
   ['/leases/internal', (request) => member.leaseTimeToLive(request)],
   ['/downgrade/enabled', (request) => member.isDowngradeEnabled(request)],
 ];
@@ -47,8 +48,8 @@ export function makePeerRoutes(
   member: MemberPeerSource | undefined,
 ): PeerHandler {
   const routes = [
-    ...raftPaths(new RaftRoutes(context, registry)),
-    ...(member === undefined ? [] : memberPaths(new MemberRoutes(context, member))),
+    ...raftPaths(context, new RaftRoutes(context, registry)),
+    ...(member === undefined ? [] : memberPaths(context, member, new MemberRoutes(context, member))),
   ];
   const exact = new Map(routes);
   const below = routes.filter(([path]) => path.endsWith('/'));

@@ -4,13 +4,20 @@ import { decodeMessage } from '../codec/message-codec.ts';
 import { messageBytesMax } from '../codec/message-stream-codec.ts';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import { probeJson } from '../protocol/documents.ts';
-import { checkSender, idFromText, idText, PeerHeader, senderOf, senderUrlsOf } from '../protocol/headers.ts';
+import {
+  checkSender,
+  clusterHeader,
+  idFromText,
+  idText,
+  PeerHeader,
+  senderOf,
+  senderUrlsOf,
+} from '../protocol/headers.ts';
 import { type Headers, methodNotAllowed, plainError } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import { isForRaft, type PeerRegistry } from '../transport/peer-registry.ts';
 import { isStreamKind } from '../transport/stream-kind.ts';
 import { BodyReader, readWhole, withStallTimeout } from './body.ts';
-import { serveJson } from './json-routes.ts';
 
 /** The label for snapshots whose sender is unknown. */
 const unknownSender = 'UNKNOWN_SNAPSHOT_SENDER';
@@ -32,7 +39,7 @@ export class RaftRoutes {
   stream(request: IncomingPeerRequest): HandlerResponse {
     if (request.method !== 'GET') return methodNotAllowed('GET');
     const { local, source, warnings } = this.context;
-    const headers = { ...this.clusterHeader(), [PeerHeader.serverVersion]: local.serverVersion };
+    const headers = { ...clusterHeader(this.context.local), [PeerHeader.serverVersion]: local.serverVersion };
     const rejected = this.rejectSender(request, headers);
     if (rejected !== undefined) return rejected;
     const [, kind, fromText] = /^\/raft\/stream\/([^/]*)(?:\/([^/]*))?$/.exec(request.path) ?? [];
@@ -66,7 +73,7 @@ export class RaftRoutes {
   /** POST /raft */
   async message(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed('POST');
-    const headers = this.clusterHeader();
+    const headers = clusterHeader(this.context.local);
     const rejected = this.rejectSender(request, headers);
     if (rejected !== undefined) return rejected;
     this.addSender(request);
@@ -102,7 +109,7 @@ export class RaftRoutes {
   /** POST /raft/snapshot */
   async snapshot(request: IncomingPeerRequest): Promise<HandlerResponse> {
     const { clock, limits, metrics } = this.context;
-    const headers = this.clusterHeader();
+    const headers = clusterHeader(this.context.local);
     const rejected = request.method === 'POST' ? this.rejectSender(request, headers) : methodNotAllowed('POST');
     if (rejected !== undefined) {
       metrics.snapshotReceive(unknownSender).failures.add(1);
@@ -137,11 +144,6 @@ export class RaftRoutes {
   probing(): HandlerResponse {
     const headers = { 'Content-Type': 'text/plain; charset=utf-8' };
     return { kind: 'whole', status: 200, headers, body: `${probeJson(this.context.clock.wallMs())}\n` };
-  }
-
-  /** POST /quorate/speed */
-  speed(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveJson(this.context.clock, request, this.context.source.speed);
   }
 
   private async readSnapshotMessage(reader: BodyReader): Promise<Message> {
@@ -191,10 +193,6 @@ export class RaftRoutes {
     cells.seconds.observe((clock.nowMs() - startedMs) / 1000);
     logger.info('received and saved database snapshot', { ...fields, bytes });
     return undefined;
-  }
-
-  private clusterHeader(): Headers {
-    return { [PeerHeader.clusterId]: idText(this.context.local.clusterId) };
   }
 
   /** Returns the error response if the sender belongs to another cluster or has an incompatible version. */

@@ -33,7 +33,7 @@ export interface SnapshotMetrics {
 export class PeerMetrics {
   private readonly metrics: Metrics;
   private readonly local: string;
-  private readonly cells = new Map<string, unknown>();
+  private readonly upDownGauges = new Map<string, UpDownGauge>();
   private readonly members = new Set<string>();
   private readonly strangers = new Set<string>();
 
@@ -44,54 +44,44 @@ export class PeerMetrics {
 
   known(id: bigint): Gauge {
     this.members.add(idText(id));
-    return this.gauge('etcd_network_known_peers', 'The current number of known peers.', this.pair(id));
+    const help = 'The current number of known peers.';
+    return this.metrics.gauge('etcd_network_known_peers', help, this.pair(id));
   }
 
   active(id: bigint): UpDownGauge {
-    return this.upDownGauge(
-      'etcd_network_active_peers',
-      'The current number of active peer connections.',
-      this.pair(id),
-    );
+    const help = 'The current number of active peer connections.';
+    return this.upDownGauge('etcd_network_active_peers', help, this.pair(id));
   }
 
   disconnected(id: bigint): Counter {
-    return this.counter(
-      'etcd_network_disconnected_peers_total',
-      'The total number of disconnected peers.',
-      this.pair(id),
-    );
+    const help = 'The total number of disconnected peers.';
+    return this.metrics.counter('etcd_network_disconnected_peers_total', help, this.pair(id));
   }
 
   sentBytes(id: bigint): Counter {
-    return this.counter('etcd_network_peer_sent_bytes_total', 'The total number of bytes sent to peers.', to(id));
+    const help = 'The total number of bytes sent to peers.';
+    return this.metrics.counter('etcd_network_peer_sent_bytes_total', help, to(id));
   }
 
   receivedBytes(id: bigint): Counter {
-    return this.counter(
-      'etcd_network_peer_received_bytes_total',
-      'The total number of bytes received from peers.',
-      this.from(id),
-    );
+    const help = 'The total number of bytes received from peers.';
+    return this.metrics.counter('etcd_network_peer_received_bytes_total', help, this.from(id));
   }
 
   sentFailures(id: bigint): Counter {
-    return this.counter(
-      'etcd_network_peer_sent_failures_total',
-      'The total number of send failures from peers.',
-      to(id),
-    );
+    const help = 'The total number of send failures from peers.';
+    return this.metrics.counter('etcd_network_peer_sent_failures_total', help, to(id));
   }
 
   /** @param sender an id, or the address of a sender whose message was invalid */
   receivedFailures(sender: bigint | string): Counter {
     const help = 'The total number of receive failures from peers.';
-    return this.counter('etcd_network_peer_received_failures_total', help, this.from(sender));
+    return this.metrics.counter('etcd_network_peer_received_failures_total', help, this.from(sender));
   }
 
   roundTripSeconds(id: bigint): Histogram {
     const help = 'Round-Trip-Time histogram between peers';
-    return this.histogram('etcd_network_peer_round_trip_time_seconds', help, roundTripBounds, to(id));
+    return this.metrics.histogram('etcd_network_peer_round_trip_time_seconds', help, roundTripBounds, to(id));
   }
 
   snapshotSend(id: bigint): SnapshotMetrics {
@@ -105,19 +95,13 @@ export class PeerMetrics {
 
   private snapshots(verb: 'send' | 'receive', labels: Labels, noun: string, successHelp: string): SnapshotMetrics {
     const name = `etcd_network_snapshot_${verb}`;
+    const secondsHelp = `Total latency distributions of v3 snapshot ${noun}`;
+    const seconds = () => this.metrics.histogram(`${name}_total_duration_seconds`, secondsHelp, snapshotBounds, labels);
     return {
       successes: this.lazyCounter(`${name}_success`, successHelp, labels),
       failures: this.lazyCounter(`${name}_failures`, `Total number of snapshot ${verb} failures`, labels),
       inflight: this.upDownGauge(`${name}_inflights_total`, `Total number of inflight snapshot ${noun}`, labels),
-      seconds: {
-        observe: (seconds) =>
-          this.histogram(
-            `${name}_total_duration_seconds`,
-            `Total latency distributions of v3 snapshot ${noun}`,
-            snapshotBounds,
-            labels,
-          ).observe(seconds),
-      },
+      seconds: { observe: (value) => seconds().observe(value) },
     };
   }
 
@@ -134,33 +118,14 @@ export class PeerMetrics {
   }
 
   private lazyCounter(name: string, help: string, labels: Labels): Counter {
-    return { add: (amount) => this.counter(name, help, labels).add(amount) };
-  }
-
-  private counter(name: string, help: string, labels: Labels): Counter {
-    return this.cell(name, labels, () => this.metrics.counter(name, help, labels));
-  }
-
-  private gauge(name: string, help: string, labels: Labels): Gauge {
-    return this.cell(name, labels, () => this.metrics.gauge(name, help, labels));
+    return { add: (amount) => this.metrics.counter(name, help, labels).add(amount) };
   }
 
   private upDownGauge(name: string, help: string, labels: Labels): UpDownGauge {
-    return this.cell(name, labels, () => new UpDownGauge(this.metrics.gauge(name, help, labels)));
-  }
-
-  private histogram(name: string, help: string, bounds: readonly number[], labels: Labels): Histogram {
-    return this.cell(name, labels, () => this.metrics.histogram(name, help, bounds, labels));
-  }
-
-  private cell<Cell>(name: string, labels: Labels, make: () => Cell): Cell {
     const key = `${name} ${Object.values(labels).join(' ')}`;
-    let cell = this.cells.get(key) as Cell | undefined;
-    if (cell === undefined) {
-      cell = make();
-      this.cells.set(key, cell);
-    }
-    return cell;
+    const gauge = this.upDownGauges.get(key) ?? new UpDownGauge(this.metrics.gauge(name, help, labels));
+    this.upDownGauges.set(key, gauge);
+    return gauge;
   }
 }
 
