@@ -1,5 +1,5 @@
 import type { Clock } from '@quorate/base';
-import type { Closing } from './closing.ts';
+import type { Cancellation } from '@quorate/transport';
 import type { Caller } from './connection/caller.ts';
 import type { Leases } from './leases/leases.ts';
 import type { Warnings } from './warnings.ts';
@@ -14,5 +14,5 @@ export interface ClientParts {
   readonly beginnings: Beginnings;
   readonly leases: Leases;
   readonly warnings: Warnings;
-  readonly closing: Closing;
+  readonly closing: Cancellation;
 }

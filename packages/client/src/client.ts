@@ -2,11 +2,11 @@
 
 import { type Method, services } from '@quorate/api';
 import { PeriodicTask } from '@quorate/base';
+import { Cancellation } from '@quorate/transport';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
 import { requireFunction, requireMethod, requireOptions, timeoutOr, urlsOf } from './arguments.ts';
-import { Closing } from './closing.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
 import { Caller, callPolicies } from './connection/caller.ts';
@@ -79,7 +79,7 @@ export class Client extends KeySpace implements AsyncDisposable {
   private readonly balancer: Balancer;
   private readonly memberSearch: PeriodicTask | undefined;
   /** It closes after the leases are revoked, which may need a token. */
-  private readonly disconnecting: Closing;
+  private readonly disconnecting: Cancellation;
   private closed: Promise<void> | undefined;
 
   constructor(deps: ClientDeps, endpoints: readonly string[], options: ClientOptions = {}) {
@@ -89,11 +89,11 @@ export class Client extends KeySpace implements AsyncDisposable {
     const balancer = new Balancer(deps, endpoints, settings);
     const warnings = new Warnings(options.onWarning);
     const beginnings = new Beginnings();
-    const disconnecting = new Closing();
+    const disconnecting = new Cancellation();
     const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
     const monitor = new TokenMonitor(clock);
-    disconnecting.add(() => monitor.close());
+    disconnecting.onCancel(() => monitor.close());
     const tokens = new TokenSource(
       options.credentials && fetcherOf(options.credentials, withoutUser, disconnecting),
       monitor,
@@ -101,14 +101,14 @@ export class Client extends KeySpace implements AsyncDisposable {
     const caller = new Caller({ ...common, balancer, tokens });
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
-    super({ clock, caller, leases, watches, beginnings, warnings, closing: new Closing() }, rootNamespace, text);
+    super({ clock, caller, leases, watches, beginnings, warnings, closing: new Cancellation() }, rootNamespace, text);
     this.balancer = balancer;
     this.disconnecting = disconnecting;
     this.cluster = new ClusterCalls(caller);
     this.auth = new AuthCalls(caller);
     const atEndpoint = async <Result>(endpoint: string, run: (one: Caller) => Promise<Result>): Promise<Result> => {
       const single = new Balancer(deps, [endpoint], settings);
-      const forget = disconnecting.add(() => single.close());
+      const forget = disconnecting.onCancel(() => single.close());
       try {
         return await run(new Caller({ ...common, balancer: single, tokens }));
       } finally {
@@ -211,10 +211,10 @@ export class Client extends KeySpace implements AsyncDisposable {
   private async closeParts(): Promise<void> {
     this.memberSearch?.stop();
     this.parts.watches.close();
-    this.parts.closing.close();
+    this.parts.closing.cancel();
     await this.parts.leases.close(closeMs);
     this.balancer.close();
-    this.disconnecting.close();
+    this.disconnecting.cancel();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -222,7 +222,7 @@ export class Client extends KeySpace implements AsyncDisposable {
   }
 }
 
-function fetcherOf(credentials: Credentials, caller: Caller, closing: Closing): FetchToken {
+function fetcherOf(credentials: Credentials, caller: Caller, closing: Cancellation): FetchToken {
   if (typeof credentials !== 'object')
     throw new InvalidRequestError('credentials must be { user, password } or { token }');
   if ('token' in credentials) {
@@ -247,7 +247,7 @@ function fetcherOf(credentials: Credentials, caller: Caller, closing: Closing): 
 function callTokenFunction(
   token: () => string | Promise<string>,
   { parts }: Caller,
-  closing: Closing,
+  closing: Cancellation,
 ): Promise<string> {
   const stops: (() => void)[] = [];
   return new Promise<string>((resolve, reject) => {
@@ -257,7 +257,7 @@ function callTokenFunction(
     );
     stops.push(
       () => timer.cancel(),
-      closing.add(() => reject(new ClosedError())),
+      closing.onCancel(() => reject(new ClosedError())),
     );
     Promise.resolve(token()).then(resolve, reject);
   }).finally(() => {

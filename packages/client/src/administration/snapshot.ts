@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
+import type { Cancellation } from '@quorate/transport';
 import type { CancelSignal } from '../cancel-signal.ts';
-import type { Closing } from '../closing.ts';
 import type { Caller } from '../connection/caller.ts';
 import { responseStream } from '../connection/response-stream.ts';
 import { UnavailableError } from '../errors.ts';
@@ -41,12 +41,12 @@ export class Snapshot implements AsyncIterable<Uint8Array> {
     return interruptible((ending) => this.chunks(ending));
   }
 
-  private async *chunks(ending: Closing): AsyncGenerator<Uint8Array, void, undefined> {
+  private async *chunks(ending: Cancellation): AsyncGenerator<Uint8Array, void, undefined> {
     for await (const response of responseStream(this.caller, method, {}, ending, { signal: this.signal })) {
       this.remaining = response.remainingBytes;
       this.storageVersion = response.version;
       yield response.blob;
     }
-    if (this.remaining !== 0 && !ending.isClosed) throw new UnavailableError('the snapshot is incomplete');
+    if (this.remaining !== 0 && !ending.cancelled) throw new UnavailableError('the snapshot is incomplete');
   }
 }

@@ -1,9 +1,9 @@
 import { GrpcStatus, type Method } from '@quorate/api';
 import { copyBytes, Fifo } from '@quorate/base';
+import type { Cancellation } from '@quorate/transport';
 import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
-import type { Closing } from '../closing.ts';
 import { ClosedError, errorOfStatus } from '../errors.ts';
 import { withJson } from '../with-json.ts';
 import type { Caller } from './caller.ts';
@@ -36,7 +36,7 @@ export async function* responseStream<Request, Response>(
   caller: Caller,
   method: Method<Request, Response>,
   request: Request,
-  ending: Closing,
+  ending: Cancellation,
   { signal, needsLeader = false, staysOpen = false, responseBytesMax }: ResponseStreamOptions = {},
 ): AsyncGenerator<Response, void, undefined> {
   const encoded = encodeRequest(method, request);
@@ -75,10 +75,10 @@ export async function* responseStream<Request, Response>(
   };
   let stream: StreamCall = caller.stream(method.path, handlers);
   const removeAbort = whenAborted(signal, finish);
-  ending.add(finish);
+  ending.onCancel(finish);
   stream.start();
   try {
-    while (!ending.isClosed) {
+    while (!ending.cancelled) {
       if (signal?.aborted) throw signal.reason;
       const bytes = responses.shift();
       if (bytes !== undefined) {

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@quorate/api';
+import { etcdserverpb, type Init } from '@quorate/api';
 import { leaseIdOf } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
@@ -108,29 +108,18 @@ function compareRequest<Value>(
   if (field !== 'value' && typeof condition.operand === 'number' && !Number.isFinite(condition.operand)) {
     throw new InvalidRequestError(`the field ${field} cannot be compared with ${condition.operand}`);
   }
+  const create = (fields: Init<etcdserverpb.Compare>) => Compare.create({ key, rangeEnd, result, ...fields });
   switch (condition.field) {
     case 'value':
-      return Compare.create({
-        key,
-        rangeEnd,
-        result,
-        target: CompareTarget.VALUE,
-        value: codec.encode(condition.operand),
-      });
+      return create({ target: CompareTarget.VALUE, value: codec.encode(condition.operand) });
     case 'version':
-      return Compare.create({ key, rangeEnd, result, target: CompareTarget.VERSION, version: condition.operand });
+      return create({ target: CompareTarget.VERSION, version: condition.operand });
     case 'createRevision':
-      return Compare.create({ key, rangeEnd, result, target: CompareTarget.CREATE, createRevision: condition.operand });
+      return create({ target: CompareTarget.CREATE, createRevision: condition.operand });
     case 'modRevision':
-      return Compare.create({ key, rangeEnd, result, target: CompareTarget.MOD, modRevision: condition.operand });
+      return create({ target: CompareTarget.MOD, modRevision: condition.operand });
     case 'lease':
-      return Compare.create({
-        key,
-        rangeEnd,
-        result,
-        target: CompareTarget.LEASE,
-        lease: leaseIdOf(condition.operand ?? 0n),
-      });
+      return create({ target: CompareTarget.LEASE, lease: leaseIdOf(condition.operand ?? 0n) });
     default:
       condition satisfies never;
       throw new InvalidRequestError(`a key has no field ${field}`);

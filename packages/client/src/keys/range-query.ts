@@ -1,8 +1,8 @@
 import { type etcdserverpb, type KeyRange, services } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
+import type { Cancellation } from '@quorate/transport';
 import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
-import type { Closing } from '../closing.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError, EtcdError } from '../errors.ts';
@@ -94,7 +94,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     return interruptible((ending) => this.readEntries(ending));
   }
 
-  private async *readEntries(ending: Closing): AsyncGenerator<KeyValue<Value>, void, undefined> {
+  private async *readEntries(ending: Cancellation): AsyncGenerator<KeyValue<Value>, void, undefined> {
     const { signal } = this.options;
     for await (const page of this.readPages(ending)) {
       for (const entry of page) {
@@ -109,7 +109,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     return interruptible((ending) => this.readPages(ending));
   }
 
-  private async *readPages(ending?: Closing): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
+  private async *readPages(ending?: Cancellation): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
     try {
       for await (const { kvs } of this.responses(ending)) yield kvs.map((kv) => this.reader.read(kv));
     } catch (error) {
@@ -118,7 +118,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
   }
 
   /** @internal */
-  async *responses(ending?: Closing): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
+  async *responses(ending?: Cancellation): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
     const { selector, options, reader, caller } = this;
     const request = rangeRequest(reader.namespace, selector, options);
     const policy = setReadOptions(request, options);

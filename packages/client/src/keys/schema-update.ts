@@ -1,3 +1,4 @@
+import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
 import { matchItems } from './match-items.ts';
@@ -112,11 +113,9 @@ export class SchemaUpdate {
   private checkConversions(source: string): void {
     if (this.conversions.length === 0 || this.convertAgain(source, this.conversions)) return;
     // One rejected output must not hide the other conversions. The items of an array are tried together.
-    const groups = new Map<string, Conversion[]>();
-    for (const conversion of this.conversions) {
-      const name = fingerprint(conversion.path.filter((step) => typeof step === 'string'));
-      (groups.get(name) ?? groups.set(name, []).get(name))?.push(conversion);
-    }
+    const groups = groupBy(this.conversions, ({ path }) =>
+      fingerprint(path.filter((step) => typeof step === 'string')),
+    );
     for (const group of groups.values()) this.convertAgain(source, group);
   }
 

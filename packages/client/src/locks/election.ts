@@ -1,6 +1,6 @@
 import { compareBytes } from '@quorate/base';
+import type { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
-import type { Closing } from '../closing.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
 import { interruptible } from '../interruptible.ts';
@@ -113,12 +113,12 @@ export class Election<Value> {
 
   private async *leaders(
     options: MirrorOptions,
-    ending: Closing,
+    ending: Cancellation,
   ): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     this.parts.warnings.checkOptions('observe', options, knownOptions.signal);
     const mirror = new Mirror(this.parts, this.reader, { prefix: `${this.name}/` }, options);
     const updates = mirror.updates();
-    ending.add(() => void updates.return());
+    ending.onCancel(() => void updates.return());
     let reported: string | undefined;
     try {
       for await (const _revision of updates) {

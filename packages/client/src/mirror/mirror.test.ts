@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
-import { Closing } from '../closing.ts';
 import { CompactedError, PermissionDeniedError, UnavailableError } from '../errors.ts';
 import { text } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
@@ -33,7 +33,7 @@ function setUp(...responses: (Uint8Array | Error)[]) {
   const parts = {
     warnings: new Warnings((message) => warnings.push(message)),
     clock,
-    closing: new Closing(),
+    closing: new Cancellation(),
     caller: { send, parts: { balancer: {} } },
     watches: { add: watches.push.bind(watches), remove() {} },
   };

@@ -2,10 +2,10 @@
 
 import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import type { Cancellation } from '@quorate/transport';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
-import type { Closing } from '../closing.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
 import { UnavailableError } from '../errors.ts';
@@ -85,7 +85,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     this.watch = new Watch(parts, reader, selector, { snapshot: true, signal: this.signal });
     const stops = [
       whenAborted(signal, (reason) => this.source.abort(reason)),
-      parts.closing.add(() => void this.close()),
+      parts.closing.onCancel(() => void this.close()),
     ];
     whenAborted(this.signal, () => {
       for (const stop of stops) stop();
@@ -194,7 +194,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     return interruptible((ending) => this.revisions(ending));
   }
 
-  private async *revisions(ending: Closing): AsyncGenerator<number, void, undefined> {
+  private async *revisions(ending: Cancellation): AsyncGenerator<number, void, undefined> {
     await untilEnd(this.ready, ending);
     let isChanged = true;
     let wake = () => {};
@@ -202,9 +202,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       isChanged = true;
       wake();
     };
-    const stops = [this.listen(notify), whenAborted(this.signal, notify), ending.add(notify)];
+    const stops = [this.listen(notify), whenAborted(this.signal, notify), ending.onCancel(notify)];
     try {
-      while (!this.signal.aborted && !ending.isClosed) {
+      while (!this.signal.aborted && !ending.cancelled) {
         if (isChanged) {
           isChanged = false;
           yield this.appliedRevision;

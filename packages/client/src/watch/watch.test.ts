@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
-import { Closing } from '../closing.ts';
 import { text } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
 import { rootNamespace } from '../keys/namespace.ts';
@@ -28,7 +28,7 @@ function setUp(options: WatchOptions = {}) {
   const parts = {
     watches,
     beginnings: new Beginnings(),
-    closing: new Closing(),
+    closing: new Cancellation(),
     caller: { parts: { balancer: {} } },
   } as unknown as ClientParts;
   const watch = new Watch<KeyEvent>(parts, new KeyValueReader<unknown>(rootNamespace, text), 'a', options);

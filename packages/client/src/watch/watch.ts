@@ -148,7 +148,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     // A program that does not use this promise gets the error from the iteration.
     this.created.catch(() => {});
     this.untilEnded.push(whenAborted(options.signal, (reason) => this.stop(reason)));
-    if (this.end === undefined) this.untilEnded.push(parts.closing.add(() => this.stop(undefined)));
+    if (this.end === undefined) this.untilEnded.push(parts.closing.onCancel(() => this.stop(undefined)));
     if (this.end !== undefined) return;
     const { timeoutMs = 0 } = options;
     if (timeoutMs > 0) {

@@ -1,4 +1,7 @@
-/** Cancels operations that were started with it, such as local calls. */
+/**
+ * Cancels operations that were started with it, such as local calls or the activities of a client. An AbortSignal is
+ * too slow for the listeners of many thousand watches.
+ */
 export class Cancellation {
   private readonly callbacks = new Set<() => void>();
   private isCancelled = false;
