@@ -44,39 +44,23 @@ type Named<Drafts> = {
     : never;
 };
 
-function draft<Request, Response>(
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-  paths: string[],
-  streams: 0 | 1 | 2,
-): Draft<Request, Response> {
-  const http = paths.map((path) => ({ verb: 'POST', path }) as const);
-  return { request, response, clientStreaming: streams === 2, serverStreaming: streams >= 1, http };
+/** Returns the function that describes the methods of one kind. `paths` are their routes in the JSON gateway. */
+function methodKind(streaming: Pick<AnyMethod, 'clientStreaming' | 'serverStreaming'>) {
+  return <Request, Response>(
+    request: MessageCodec<Request>,
+    response: MessageCodec<Response>,
+    ...paths: string[]
+  ): Draft<Request, Response> => ({
+    request,
+    response,
+    ...streaming,
+    http: paths.map((path) => ({ verb: 'POST', path })),
+  });
 }
 
-function unary<Request, Response>(
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-  ...paths: string[]
-): Draft<Request, Response> {
-  return draft(request, response, paths, 0);
-}
-
-function serverStream<Request, Response>(
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-  ...paths: string[]
-): Draft<Request, Response> {
-  return draft(request, response, paths, 1);
-}
-
-function duplex<Request, Response>(
-  request: MessageCodec<Request>,
-  response: MessageCodec<Response>,
-  ...paths: string[]
-): Draft<Request, Response> {
-  return draft(request, response, paths, 2);
-}
+const unary = methodKind({ clientStreaming: false, serverStreaming: false });
+const serverStream = methodKind({ clientStreaming: false, serverStreaming: true });
+const duplex = methodKind({ clientStreaming: true, serverStreaming: true });
 
 function service<Drafts extends Record<string, Draft<object, object>>>(
   serviceName: string,

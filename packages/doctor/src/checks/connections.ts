@@ -1,8 +1,8 @@
 import { shellWord } from '@quorate/text-formats';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import { type Result, type Step, step } from '../finding.ts';
-import { type Connection, isFailure, metricsOf } from '../observations.ts';
-import { type Context, skippedFor } from './context.ts';
+import { type Connection, metricsOf } from '../observations.ts';
+import { type Context, failuresOf, skippedFor } from './context.ts';
 
 const swapText =
   'Stop those members, give each its own data directory, and start them. That loses nothing, but the cluster pauses if they are a majority.';
@@ -11,10 +11,7 @@ const swapText =
 export function checkConnections(context: Context): Result[] {
   const { view, observations } = context;
   const { failing, unwatched } = observations.connections;
-  const skipped = skippedFor(context, 'connections', [
-    ...view.responders.flatMap(({ now }) => (isFailure(now.metrics) ? [[now.id, now.metrics] as const] : [])),
-    ...unwatched,
-  ]);
+  const skipped = skippedFor(context, 'connections', [...failuresOf(view, 'metrics'), ...unwatched]);
   // Another finding reports a member that has stopped meanwhile.
   const targets = view.members.filter(
     ({ id, presence }) => (presence === 'responds' || presence === 'connected') && failing.some(({ to }) => to === id),

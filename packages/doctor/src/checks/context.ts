@@ -3,6 +3,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { CommandWriter } from '../command-writer.ts';
 import { groupsOf, type Skipped } from '../finding.ts';
 import type { Failure, Observations } from '../observations.ts';
+import { isFailure } from '../observations.ts';
 
 /** The input of every check. */
 export interface Context {
@@ -24,3 +25,8 @@ export function skippedFor(
 }
 
 export const shownPath = ({ path }: { readonly path: string }): string => shownName(path);
+
+/** Returns the members for which a part of the reading has failed. */
+export function failuresOf({ responders }: ClusterView, part: 'status' | 'metrics'): [bigint, Failure][] {
+  return responders.flatMap(({ now: { id, [part]: result } }) => (isFailure(result) ? [[id, result]] : []));
+}

@@ -12,7 +12,7 @@ import {
   type Responder,
   statusOf,
 } from '../observations.ts';
-import { type Context, skippedFor } from './context.ts';
+import { type Context, failuresOf, skippedFor } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { comparisonOf, differingKeysStep, keyEvidence, keyResults } from './keys.ts';
 import { isLagging } from './lag.ts';
@@ -114,16 +114,14 @@ export const hasSlowDisk = ({ view }: Context, id: bigint): boolean =>
 
 export function checkData(context: Context): Result[] {
   const difference = differenceOf(context);
-  const statusFailures = context.view.responders.flatMap(({ now }) =>
-    isFailure(now.status) ? [[now.id, now.status] as const] : [],
-  );
+
   const knowsAlarms = context.view.responders.some(({ now }) => statusOf(now) !== undefined);
   return [
     ...(difference === undefined ? [] : [differenceFinding(context, difference)]),
     ...corruptAlarm(context, difference !== undefined),
     ...skippedHashes(context),
     ...keyResults(context, difference !== undefined),
-    ...(knowsAlarms ? [] : skippedFor(context, 'alarms', statusFailures)),
+    ...(knowsAlarms ? [] : skippedFor(context, 'alarms', failuresOf(context.view, 'status'))),
   ];
 }
 

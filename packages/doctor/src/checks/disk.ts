@@ -1,8 +1,8 @@
 import { type Buckets, quantileBetween } from '@quorate/base';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, step } from '../finding.ts';
-import { isFailure, metricsOf, type Responder } from '../observations.ts';
-import { type Context, skippedFor } from './context.ts';
+import { metricsOf, type Responder } from '../observations.ts';
+import { type Context, failuresOf, skippedFor } from './context.ts';
 import { hasSlowDisk, successors } from './data.ts';
 
 /**
@@ -45,9 +45,7 @@ function slownessOf({ now, before }: Responder): Slowness[] {
 }
 
 export function checkDisks(context: Context): Result[] {
-  const { responders } = context.view;
-  const failures = responders.flatMap(({ now }) => (isFailure(now.metrics) ? [[now.id, now.metrics] as const] : []));
-  return [...slowDisks(context), ...skippedFor(context, 'disk', failures)];
+  return [...slowDisks(context), ...skippedFor(context, 'disk', failuresOf(context.view, 'metrics'))];
 }
 
 function slowDisks(context: Context): Finding[] {

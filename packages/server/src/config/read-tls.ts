@@ -1,13 +1,8 @@
 import type { TlsSettings, TlsVersion } from '@quorate/tls';
-
-interface Reader {
-  text(name: string): string;
-  bool(name: string): boolean;
-  list(name: string): string[];
-}
+import type { SettingReader } from './setting-reader.ts';
 
 /** Returns the TLS settings of the listeners for clients. */
-export function readClientTls(read: Reader): TlsSettings {
+export function readClientTls(read: SettingReader): TlsSettings {
   return {
     ...readVersions(read),
     certFile: read.text('cert-file'),
@@ -27,7 +22,7 @@ export function readClientTls(read: Reader): TlsSettings {
 }
 
 /** Returns the TLS settings of connections between members. */
-export function readPeerTls(read: Reader): TlsSettings {
+export function readPeerTls(read: SettingReader): TlsSettings {
   return {
     ...readVersions(read),
     certFile: read.text('peer-cert-file'),
@@ -45,7 +40,7 @@ export function readPeerTls(read: Reader): TlsSettings {
   };
 }
 
-function readVersions(read: Reader): Pick<TlsSettings, 'cipherSuites' | 'minVersion' | 'maxVersion'> {
+function readVersions(read: SettingReader): Pick<TlsSettings, 'cipherSuites' | 'minVersion' | 'maxVersion'> {
   return {
     cipherSuites: read.list('cipher-suites'),
     minVersion: (read.text('tls-min-version') || 'TLS1.2') as TlsVersion,

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { reasonOf } from '@quorate/base';
+import { attempt, reasonOf } from '@quorate/base';
 import { rsaBitsMin } from './certificate-algorithms.ts';
 import { normalizeCertificates, normalizeKey } from './pem.ts';
 import { problemText, tlsConfigError } from './problems.ts';
@@ -44,12 +44,8 @@ function certificateProblem(file: PemFile): string | undefined {
     }
     return `${none}: ${file.path} ${formProblem(file, 'x509')}`;
   }
-  try {
-    new X509Certificate(file.content);
-    return undefined;
-  } catch {
-    return `${none}: the certificate in ${file.path} is cut or damaged`;
-  }
+  if (attempt(() => new X509Certificate(file.content))) return undefined;
+  return `${none}: the certificate in ${file.path} is cut or damaged`;
 }
 
 function keyProblem(file: PemFile): string | undefined {
@@ -64,12 +60,8 @@ function keyProblem(file: PemFile): string | undefined {
       : formProblem(file, 'pkey');
     return `tls: failed to find any PEM data in key input: ${file.path} ${problem}`;
   }
-  try {
-    createPrivateKey(file.content);
-    return undefined;
-  } catch {
-    return `tls: failed to parse private key: the key in ${file.path} is cut or damaged`;
-  }
+  if (attempt(() => createPrivateKey(file.content))) return undefined;
+  return `tls: failed to parse private key: the key in ${file.path} is cut or damaged`;
 }
 
 /** Describes a file without the right PEM block. DER starts with the tag of a sequence. */

@@ -1,6 +1,6 @@
 import { generateKeyPair } from 'node:crypto';
-import { constants } from 'node:fs';
-import { access, mkdir, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Logger } from '@quorate/base';
@@ -37,7 +37,7 @@ export async function selfSignedFiles(logger: Logger, options: SelfSignedOptions
   }
   await mkdir(folder, { recursive: true, mode: folderMode });
   const files = { certFile: resolve(join(folder, 'cert.pem')), keyFile: resolve(join(folder, 'key.pem')) };
-  if ((await exists(files.certFile)) && (await exists(files.keyFile))) return files;
+  if (existsSync(files.certFile) && existsSync(files.keyFile)) return files;
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   logger.warn('automatically generate certificates', {
@@ -55,13 +55,6 @@ export async function selfSignedFiles(logger: Logger, options: SelfSignedOptions
   await writeFile(files.keyFile, privateKey.export({ type: 'sec1', format: 'pem' }), { mode: keyMode });
   logger.info('created key file', { path: files.keyFile });
   return files;
-}
-
-async function exists(path: string): Promise<boolean> {
-  return access(path, constants.F_OK).then(
-    () => true,
-    () => false,
-  );
 }
 
 /**

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { attempt } from '@quorate/base';
 import type { TlsSettings } from '../tls-settings.ts';
 import { isCertificate, keyPairOptions, readPem } from './pem.ts';
 import { type PemFile, problemOfPair, readPemFile } from './pem-problems.ts';
@@ -108,11 +109,6 @@ async function readPair(cert: string, key: string): Promise<KeyPair | undefined>
 function checkAuthorities({ path, content }: PemFile): void {
   const certificates = readPem(content).blocks.filter(isCertificate);
   if (certificates.length === 0) throw tlsConfigError(`no certificate in ${path}`);
-  for (const [i, { bytes }] of certificates.entries()) {
-    try {
-      new X509Certificate(bytes);
-    } catch {
-      throw tlsConfigError(`certificate ${i + 1} of ${certificates.length} in ${path} is damaged`);
-    }
-  }
+  const damaged = certificates.findIndex(({ bytes }) => attempt(() => new X509Certificate(bytes)) === undefined);
+  if (damaged >= 0) throw tlsConfigError(`certificate ${damaged + 1} of ${certificates.length} in ${path} is damaged`);
 }

@@ -1,3 +1,5 @@
+import { Http2Code } from '../http2/constants.ts';
+
 export const GrpcStatus = {
   ok: 0,
   cancelled: 1,
@@ -54,39 +56,26 @@ export class GrpcStatusError extends Error {
   }
 }
 
+const statusByResetCode: Readonly<Record<number, number>> = {
+  [Http2Code.refusedStream]: GrpcStatus.unavailable,
+  [Http2Code.cancel]: GrpcStatus.cancelled,
+  [Http2Code.enhanceYourCalm]: GrpcStatus.resourceExhausted,
+  [Http2Code.inadequateSecurity]: GrpcStatus.permissionDenied,
+};
+
 /** Returns the status that a client reports for a reset without trailers (gRPC over HTTP/2, "Errors"). */
-export function statusOfReset(http2Code: number): number {
-  switch (http2Code) {
-    case 0x7:
-      return GrpcStatus.unavailable;
-    case 0x8:
-      return GrpcStatus.cancelled;
-    case 0xb:
-      return GrpcStatus.resourceExhausted;
-    case 0xc:
-      return GrpcStatus.permissionDenied;
-    default:
-      return GrpcStatus.internal;
-  }
-}
+export const statusOfReset = (http2Code: number): number => statusByResetCode[http2Code] ?? GrpcStatus.internal;
+
+const statusByHttpStatus: Readonly<Record<number, number>> = {
+  400: GrpcStatus.internal,
+  401: GrpcStatus.unauthenticated,
+  403: GrpcStatus.permissionDenied,
+  404: GrpcStatus.unimplemented,
+  429: GrpcStatus.unavailable,
+  502: GrpcStatus.unavailable,
+  503: GrpcStatus.unavailable,
+  504: GrpcStatus.unavailable,
+};
 
 /** Returns the status that a client reports for an HTTP response that is not gRPC. */
-export function statusOfHttp(httpStatus: number): number {
-  switch (httpStatus) {
-    case 400:
-      return GrpcStatus.internal;
-    case 401:
-      return GrpcStatus.unauthenticated;
-    case 403:
-      return GrpcStatus.permissionDenied;
-    case 404:
-      return GrpcStatus.unimplemented;
-    case 429:
-    case 502:
-    case 503:
-    case 504:
-      return GrpcStatus.unavailable;
-    default:
-      return GrpcStatus.unknown;
-  }
-}
+export const statusOfHttp = (httpStatus: number): number => statusByHttpStatus[httpStatus] ?? GrpcStatus.unknown;

@@ -4,8 +4,8 @@
  *
  *     | the request | tag of field 50,000 | length | "INSTANCE AFTER-INDEX" |
  */
-import { cursor, readLength, readTag, skipField, writeVarint } from '@quorate/api';
-import { concatBytes, latin1FromBytes, latin1ToBytes, nextUint64, type Random } from '@quorate/base';
+import { cursor, encodeInstanceField, readLength, readTag, skipField } from '@quorate/api';
+import { concatBytes, latin1FromBytes, nextUint64, type Random } from '@quorate/base';
 import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
 
 export interface Candidate {
@@ -19,10 +19,7 @@ const candidateTag = (50_000 << 3) | 2;
 export const newInstanceId = (random: Random): string => nextUint64(random).toString(16).padStart(16, '0');
 
 export function withCandidate(request: Uint8Array, { instance, afterIndex }: Candidate): Uint8Array {
-  const text = latin1ToBytes(`${instanceText(instance)} ${afterIndex}`);
-  const head = new Uint8Array(10);
-  const headLength = writeVarint(text.length, head, writeVarint(candidateTag, head, 0));
-  return concatBytes([request, head.subarray(0, headLength), text]);
+  return concatBytes([request, encodeInstanceField(`${instanceText(instance)} ${afterIndex}`)]);
 }
 
 /** Returns undefined if the entry has no valid candidate. */
