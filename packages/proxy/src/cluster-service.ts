@@ -1,7 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
 import { type GrpcServer, GrpcStatus } from '@quorate/transport';
-import { callUpstream, forwardUnary, type ProxyContext } from './forwarding.ts';
+import { forwardUnary, type ProxyContext } from './forwarding.ts';
 
 const { MemberListResponse, Member } = etcdserverpb;
 const methods = services.Cluster.methods;
@@ -23,15 +22,10 @@ export function registerCluster(
     forwardUnary(server, context, path);
   }
   server.registerUnary(methods.MemberPromote.path, (call) => call.fail(GrpcStatus.unknown, 'not implemented'));
-  server.registerUnary(methods.MemberList.path, (call, bytes) => {
-    callUpstream(context, call, copyBytes(bytes), (response) => {
-      const addresses = proxies();
-      if (addresses.length === 0) call.replyChunks([response]);
-      else {
-        const { header } = MemberListResponse.decode(response);
-        const members = addresses.map(({ name, address }) => Member.create({ name, clientUrls: [address] }));
-        call.replyChunks([MemberListResponse.encode(MemberListResponse.create({ header, members }))]);
-      }
-    });
+  forwardUnary(server, context, methods.MemberList.path, (response) => {
+    const members = proxies().map(({ name, address }) => Member.create({ name, clientUrls: [address] }));
+    if (members.length === 0) return response;
+    const { header } = MemberListResponse.decode(response);
+    return MemberListResponse.encode(MemberListResponse.create({ header, members }));
   });
 }

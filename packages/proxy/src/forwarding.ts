@@ -1,6 +1,6 @@
 import type { AnyMethod } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
-import { type Call, type GrpcServer, GrpcStatus, type StreamCall, type UnaryCall } from '@quorate/transport';
+import { type Call, type GrpcServer, GrpcStatus, type StreamCall } from '@quorate/transport';
 import type { CallerMetadata } from './caller-metadata.ts';
 import type { Upstream, UpstreamOptions } from './upstream.ts';
 
@@ -18,32 +18,17 @@ export function optionsOf(call: Call, { callers, nowMs }: ProxyContext): Upstrea
   return { metadata, timeoutMs: Math.max(call.deadlineMs - nowMs(), 1) };
 }
 
-/** Receives the response of a unary call, and owns it. */
-export type OnResponse = (response: Uint8Array) => void;
+const unchanged = (message: Uint8Array): Uint8Array => message;
 
-/** Sends a request to the servers for a call. Nothing may change `request` afterwards. An error goes to the caller. */
-export function callUpstream(
-  context: ProxyContext,
-  call: UnaryCall,
-  request: Uint8Array,
-  onResponse: OnResponse,
-): void {
-  const upstreamCall = context.upstream.unary(
-    call.path,
-    request,
-    optionsOf(call, context),
-    (code, message, response) => {
-      if (response !== null) onResponse(response);
-      else call.fail(code, message);
-    },
-  );
-  call.onCancel(() => upstreamCall.cancel());
-}
-
-/** Forwards unary calls unchanged. */
-export function forwardUnary(server: GrpcServer, context: ProxyContext, path: string): void {
-  server.registerUnary(path, (call, message) => {
-    callUpstream(context, call, copyBytes(message), (response) => call.replyChunks([response]));
+/** Forwards unary calls. The caller gets an error unchanged, and otherwise what `convert` returns for the response. */
+export function forwardUnary(server: GrpcServer, context: ProxyContext, path: string, convert = unchanged): void {
+  server.registerUnary(path, (call, request) => {
+    const options = optionsOf(call, context);
+    const upstreamCall = context.upstream.unary(path, copyBytes(request), options, (code, message, response) => {
+      if (response === null) call.fail(code, message);
+      else call.replyChunks([convert(response)]);
+    });
+    call.onCancel(() => upstreamCall.cancel());
   });
 }
 
@@ -53,16 +38,24 @@ export function forwardStream(server: GrpcServer, context: ProxyContext, method:
   server.registerStream(method.path, (call) => relay(call, context), type);
 }
 
-function relay(call: StreamCall, context: ProxyContext): void {
+/** Connects a stream call to the servers. `convertRequest` returns undefined if it has failed the call. */
+export function relay(
+  call: StreamCall,
+  context: ProxyContext,
+  convertRequest: (message: Uint8Array) => Uint8Array | undefined = unchanged,
+  convertResponse = unchanged,
+): void {
   const upstream = context.upstream.stream(call.path, optionsOf(call, context));
   call.onMessage((message) => {
-    if (!upstream.write(message)) call.pause();
+    const request = convertRequest(message);
+    if (request === undefined) upstream.cancel();
+    else if (!upstream.write(request)) call.pause();
   });
   upstream.onDrain(() => call.resume());
   call.onEnd(() => upstream.end());
   call.onCancel(() => upstream.cancel());
   upstream.onMessage((message) => {
-    if (!call.write(message)) upstream.pause();
+    if (!call.write(convertResponse(message))) upstream.pause();
   });
   call.onDrain(() => upstream.resume());
   upstream.onEnd(({ code, message }) => {

@@ -1,7 +1,7 @@
 import { cursor, decodeRequest, etcdserverpb, type KeyRange, readTag, services, skipField } from '@quorate/api';
 import { copyBytes, latin1FromBytes } from '@quorate/base';
 import { type GrpcServer, GrpcStatus, type StreamCall, type UnaryCall } from '@quorate/transport';
-import { callUpstream, forwardStream, optionsOf, type ProxyContext } from './forwarding.ts';
+import { forwardStream, forwardUnary, optionsOf, type ProxyContext, relay } from './forwarding.ts';
 import type { Namespace } from './namespace.ts';
 import type { RangeCache } from './range-cache.ts';
 
@@ -22,12 +22,10 @@ export function registerKeyValue(server: GrpcServer, context: KeyValueContext): 
   server.registerUnary(methods.Put.path, (call, bytes) => servePut(call, bytes, context));
   server.registerUnary(methods.DeleteRange.path, (call, bytes) => serveDeleteRange(call, bytes, context));
   server.registerUnary(methods.Txn.path, (call, bytes) => serveTxn(call, bytes, context));
-  server.registerUnary(methods.Compact.path, (call, bytes) => {
-    callUpstream(context, call, copyBytes(bytes), (response) => {
-      // The cached revisions may be compacted now.
-      context.cache.clear();
-      call.replyChunks([response]);
-    });
+  forwardUnary(server, context, methods.Compact.path, (response) => {
+    // The cached revisions may be compacted now.
+    context.cache.clear();
+    return response;
   });
   registerRangeStream(server, context);
 }
@@ -180,22 +178,13 @@ function registerRangeStream(server: GrpcServer, context: KeyValueContext): void
 
 function serveRangeStream(call: StreamCall, context: KeyValueContext): void {
   const { namespace } = context;
-  const upstream = context.upstream.stream(call.path, optionsOf(call, context));
-  call.onMessage((bytes) => {
+  const prefix = (bytes: Uint8Array) => {
     const request = decodeRequest(call, RangeRequest, bytes);
-    if (request === undefined) upstream.cancel();
-    else upstream.write(RangeRequest.encode(namespace.prefixRange(request)));
-  });
-  call.onEnd(() => upstream.end());
-  call.onCancel(() => upstream.cancel());
-  call.onDrain(() => upstream.resume());
-  upstream.onMessage((bytes) => {
+    return request && RangeRequest.encode(namespace.prefixRange(request));
+  };
+  relay(call, context, prefix, (bytes) => {
     const { rangeResponse, ...rest } = RangeStreamResponse.decode(bytes);
-    const unprefixed = rangeResponse === undefined ? rangeResponse : namespace.unprefixRange(rangeResponse);
-    if (!call.write(RangeStreamResponse.encode({ ...rest, rangeResponse: unprefixed }))) upstream.pause();
-  });
-  upstream.onEnd(({ code, message }) => {
-    if (code === GrpcStatus.ok) call.end();
-    else call.fail(code, message);
+    const unprefixed = rangeResponse && namespace.unprefixRange(rangeResponse);
+    return RangeStreamResponse.encode({ ...rest, rangeResponse: unprefixed });
   });
 }
