@@ -48,12 +48,8 @@ export class OutgoingStream {
 
   /** Uses a new connection, which replaces the previous one. */
   attach(sink: PeerSink): PeerSinkEvents {
-    const { logger, local } = this.context;
-    const fields = {
-      'stream-writer-type': streamName(this.kind),
-      'local-member-id': local.memberId,
-      'remote-peer-id': this.id,
-    };
+    const { logger } = this.context;
+    const fields = this.fields();
     if (this.detach()) logger.warn('closed TCP streaming connection with remote peer', fields);
     const connection: Connection = { sink, encoder: newEncoder(this.kind), hasFlushed: false, stalls: 0 };
     this.connection = connection;
@@ -173,16 +169,16 @@ export class OutgoingStream {
   }
 
   private onConnectionLost(reason: string): void {
-    const { logger, local, metrics, reports } = this.context;
+    const { logger, metrics, reports } = this.context;
     this.activity.deactivate('write', streamName(this.kind), reason);
     metrics.sentFailures(this.id).add(1);
     this.detach();
     reports.reportUnreachable(this.id);
-    logger.warn('lost TCP streaming connection with remote peer', {
-      'stream-writer-type': streamName(this.kind),
-      'local-member-id': local.memberId,
-      'remote-peer-id': this.id,
-      error: reason,
-    });
+    logger.warn('lost TCP streaming connection with remote peer', { ...this.fields(), error: reason });
+  }
+
+  private fields(): Record<string, unknown> {
+    const { memberId } = this.context.local;
+    return { 'stream-writer-type': streamName(this.kind), 'local-member-id': memberId, 'remote-peer-id': this.id };
   }
 }

@@ -26,6 +26,8 @@ export interface Flag {
   readonly meaning: string;
 }
 
+const ignoredFlags = ['cluster-active-size', 'cluster-remove-delay', 'cluster-sync-interval', 'config', 'force', 'max-result-buffer', 'max-retry-attempts', 'peer-heartbeat-interval', 'peer-election-timeout', 'retry-interval', 'snapshot', 'v', 'vv', 'test.coverprofile', 'test.outputdir'];
+
 export const flags: readonly Flag[] = [
   { name: 'name', fileKey: 'name', kind: 'string', default: 'default', status: 'normal', meaning: 'Name of this member, as written in --initial-cluster. The member logs a warning if it uses the default name' },
   { name: 'data-dir', fileKey: 'data-dir', kind: 'string', default: '', status: 'normal', meaning: 'Directory for all data of the member; empty means NAME.etcd in the working directory' },
@@ -181,21 +183,7 @@ export const flags: readonly Flag[] = [
   { name: 'unsafe-no-fsync', fileKey: 'unsafe-no-fsync', kind: 'bool', default: 'false', status: 'unsafe', meaning: 'Never sync the log and the database to disk. A power loss can then lose acknowledged writes' },
   { name: 'config-file', fileKey: '', kind: 'string', default: '', status: 'normal', meaning: 'Configuration file in YAML or JSON. If this flag is set, the member ignores other flags and environment variables' },
   { name: 'version', fileKey: '', kind: 'bool', default: 'false', status: 'normal', meaning: 'Print the version and exit with status 0. The member ignores the variable ETCD_VERSION, and logs a warning if it is set' },
-  { name: 'cluster-active-size', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'cluster-remove-delay', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'cluster-sync-interval', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'config', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'force', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'max-result-buffer', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'max-retry-attempts', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'peer-heartbeat-interval', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'peer-election-timeout', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'retry-interval', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'snapshot', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'v', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'vv', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'test.coverprofile', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'test.outputdir', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
+  ...ignoredFlags.map((name): Flag => ({ name, fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' })),
   ...legacyFlags.map(({ effect: _effect, ...flag }): Flag => ({ fileKey: flag.name, default: '', status: 'removed', meaning: '', ...flag })),
 ];
 

@@ -1,5 +1,5 @@
 import { compareIds, etcdserverpb, type MemberInfo, sortedUrls } from '@quorate/api';
-import { utf8ToBytes, writeUint32BE } from '@quorate/base';
+import { utf8ToBytes } from '@quorate/base';
 
 /** Converts the member to the message of the Cluster service. */
 export function memberMessage(member: MemberInfo): etcdserverpb.Member {
@@ -29,9 +29,7 @@ export function memberIdFromText(text: string): bigint | undefined {
 }
 
 function firstUint64(digest: Uint8Array): bigint {
-  let value = 0n;
-  for (let i = 0; i < 8; i++) value = (value << 8n) | BigInt(digest[i] as number);
-  return value;
+  return new DataView(digest.buffer, digest.byteOffset).getBigUint64(0);
 }
 
 /**
@@ -49,10 +47,7 @@ export function makeMemberId(sha1: Sha1, peerUrls: readonly string[], token: str
  */
 export function makeClusterId(sha1: Sha1, memberIds: readonly bigint[]): bigint {
   const ids = [...memberIds].sort(compareIds);
-  const bytes = new Uint8Array(8 * ids.length);
-  ids.forEach((id, i) => {
-    writeUint32BE(Number(id >> 32n), bytes, 8 * i);
-    writeUint32BE(Number(id & 0xffff_ffffn), bytes, 8 * i + 4);
-  });
-  return firstUint64(sha1(bytes));
+  const view = new DataView(new ArrayBuffer(8 * ids.length));
+  for (const [i, id] of ids.entries()) view.setBigUint64(8 * i, id);
+  return firstUint64(sha1(new Uint8Array(view.buffer)));
 }

@@ -1,5 +1,5 @@
 import { CodedError } from '@quorate/base';
-import { type DerValue, readValue, tags } from './der.ts';
+import { type DerElement, type DerValue, readElements, readValue, tags } from './der.ts';
 import type { ParsedCertificate } from './parsed-certificate.ts';
 
 interface RevocationList {
@@ -71,7 +71,7 @@ function readLists(bytes: Buffer): RevocationList[] {
   let offset = 0;
   do {
     const list = expect(readValue(bytes, offset, bytes.length), tags.sequence);
-    lists.push(readList(bytes, list));
+    lists.push(readList(bytes.subarray(list.start, list.end)));
     offset = list.end;
   } while (bytes[offset] === tags.sequence);
   return lists;
@@ -83,23 +83,20 @@ function readLists(bytes: Buffer): RevocationList[] {
  *     CertificateList { TBSCertList { [version], signature, issuer, thisUpdate, [nextUpdate],
  *                                     [revokedCertificates { { serial, date, … } … }], … }, algorithm, signature }
  */
-function readList(bytes: Buffer, list: DerValue): RevocationList {
-  const body = expect(readValue(bytes, list.start, list.end), tags.sequence);
-  let next = readValue(bytes, body.start, body.end);
-  if (next?.tag === tags.integer) next = after(bytes, next, body.end);
-  const signature = expect(next, tags.sequence);
-  const issuer = expect(after(bytes, signature, body.end), tags.sequence);
-  const thisUpdate = expectTime(after(bytes, issuer, body.end));
-  next = after(bytes, thisUpdate, body.end);
-  if (next !== undefined && isTime(next)) next = after(bytes, next, body.end);
-  const serials = next?.tag === tags.sequence ? readSerials(bytes, next) : new Set<string>();
-  return { issuer: Buffer.from(bytes.subarray(issuer.start, issuer.end)), serials };
+function readList(list: Buffer): RevocationList {
+  const fields = readElements(expect(readElements(list)[0], tags.sequence).content);
+  if (fields[0]?.tag === tags.integer) fields.shift();
+  const [signature, issuer, thisUpdate, ...optional] = fields;
+  if (signature?.tag !== tags.sequence || !isTime(thisUpdate)) throw malformed();
+  const revoked = optional[isTime(optional[0]) ? 1 : 0];
+  const serials = revoked?.tag === tags.sequence ? readSerials(revoked.content) : new Set<string>();
+  return { issuer: Buffer.from(expect(issuer, tags.sequence).content), serials };
 }
 
-function readSerials(bytes: Buffer, entries: DerValue): Set<string> {
+function readSerials(bytes: Buffer): Set<string> {
   const serials = new Set<string>();
-  for (let offset = entries.start; offset < entries.end; ) {
-    const entry = expect(readValue(bytes, offset, entries.end), tags.sequence);
+  for (let offset = 0; offset < bytes.length; ) {
+    const entry = expect(readValue(bytes, offset, bytes.length), tags.sequence);
     const serial = expect(readValue(bytes, entry.start, entry.end), tags.integer);
     serials.add(serialText(bytes.subarray(serial.start, serial.end)));
     offset = entry.end;
@@ -112,20 +109,11 @@ function serialText(serial: Buffer): string {
   return serial.toString('hex').replace(/^(?:00)+(?=.)/, '');
 }
 
-function after(bytes: Uint8Array, value: DerValue, end: number): DerValue | undefined {
-  return value.end >= end ? undefined : readValue(bytes, value.end, end);
+function isTime(value: DerElement | undefined): boolean {
+  return value?.tag === tags.utcTime || value?.tag === tags.generalizedTime;
 }
 
-function isTime({ tag }: DerValue): boolean {
-  return tag === tags.utcTime || tag === tags.generalizedTime;
-}
-
-function expectTime(value: DerValue | undefined): DerValue {
-  if (value === undefined || !isTime(value)) throw malformed();
-  return value;
-}
-
-function expect(value: DerValue | undefined, tag: number): DerValue {
+function expect<Value extends DerValue | DerElement>(value: Value | undefined, tag: number): Value {
   if (value?.tag !== tag) throw malformed();
   return value;
 }
