@@ -70,6 +70,7 @@ const longTests = [
   'replica/node/slow-restore',
   'scripts/released',
   'server/start/autopilot',
+  'server/start/damaged-page',
   'server/start/embedded-member',
   'testing/test-cluster',
   'transport/client/grpc-client.',

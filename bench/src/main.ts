@@ -27,6 +27,7 @@ const { values: options } = parseArgs({
     floor: { type: 'boolean', default: false },
     json: { type: 'string' },
     keys: { type: 'string' },
+    'value-bytes': { type: 'string', default: '100' },
     defragment: { type: 'string' },
     'slow-member': { type: 'boolean', default: false },
     'leader-faults': { type: 'boolean', default: false },
@@ -124,7 +125,7 @@ async function main(): Promise<void> {
     return;
   }
   if (options.keys !== undefined) {
-    await compareServers(choose(manyKeysCases(Number(options.keys))), kinds, etcd);
+    await compareServers(choose(manyKeysCases(Number(options.keys), Number(options['value-bytes']))), kinds, etcd);
     return;
   }
   if (findProgram('h2load') === undefined) {

@@ -6,18 +6,19 @@ import type { Server } from './servers.ts';
 
 const { RangeRequest, RangeResponse } = etcdserverpb;
 
-const value = new Uint8Array(100).fill(0x78);
 const countBody = RangeRequest.encode(
   RangeRequest.create({ key: utf8ToBytes('keys/'), rangeEnd: utf8ToBytes('keys0'), countOnly: true }),
 );
 const mebibyte = 2 ** 20;
 
 /** Returns the cases for one member with this number of keys. The order of the writes changes the work of a start. */
-export function manyKeysCases(keys: number): Case[] {
+export function manyKeysCases(keys: number, valueBytes: number): Case[] {
   if (!Number.isSafeInteger(keys) || keys < 1) throw new Error('--keys needs a positive number, such as 10000000');
+  if (!Number.isSafeInteger(valueBytes) || valueBytes < 0) throw new Error('--value-bytes needs a number, such as 100');
+  const value = new Uint8Array(valueBytes).fill(0x78);
   return (['sorted', 'random'] as const).map((order) => ({
     name: order,
-    meaning: `memory, a count and a start after a kill, with ${keys} keys of 100 bytes that were written in ${order} order`,
+    meaning: `memory, a count and a start after a kill, with ${keys} keys of ${valueBytes} bytes that were written in ${order} order`,
     run: async (server) => {
       await fill(server.port, {
         keys,

@@ -17,6 +17,7 @@ const runsAt = keptAt + 16;
 /** The work on this many slots takes a few microseconds. */
 const stepSlots = 256;
 
+/** Returns the path of the checksum file of a database. */
 export const checksumPathOf = (databasePath: string): string => `${databasePath}.checksums`;
 
 export type StampedMeta = Meta & { readonly stamp: Stamp };

@@ -48,8 +48,9 @@ export async function serve(args: readonly string[], program: Program): Promise<
     void exit(logger, 1);
   };
   // After an unexpected exception the state of the member is unknown, so it must not continue.
-  process.on('uncaughtException', onFatal);
-  process.on('unhandledRejection', onFatal);
+  // A member that has read a damaged page already ends, and a new one takes its place.
+  const onUncaught = (error: unknown) => void (hasCode(error, 'bbolt/corrupt') || onFatal(error));
+  process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
   try {
     // A wrong flag or `--version` does not need the code of a member.
     const { startMember, memoryBudgetOf, withContainerLimit } = await import('./member.ts');
@@ -90,7 +91,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     await explainFailure(program, error);
     await logger.flush();
     program.exit?.(1);
-    process.off('uncaughtException', onFatal).off('unhandledRejection', onFatal);
+    process.off('uncaughtException', onUncaught).off('unhandledRejection', onUncaught);
     return 1;
   }
 }

@@ -3,6 +3,7 @@ import { checkAuthRevisions } from './checks/auth-revisions.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkConnections } from './checks/connections.ts';
 import type { Context } from './checks/context.ts';
+import { checkDamage } from './checks/damage.ts';
 import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
 import { checkDivergentEntries } from './checks/divergent-entries.ts';
@@ -53,6 +54,7 @@ const memberChecks: readonly Check[] = [
   checkStalls,
   checkSpeed,
   checkDisks,
+  checkDamage,
   checkVersions,
   checkMove,
 ];

@@ -32,6 +32,7 @@ export const findingCodes = [
   'member-list-mismatch',
   'quota-near',
   'memory-near',
+  'disk-damaged',
   'member-lagging',
   'member-slow',
   'disk-slow',
@@ -96,7 +97,7 @@ export interface Skipped {
 
 /** The good result of a check that a user waits for. */
 export interface Confirmation {
-  readonly subject: Extract<Skipped['check'], 'keys' | 'auth-revisions' | 'releases' | 'v2-keys' | 'users'>;
+  readonly subject: Extract<Skipped['check'], 'keys' | 'auth-revisions' | 'releases' | 'v2-keys' | 'users'> | 'scrub';
   readonly summary: string;
   readonly members: readonly bigint[];
 }

@@ -31,6 +31,9 @@ const names = {
   isReachable: 'quorate_network_peer_reachable',
   roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
   roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
+  scrubbedSeconds: 'quorate_scrub_last_pass_timestamp_seconds',
+  scrubFindings: 'quorate_scrub_findings',
+  healedSeconds: 'quorate_healed_timestamp_seconds',
   walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
   backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
 } as const;
@@ -119,6 +122,13 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
           count > 0 ? [[difference, count]] : [],
         ),
       ),
+      ...(first('scrubbedSeconds') && {
+        damage: {
+          scrubbedMs: 1000 * value('scrubbedSeconds'),
+          findings: (samples.get(names.scrubFindings) ?? []).reduce((sum, sample) => sum + sample.value, 0),
+          healedMs: 1000 * value('healedSeconds'),
+        },
+      }),
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),

@@ -11,6 +11,7 @@ import {
 import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall, whenCapacity } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
+import { failAtDamage, readingPages } from './damaged-pages.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { finishResponse, responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
@@ -34,7 +35,10 @@ const methods = services.KV.methods;
 
 /** Serves KV.Range and KV.RangeStream. */
 export function registerRange(server: GrpcServer, member: MemberContext, source: RangeSource): void {
-  server.registerUnary(methods.Range.path, (call, bytes) => serveRange(call, bytes, member, source));
+  server.registerUnary(
+    methods.Range.path,
+    readingPages((call, bytes) => serveRange(call, bytes, member, source)),
+  );
   server.registerStream(
     methods.RangeStream.path,
     (call) => {
@@ -144,6 +148,7 @@ function* readRest(reader: RangeReader, size: ResponseSize, afterStep: () => voi
 }
 
 function failRange(call: UnaryCall | StreamCall, member: MemberContext, error: unknown): void {
+  if (failAtDamage(call, error)) return;
   const text = messageOf(error);
   member.logger.error('range failed', { error: text });
   call.fail(GrpcStatus.Unknown, text);

@@ -48,8 +48,9 @@ export class BackendMetrics {
     );
   }
 
-  committed(seconds: number, { rebalanceMs, spillMs, writeMs }: CommitTimes): void {
-    this.commitSeconds.observe(seconds);
+  /** Alerts take the duration of a commit for that of the disk. The work before the write gives way to requests. */
+  committed({ rebalanceMs, spillMs, writeMs }: CommitTimes): void {
+    this.commitSeconds.observe(writeMs / 1000);
     this.rebalanceSeconds.observe(rebalanceMs / 1000);
     this.spillSeconds.observe(spillMs / 1000);
     this.writeSeconds.observe(writeMs / 1000);

@@ -367,7 +367,7 @@ class BboltBackend implements Backend {
       this.batches = [this.current];
       this.commitSinceMs = undefined;
       this.lastCommitMs = this.clock.nowMs() - startMs;
-      this.metrics.committed(this.lastCommitMs / 1000, this.database.commitTimes);
+      this.metrics.committed(this.database.commitTimes);
       const done = this.frozenDone;
       this.frozenDone = undefined;
       done?.resolve();

@@ -24,7 +24,12 @@ export async function findRecords(file: DiskFile, from: number, clock: Clock): P
   const size = file.size();
   const bytes = allocateUnsafe(windowBytes + headBytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let base = from, zerosFrom = from; base < size && base - zerosFrom < zeroBytesMax; base += windowBytes) {
+  // A wrong length may have led the reader to any position.
+  for (
+    let base = from - (from % 8), zerosFrom = from;
+    base < size && base - zerosFrom < zeroBytesMax;
+    base += windowBytes
+  ) {
     const end = Math.min(windowBytes, (await file.read(bytes, base)) - headBytes + 1);
     for (let at = nextNonZero(view, 0, end); at < end; at = nextNonZero(view, at + 8, end)) {
       zerosFrom = base + at;

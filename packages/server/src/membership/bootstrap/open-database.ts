@@ -12,11 +12,13 @@ export type DatabaseDeps = Pick<
   Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
 
 const checkpointAgeMsDefault = 60_000;
-const spareBytesMax = 64 * 1024 * 1024;
+const keptBytesMax = 64 * 1024 * 1024;
+/** The sync of a larger checkpoint delays the syncs of the log. */
+const batchBytesMax = 8 * 1024 * 1024;
 
 /** Limits a batch, and the pages of older checkpoints. Neither may take a notable part of a small quota. */
-const spareBytesOf = ({ quotaBytes }: MemberConfig): number =>
-  Math.min(spareBytesMax, quotaBytes > 0 ? quotaBytes / 32 : Number.POSITIVE_INFINITY);
+const withinQuota = ({ quotaBytes }: MemberConfig, bytesMax: number): number =>
+  Math.min(bytesMax, quotaBytes > 0 ? quotaBytes / 32 : Number.POSITIVE_INFINITY);
 
 /** Makes a database save its checksums, and keep older checkpoints. */
 export function protectDatabase(
@@ -24,7 +26,7 @@ export function protectDatabase(
   config: MemberConfig,
   backend: Backend,
 ): void {
-  backend.protection?.start({ ageMs: checkpointAgeMs, bytesMax: spareBytesOf(config) });
+  backend.protection?.start({ ageMs: checkpointAgeMs, bytesMax: withinQuota(config, keptBytesMax) });
 }
 
 /**
@@ -61,7 +63,7 @@ export async function openDatabase(
     pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
-    batchBytesMax: spareBytesOf(config),
+    batchBytesMax: withinQuota(config, batchBytesMax),
     checksums: true,
     ...(deps.onDamage && { onDamage: deps.onDamage }),
     shrinkSlackBytes: deps.shrinkSlackBytes,

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { codes, examine, withThird } from '../testing/examples.ts';
+
+const withDamage = (damage: { scrubbedMs?: number; findings?: number; healedMs?: number }) =>
+  withThird({ damage: { scrubbedMs: 0, findings: 0, healedMs: 0, ...damage } });
+const nowMs = Date.UTC(2030, 0, 10);
+
+test('damage that a scrubber has found is a warning, and a clean pass is shown with its time', () => {
+  assert.deepEqual(codes(examine(withDamage({ scrubbedMs: nowMs, findings: 2 }))), ['warning disk-damaged 3']);
+  const clean = examine(withDamage({ scrubbedMs: nowMs }));
+  assert.deepEqual(codes(clean), []);
+  assert.match(clean.confirmed.map(({ summary }) => summary).join(), /found no damage: \w+ at 2030-01-10T00:00:00/);
+});
+
+test('a healing is a warning for a day, and then a note', () => {
+  const codesAfter = (hours: number) => codes(examine(withDamage({ healedMs: nowMs - hours * 3_600_000 }), { nowMs }));
+  assert.deepEqual([codesAfter(23), codesAfter(25)], [['warning disk-damaged 3'], ['note disk-damaged 3']]);
+});

@@ -1,0 +1,40 @@
+import { formatTime } from '@quorate/text-formats';
+import { type Confirmation, counted, type Finding, type Result, step } from '../finding.ts';
+import { metricsOf } from '../observations.ts';
+import type { Context } from './context.ts';
+
+/** An older healing is only a note, so that one power cut does not leave a cluster with a warning for ever. */
+const recentHealingMs = 24 * 3_600_000;
+
+const timeText = (timeMs: number): string => formatTime(1000 * Math.floor(timeMs / 1000));
+
+/** Reports what the scrubbers have found, and the members that have healed their files. */
+export function checkDamage({ view, observations }: Context): Result[] {
+  const members = view.responders.flatMap(({ now }) => {
+    const damage = metricsOf(now)?.damage;
+    return damage === undefined ? [] : [{ ...damage, id: now.id, name: view.nameOf(now.id) }];
+  });
+  const findings = members.flatMap(({ id, name, findings, healedMs }): Finding[] => {
+    const found = `The scrubber of ${name} has found ${counted(findings, 'damaged place')} on its disk.`;
+    const healed = `${name} has healed damaged files at ${timeText(healedMs)}.`;
+    const facts = [...(findings > 0 ? [found] : []), ...(healedMs > 0 ? [healed] : [])];
+    if (facts.length === 0) return [];
+    const isRecent = findings > 0 || observations.nowMs - healedMs < recentHealingMs;
+    const steps = [
+      step('Unless a power cut explains the damage, replace the disk. The log of the member has the details.'),
+      ...(healedMs > 0
+        ? [step('Then delete the files with ".broken" in their names from member/snap and the log directory.')]
+        : []),
+    ];
+    const summary = `${facts.join(' ')} No write is lost.`;
+    return [{ code: 'disk-damaged', severity: isRecent ? 'warning' : 'note', summary, members: [id], steps }];
+  });
+  const clean = members.filter(({ scrubbedMs, findings }) => scrubbedMs > 0 && findings === 0);
+  const passes = clean.map(({ name, scrubbedMs }) => `${name} at ${timeText(scrubbedMs)}`);
+  const confirmation: Confirmation = {
+    subject: 'scrub',
+    summary: `The last pass of the scrubber has found no damage: ${passes.join(', ')}.`,
+    members: clean.map(({ id }) => id),
+  };
+  return clean.length === 0 ? findings : [...findings, confirmation];
+}

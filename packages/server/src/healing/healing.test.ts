@@ -1,0 +1,168 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import { copyFile, layoutOf, listHealings } from '@quorate/storage';
+import { makeConfig } from '../config/config.ts';
+import { parseArguments } from '../config/parse.ts';
+import { Member } from '../member/member.ts';
+import { put, read, until } from '../testing/local-cluster.ts';
+import { memberDeps } from '../testing/member-deps.ts';
+
+const layout = layoutOf('/data');
+const ownFlags = ['--data-dir=/data', '--heartbeat-interval=1', '--election-timeout=10', '--snapshot-count=20'];
+const textOf = (i: number) => `<value-${i}>`.padEnd(600, 'x');
+
+/** A single member whose keys are numbered from 0. */
+class Machine {
+  readonly disk = new MemoryDisk();
+  readonly random = new SeededRandom(1);
+  readonly lines: string[] = [];
+  readonly failure = new Deferred();
+  keys = 0;
+
+  async start(...flags: readonly string[]): Promise<Member> {
+    const log = (message: string, fields?: object) =>
+      void this.lines.push(
+        `${message} ${JSON.stringify(fields ?? {}, (_, value) => (typeof value === 'bigint' ? '' : value))}`,
+      );
+    const logger: Logger = { ...silentLogger, warn: log, info: log };
+    const walShape = { segmentBytes: 32_768, preallocation: 'sparse' } as const;
+    const onFatal = (error: unknown) => this.failure.reject(error);
+    const config = makeConfig(parseArguments([...ownFlags, ...flags]), { sharesProcess: true });
+    const member = await Member.open(
+      { ...memberDeps(this.disk, this.random), walShape, logger, onFatal, checkpointAgeMs: 0 },
+      config,
+    );
+    await member.start();
+    return member;
+  }
+
+  async write(count: number): Promise<this> {
+    const member = await this.start();
+    for (const end = this.keys + count; this.keys < end; this.keys++)
+      await put(member, `k${this.keys}`, textOf(this.keys));
+    await member.stop();
+    return this;
+  }
+
+  async segments(): Promise<string[]> {
+    return (await this.disk.list(layout.wal))
+      .filter((name) => name.endsWith('.wal'))
+      .map((name) => `${layout.wal}/${name}`);
+  }
+
+  async purgeFirstSegment(): Promise<void> {
+    await this.disk.remove((await this.segments())[0] as string);
+  }
+
+  /** Flips a bit in each copy of a value. */
+  async flip(place: 'database' | 'log', i: number): Promise<void> {
+    for (const path of place === 'log' ? await this.segments() : [layout.database]) {
+      const text = Buffer.from(await this.disk.readFile(path)).toString('latin1');
+      for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) this.disk.rot(path, index + 20, 1);
+    }
+  }
+
+  async expectKeys(): Promise<void> {
+    const member = await this.start();
+    const values = await Promise.all(Array.from({ length: this.keys }, (_, i) => read(member, `k${i}`)));
+    const revision = member.revision();
+    await member.stop();
+    assert.deepEqual([values, revision], [values.map((_, i) => textOf(i)), this.keys + 1]);
+  }
+
+  async expectHealing(how: RegExp): Promise<void> {
+    await this.expectKeys();
+    assert.match(this.lines.join('\n'), how);
+    assert.equal((await listHealings(this.disk, layout)).length, 1);
+  }
+
+  async expectRefusal(reason: RegExp): Promise<void> {
+    const before = await this.disk.readFile(layout.database);
+    await assert.rejects(this.start(), /quorate recover/);
+    assert.match(this.lines.join('\n'), reason);
+    assert.deepEqual([await listHealings(this.disk, layout), await this.disk.readFile(layout.database)], [[], before]);
+  }
+}
+
+test('a member rebuilds a database with a flipped bit from its complete log', async () => {
+  const machine = await new Machine().write(70);
+  await machine.flip('database', 1);
+  await machine.expectHealing(/rebuilt it from the log/);
+});
+
+test('without a complete log, a member goes back to an older checkpoint', async () => {
+  const machine = await new Machine().write(130);
+  await machine.purgeFirstSegment();
+  await machine.flip('database', 129);
+  await machine.expectHealing(/on an older checkpoint/);
+});
+
+test('a member refuses damage that all checkpoints share, if its log is not complete', async () => {
+  const machine = await new Machine().write(130);
+  await machine.purgeFirstSegment();
+  await machine.flip('database', 1);
+  await machine.expectRefusal(/no checkpoint of the database is intact/);
+});
+
+test('a member replays the log on an older copy of its database, but not on the database of another history', async () => {
+  const machine = await new Machine().write(60);
+  await copyFile(machine.disk, layout.database, '/old');
+  await machine.write(60);
+  await machine.purgeFirstSegment();
+  await copyFile(machine.disk, '/old', layout.database);
+  await machine.expectHealing(/on an older checkpoint/);
+  const other = await new Machine().write(120);
+  const file = await other.disk.open(layout.database, { write: true });
+  await file.write([await machine.disk.readFile('/old')], 0);
+  await file.close();
+  await other.expectRefusal(/not written from this log/);
+});
+
+test('damage in entries that the database has does not stop a member, and a damaged end of the log does', async () => {
+  const machine = await new Machine().write(70);
+  await machine.flip('log', 60);
+  await machine.expectHealing(/healed the log/);
+  const other = await new Machine().write(70);
+  await other.flip('log', 69);
+  await other.expectRefusal(/cannot heal/);
+});
+
+test('a member keeps the damaged files of its last three healings', async () => {
+  const machine = await new Machine().write(30);
+  for (let i = 0; i < 5; i++) {
+    await machine.flip('database', i);
+    await machine.expectKeys();
+  }
+  assert.equal((await listHealings(machine.disk, layout)).length, 3);
+});
+
+test('a running member fails at a damaged page instead of serving it, and heals at its next start', async () => {
+  const machine = await new Machine().write(70);
+  const member = await machine.start();
+  await machine.flip('database', 30);
+  await assert.rejects(read(member, 'k30'), { code: 'bbolt/corrupt' });
+  await assert.rejects(machine.failure.promise, { code: 'member/needs-repair' });
+  await member.stop();
+  await machine.expectHealing(/rebuilt it from the log/);
+});
+
+test('the scrubber finds a damaged page that nobody reads', async () => {
+  const machine = await new Machine().write(70);
+  const member = await machine.start('--scrub-interval=20ms');
+  await machine.flip('database', 30);
+  await assert.rejects(machine.failure.promise, /does not match its checksum/);
+  await member.stop();
+});
+
+test('the scrubber lets a member survive damage in entries that only its memory has', async () => {
+  const machine = await new Machine().write(1);
+  const member = await machine.start('--scrub-interval=20ms', '--backend-batch-interval=1h', '--snapshot-count=1000');
+  await put(member, 'k1', textOf(machine.keys++));
+  await put(member, 'k2', textOf(machine.keys++));
+  await machine.flip('log', 1);
+  await until(() => /found damage in the log.*saved snapshot to disk/s.test(machine.lines.join('\n')));
+  member.store.backend.abandon();
+  await member.stop();
+  await machine.expectHealing(/healed the log/);
+});
