@@ -18,6 +18,7 @@ import type { UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
+import { failAtDamage } from './damaged-pages.ts';
 import { enclosedResponse, enclosingTxn } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import { finishResponse, responseBytesMax } from './long-response.ts';
@@ -160,6 +161,7 @@ function finishRead(call: UnaryCall, read: LongRead | undefined, { slices, logge
   finishResponse(call, slices, read.steps, read.size).then(
     (result) => read.reply(result ?? 'ErrGRPCCanceled'),
     (error: unknown) => {
+      if (failAtDamage(call, error)) return;
       logger.error('transaction failed', { error: String(error) });
       call.fail(GrpcStatus.Unknown, String(error));
     },
