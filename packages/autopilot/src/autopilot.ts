@@ -177,7 +177,7 @@ export class Autopilot {
 
   private every(pauseMs: number, step: () => Promise<void> | void): void {
     if (this.isStopped) return;
-    const task = new PeriodicTask(this.deps.clock, pauseMs, () => this.guarded(step));
+    const task = new PeriodicTask(this.deps.clock, pauseMs, () => this.guarded(step), 'approximate');
     this.tasks.push(task);
     task.start();
   }

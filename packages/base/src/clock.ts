@@ -4,6 +4,12 @@ export interface Timer {
 }
 
 /**
+ * An approximate timer may run earlier or later, by half of its delay but at most 55 ms, so that it needs no wake-up of
+ * its own. Use it for the periodic checks of a member, but not for a timeout or for each client.
+ */
+export type Timing = 'exact' | 'approximate';
+
+/**
  * Provides the time and access to the event loop. All code uses this interface for both, so that the simulator can
  * replace it.
  */
@@ -12,8 +18,8 @@ export interface Clock {
   nowMs(): number;
   /** Returns milliseconds since the Unix epoch, which may jump. Use it only for dates that are shown or stored. */
   wallMs(): number;
-  /** Runs `callback` once, not before `delayMs` milliseconds have passed. */
-  setTimer(delayMs: number, callback: () => void): Timer;
+  /** Runs `callback` once. An exact timer, the default, does not run before `delayMs` milliseconds have passed. */
+  setTimer(delayMs: number, callback: () => void, timing?: Timing): Timer;
   /**
    * Runs `callback` after the I/O callbacks of this turn of the event loop, for example to process a batch that they
    * have filled.

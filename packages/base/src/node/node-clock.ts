@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
-import type { Clock, Timer } from '@quorate/base';
+import type { Clock, Timer, Timing } from '@quorate/base';
+import { ApproximateTimers } from './approximate-timers.ts';
 
 /** The longest delay of a Node.js timer (24.8 days). Node.js runs a timer with a longer delay after 1 ms. */
 const delayMsMax = 2 ** 31 - 1;
@@ -12,6 +13,10 @@ const { now } = Date;
  * replace.
  */
 export class NodeClock implements Clock {
+  /** It is called before each exact timer runs, with the time at which the timer was due. */
+  onTimer: (dueMs: number) => void = () => {};
+  private readonly approximate = new ApproximateTimers(this);
+
   nowMs(): number {
     return performance.now();
   }
@@ -20,13 +25,20 @@ export class NodeClock implements Clock {
     return now();
   }
 
-  setTimer(delayMs: number, callback: () => void): Timer {
+  setTimer(delayMs: number, callback: () => void, timing?: Timing): Timer {
+    if (timing === 'approximate') return this.approximate.add(delayMs, callback);
+    const dueMs = performance.now() + delayMs;
+    const run = (): void => {
+      this.onTimer(dueMs);
+      callback();
+      this.approximate.run(performance.now());
+    };
     let handle: NodeJS.Timeout;
     const wait = (remainingMs: number): void => {
       handle =
         remainingMs > delayMsMax
           ? setTimeout(() => wait(remainingMs - delayMsMax), delayMsMax)
-          : setTimeout(callback, remainingMs);
+          : setTimeout(run, remainingMs);
     };
     wait(delayMs);
     return { cancel: () => clearTimeout(handle) };

@@ -145,7 +145,7 @@ export class OutgoingStream {
 
   private scheduleHeartbeat(): void {
     const { clock, limits } = this.context;
-    this.heartbeat = clock.setTimer(limits.heartbeatMs, () => this.sendHeartbeat());
+    this.heartbeat = clock.setTimer(limits.heartbeatMs, () => this.sendHeartbeat(), 'approximate');
   }
 
   /**

@@ -37,7 +37,7 @@ export class Prober {
 
   start(): void {
     const { clock, limits } = this.context;
-    this.probeTimer = clock.setTimer(limits.probeMs, () => this.probe());
+    this.probeTimer = clock.setTimer(limits.probeMs, () => this.probe(), 'approximate');
     this.reportTimer = clock.setTimer(limits.probeUnhealthyReportMs, () => this.report());
   }
 
@@ -52,7 +52,7 @@ export class Prober {
 
   private probe(): void {
     const { clock, dialer, limits } = this.context;
-    this.probeTimer = clock.setTimer(limits.probeMs, () => this.probe());
+    this.probeTimer = clock.setTimer(limits.probeMs, () => this.probe(), 'approximate');
     // A probe without a response has failed. Its late response must not count for the next probe.
     if (this.exchange !== undefined) this.onFailure(this.exchange, 'timeout');
     const url = this.picker.pick();

@@ -26,7 +26,12 @@ export class DirectoryMonitor {
   constructor(deps: DirectoryMonitorDeps) {
     this.deps = deps;
     // The check has reported its failure.
-    this.task = new PeriodicTask(deps.clock, intervalMs, () => this.check().catch(() => this.task.stop()));
+    this.task = new PeriodicTask(
+      deps.clock,
+      intervalMs,
+      () => this.check().catch(() => this.task.stop()),
+      'approximate',
+    );
   }
 
   start(): void {

@@ -56,7 +56,7 @@ export class SpeedMonitor {
     this.chooser = new LeaderChooser(deps, electionMs);
     this.slow = new Lasting(electionMs);
     const pauseMs = deps.transfer === undefined ? 2 * electionMs : electionMs / 2;
-    this.task = new PeriodicTask(deps.clock, pauseMs, () => this.round());
+    this.task = new PeriodicTask(deps.clock, pauseMs, () => this.round(), 'approximate');
   }
 
   start(): void {

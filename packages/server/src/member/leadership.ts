@@ -129,11 +129,12 @@ export class Leadership implements MemberPart {
    */
   private checkLeader(missed: number): void {
     const { clock, streams, leader } = this.deps;
-    this.leaderCheck = clock.setTimer(this.options.electionMs, () => {
+    const check = () => {
       const missedNow = leader() !== 0n ? 0 : missed + 1;
       if (missedNow >= leaderMissesMax) streams.leaderLost();
       this.checkLeader(missedNow);
-    });
+    };
+    this.leaderCheck = clock.setTimer(this.options.electionMs, check, 'approximate');
   }
 
   /** Logs a leader change in etcd's words, because test harnesses wait for them. */

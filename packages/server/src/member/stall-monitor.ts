@@ -47,7 +47,7 @@ export class StallMonitor implements MemberPart {
     this.deps = deps;
     this.heartbeatMs = options.heartbeatMs;
     this.limits = limitsOf(options.electionMs);
-    this.task = new PeriodicTask(deps.clock, this.limits.stallMs / 6, () => this.check());
+    this.task = new PeriodicTask(deps.clock, this.limits.stallMs / 6, () => this.check(), 'approximate');
   }
 
   start(): void {

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { CleanupStack, type Clock, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
+import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
@@ -172,8 +172,8 @@ async function openAndServe(
   return running;
 }
 
-function startProcessMetrics({ logger, metrics }: Platform, cleanup: CleanupStack): void {
-  cleanup.add(monitorLoopDelay(metrics), (stop) => stop());
+function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: CleanupStack): void {
+  cleanup.add(monitorLoopDelay(metrics, clock), (stop) => stop());
   registerProcessMetrics(metrics);
   registerAbsentParts(metrics);
   exportDroppedLines(metrics, 'main', logger);
@@ -210,7 +210,7 @@ class FatalErrorReporter {
 
 /** These parts of a member depend on the machine. */
 interface Platform {
-  readonly clock: Clock;
+  readonly clock: NodeClock;
   readonly disk: Disk;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;

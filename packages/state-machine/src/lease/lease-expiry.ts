@@ -240,11 +240,12 @@ export class LeaseExpiry implements LeaseObserver {
   }
 
   private scheduleScan(): void {
-    this.scanTimer = this.clock.setTimer(this.options.scanIntervalMs, () => {
+    const scan = () => {
       this.scheduleScan();
       this.scan(this.scanEpoch, 0);
       this.scanCheckpoints();
-    });
+    };
+    this.scanTimer = this.clock.setTimer(this.options.scanIntervalMs, scan, 'approximate');
   }
 
   /**

@@ -204,7 +204,7 @@ export class GrpcServer {
     const { clock } = this.deps;
     // The check runs after the data that has arrived meanwhile. After a blocked event loop, this data shows that the
     // clients were not silent.
-    this.housekeepingTimer = clock.setTimer(everyMs, () => clock.defer(() => this.housekeep()));
+    this.housekeepingTimer = clock.setTimer(everyMs, () => clock.defer(() => this.housekeep()), 'approximate');
   }
 
   private housekeep(): void {

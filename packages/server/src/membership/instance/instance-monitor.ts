@@ -115,7 +115,7 @@ export class InstanceMonitor {
 
   private pause(): void {
     const pauseMs = this.isHurried ? this.electionMs / 10 : pauseElections * this.electionMs;
-    this.enter({ kind: 'pausing', timer: this.deps.clock.setTimer(pauseMs, () => void this.run()) });
+    this.enter({ kind: 'pausing', timer: this.deps.clock.setTimer(pauseMs, () => void this.run(), 'approximate') });
   }
 
   private async run(): Promise<void> {

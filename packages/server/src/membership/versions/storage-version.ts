@@ -48,7 +48,7 @@ export class StorageVersion {
 
   constructor(deps: StorageVersionDeps) {
     this.deps = deps;
-    this.task = new PeriodicTask(deps.clock, updateIntervalMs, () => this.update());
+    this.task = new PeriodicTask(deps.clock, updateIntervalMs, () => this.update(), 'approximate');
   }
 
   start(): void {

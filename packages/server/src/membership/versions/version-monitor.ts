@@ -52,7 +52,12 @@ export class VersionMonitor {
   constructor(deps: VersionMonitorDeps, options: VersionMonitorOptions) {
     this.deps = deps;
     this.options = options;
-    this.downgradeCheck = new PeriodicTask(deps.clock, options.downgradeCheckMs, () => this.checkDowngrade());
+    this.downgradeCheck = new PeriodicTask(
+      deps.clock,
+      options.downgradeCheckMs,
+      () => this.checkDowngrade(),
+      'approximate',
+    );
   }
 
   start(): void {
@@ -77,7 +82,7 @@ export class VersionMonitor {
   private scheduleCheck(delayMs: number): void {
     this.timer?.cancel();
     if (this.isStopped) return;
-    this.timer = this.deps.clock.setTimer(delayMs, () => this.check());
+    this.timer = this.deps.clock.setTimer(delayMs, () => this.check(), 'approximate');
   }
 
   private check(): void {
