@@ -47,3 +47,14 @@ test('a long timer can be cancelled after a part of its delay', (t) => {
   timer.cancel();
   assert.equal(timers.runNext(), false);
 });
+
+test('an exact timer runs the approximate timers that are nearly due', (t) => {
+  const timers = replaceTimers(t);
+  t.mock.method(performance, 'now', timers.passedMs);
+  const clock = new NodeClock();
+  const ran: string[] = [];
+  clock.setTimer(130, () => ran.push('check'), 'approximate');
+  clock.setTimer(100, () => ran.push('tick'));
+  timers.runNext();
+  assert.deepEqual(ran, ['tick', 'check']);
+});

@@ -6,6 +6,8 @@ import { ApproximateTimers } from './approximate-timers.ts';
 /** The longest delay of a Node.js timer (24.8 days). Node.js runs a timer with a longer delay after 1 ms. */
 const delayMsMax = 2 ** 31 - 1;
 
+const lateMsMin = 10;
+
 const { now } = Date;
 
 /**
@@ -13,8 +15,8 @@ const { now } = Date;
  * replace.
  */
 export class NodeClock implements Clock {
-  /** It is called before each exact timer runs, with the time at which the timer was due. */
-  onTimer: (dueMs: number) => void = () => {};
+  /** It is called before a late timer runs, with the time at which the timer was due. */
+  onLateTimer: (dueMs: number) => void = () => {};
   private readonly approximate = new ApproximateTimers(this);
 
   nowMs(): number {
@@ -29,9 +31,10 @@ export class NodeClock implements Clock {
     if (timing === 'approximate') return this.approximate.add(delayMs, callback);
     const dueMs = performance.now() + delayMs;
     const run = (): void => {
-      this.onTimer(dueMs);
+      const nowMs = performance.now();
+      if (nowMs - dueMs >= lateMsMin) this.onLateTimer(dueMs);
       callback();
-      this.approximate.run(performance.now());
+      this.approximate.run(nowMs);
     };
     let handle: NodeJS.Timeout;
     const wait = (remainingMs: number): void => {

@@ -51,9 +51,13 @@ export class ComputedDelays implements Delays {
       this.dueMs += samples * resolutionMs;
     }
     if (this.dueMs >= endMs) return;
-    this.late.record(Math.ceil((endMs - this.dueMs) * nanosecondsPerMs));
-    this.lateSamples++;
+    this.addLate(endMs - this.dueMs);
     this.dueMs = endMs + resolutionMs;
+  }
+
+  addLate(delayMs: number): void {
+    this.late.record(Math.ceil(delayMs * nanosecondsPerMs));
+    this.lateSamples++;
   }
 
   quantileMs(quantile: number): number {
@@ -74,21 +78,27 @@ function observeTurns(clock: NodeClock): { delays: Delays; stop: () => void } {
   const { nodeTiming } = performance;
   let endMs = clock.nowMs();
   let idleMs = nodeTiming.idleTime;
-  let timerDueMs = Number.POSITIVE_INFINITY;
+  let wokeMs = Number.NEGATIVE_INFINITY;
   const delays = new ComputedDelays(endMs);
+  const observe = (): void => {
+    const { idleTime } = nodeTiming;
+    const startMs = endMs + idleTime - idleMs;
+    if (idleTime > idleMs) wokeMs = startMs;
+    endMs = clock.nowMs();
+    idleMs = idleTime;
+    delays.addTurn(startMs, endMs);
+  };
   // The event loop counts as idle while the process is suspended or waits for a processor. Only a late timer shows
   // that.
-  clock.onTimer = (dueMs) => {
-    timerDueMs = Math.min(timerDueMs, dueMs);
+  clock.onLateTimer = (dueMs) => {
+    observe();
+    if (wokeMs - dueMs < resolutionMs) return;
+    delays.addLate(wokeMs - dueMs);
+    wokeMs = Number.NEGATIVE_INFINITY;
   };
   const endTurn = (): void => {
     immediate = setImmediate(endTurn).unref();
-    const { idleTime } = nodeTiming;
-    const startMs = Math.min(endMs + idleTime - idleMs, timerDueMs);
-    endMs = clock.nowMs();
-    idleMs = idleTime;
-    timerDueMs = Number.POSITIVE_INFINITY;
-    delays.addTurn(startMs, endMs);
+    observe();
   };
   let immediate = setImmediate(endTurn).unref();
   return { delays, stop: () => clearImmediate(immediate) };

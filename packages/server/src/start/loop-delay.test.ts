@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { ComputedDelays } from './loop-delay.ts';
+
+const quantilesOf = (delays: ComputedDelays) => [0.5, 0.99, 1].map((share) => Math.round(delays.quantileMs(share)));
+
+test('an idle event loop has no delay', () => {
+  const delays = new ComputedDelays(0);
+  for (let ms = 101; ms < 10_000; ms += 100) delays.addTurn(ms, ms + 0.2);
+  assert.deepEqual(quantilesOf(delays), [0, 0, 0]);
+});
+
+test('one long turn of an idle event loop shows only in the maximum, until the next scrape', () => {
+  const delays = new ComputedDelays(0);
+  delays.addTurn(5_005, 5_085);
+  assert.deepEqual(quantilesOf(delays), [0, 0, 75]);
+  delays.reset();
+  assert.deepEqual(quantilesOf(delays), [0, 0, 0]);
+});
+
+test('an event loop that is always busy has the delay of one turn, not of all turns', () => {
+  const delays = new ComputedDelays(0);
+  for (let ms = 0; ms < 10_000; ms += 30) delays.addTurn(ms, ms + 30);
+  assert.deepEqual(quantilesOf(delays), [20, 20, 20]);
+});
+
+/** Runs `trouble` in a process that measures its event loop. The trouble calls `report` when it is over. */
+async function longestDelayMs(trouble: string): Promise<number> {
+  const script = `
+    import { spawn } from 'node:child_process';
+    import { NodeClock } from '${import.meta.resolve('@quorate/base/node')}';
+    import { monitorLoopDelay } from '${import.meta.resolve('./loop-delay.js')}';
+    const clock = new NodeClock();
+    let scrape, seconds;
+    const gauge = () => ({ set: (value) => (seconds = value) });
+    monitorLoopDelay({ gauge, onScrape: (callback) => (scrape = callback) }, clock);
+    const report = () => clock.defer(() => (scrape(), console.log(String(seconds * 1000))));
+    ${trouble}`;
+  return Number((await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])).stdout);
+}
+
+test('the metric shows a blocked event loop', async () => {
+  const block = 'for (const endMs = clock.nowMs() + 100; clock.nowMs() < endMs; );';
+  assert.ok((await longestDelayMs(`clock.defer(() => { ${block} report(); });`)) >= 89);
+});
+
+test('the metric shows that the idle process was suspended', { skip: process.platform === 'win32' }, async () => {
+  const delayMs = await longestDelayMs(`
+    let timer;
+    const tick = () => (timer = clock.setTimer(50, tick));
+    tick();
+    const suspend = 'sleep 0.02; kill -STOP $PPID; sleep 0.3; kill -CONT $PPID';
+    spawn('sh', ['-c', suspend]).on('exit', () => clock.setTimer(1, () => (timer.cancel(), report())));`);
+  assert.ok(delayMs >= 200, `${delayMs} ms`);
+});
