@@ -19,6 +19,19 @@ test('far from the quota an hour of history stays', () => {
   assert.deepEqual(decide(90, { quotaBytes: Number.POSITIVE_INFINITY }), { revision: 300, isEarly: false });
 });
 
+test('a decision does not read all samples of the last hour', () => {
+  let reads = 0;
+  const samples = Array.from({ length: 36_002 }, (_, revision) => ({
+    revision: revision + 10,
+    get timeMs() {
+      reads++;
+      return 100 * revision;
+    },
+  }));
+  assert.deepEqual(decide(0, { samples }), { revision: 11, isEarly: false });
+  assert.ok(reads < 10);
+});
+
 test('near the quota history keeps a quarter of the space that live data leaves', () => {
   assert.equal(decide(40, { inUseBytes: 690 }), undefined);
   assert.deepEqual(decide(40, { inUseBytes: 780 }), { revision: 250, isEarly: true });

@@ -50,6 +50,7 @@ export function decideCompaction(view: SpaceView): Compaction | undefined {
     return upTo(superseded.revisionLeaving(keptShare * (freeBytes + superseded.bytes)), true);
   }
   if (clientCompacts) return undefined;
-  const isOld = ({ timeMs }: Sample) => now.timeMs - timeMs >= retentionMs;
-  return upTo(samples.findLast(isOld)?.revision, false);
+  // The search begins at the oldest sample, because an hour of writes leaves tens of thousands of young samples.
+  const firstYoung = samples.findIndex(({ timeMs }) => now.timeMs - timeMs < retentionMs);
+  return upTo(samples[firstYoung - 1]?.revision, false);
 }
