@@ -139,6 +139,15 @@ describe('methods and paths', () => {
     await expectResponse({ path: '/raft' }, 405, { ...plain, allow: 'POST' }, 'Method Not Allowed\n');
   });
 
+  test('POST /quorate/speed returns the report, whatever the size of the request', async () => {
+    const request = { method: 'POST', path: '/quorate/speed' };
+    assert.equal((await sendRequest({ ...request, body: '{}' })).status, 404);
+    Object.assign(source, { speed: () => '{"id":"b"}' });
+    for (const body of ['{}', '{}', '{"later":true}'])
+      assert.equal((await sendRequest({ ...request, body })).body, '{"id":"b"}');
+    assert.equal((await sendRequest({ ...request, method: 'PUT', body: '{}' })).status, 405);
+  });
+
   test('the query is ignored, and probes accept any method', async () => {
     assert.equal((await sendRequest({ path: '/members?x=1' })).status, 200);
     for (const method of ['GET', 'POST', 'PUT']) {

@@ -5,7 +5,7 @@ import { messageBytesMax } from '../codec/message-stream-codec.ts';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import { probeJson } from '../protocol/documents.ts';
 import { checkSender, idFromText, idText, PeerHeader, senderOf, senderUrlsOf } from '../protocol/headers.ts';
-import { type Headers, methodNotAllowed, plainError } from '../protocol/responses.ts';
+import { type Headers, jsonResponse, methodNotAllowed, plainError } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import { isForRaft, type PeerRegistry } from '../transport/peer-registry.ts';
 import { isStreamKind } from '../transport/stream-kind.ts';
@@ -140,8 +140,12 @@ export class RaftRoutes {
   }
 
   /** POST /quorate/speed */
-  speed(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveJson(this.context.clock, request, this.context.source.speed);
+  speed(request: IncomingPeerRequest): HandlerResponse | Promise<HandlerResponse> {
+    const { speed } = this.context.source;
+    // Idle members send this request often, and reading its empty object would cost more than the response.
+    if (speed !== undefined && request.method === 'POST' && request.header('content-length') === '2')
+      return jsonResponse(speed());
+    return serveJson(this.context.clock, request, speed);
   }
 
   private async readSnapshotMessage(reader: BodyReader): Promise<Message> {

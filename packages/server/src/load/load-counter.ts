@@ -83,10 +83,11 @@ export class LoadCounter implements MemberPart {
     const nowMs = clock.wallMs();
     // A timer can fire a little before its time on the wall clock.
     const endMs = (Math.round(nowMs / intervalMs) + 1) * intervalMs;
-    this.timer = clock.setTimer(endMs - nowMs, () => {
+    const finish = () => {
       this.finishInterval(Math.round(clock.wallMs() / intervalMs) * intervalMs);
       this.start();
-    });
+    };
+    this.timer = clock.setTimer(endMs - nowMs, finish, 'approximate');
   }
 
   stop(): void {
