@@ -12,6 +12,7 @@ import { everydayCases } from './everyday-cases.ts';
 import { greedyCases } from './greedy-cases.ts';
 import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { manyKeysCases } from './many-keys.ts';
+import { compareQuietMembers, quietCases } from './quiet-member.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
@@ -29,6 +30,9 @@ const { values: options } = parseArgs({
     keys: { type: 'string' },
     defragment: { type: 'string' },
     'slow-member': { type: 'boolean', default: false },
+    'quiet-member': { type: 'boolean', default: false },
+    'quiet-seconds': { type: 'string', default: '60' },
+    directory: { type: 'string' },
     'leader-faults': { type: 'boolean', default: false },
     'mix-with': { type: 'string' },
     transfer: { type: 'boolean', default: false },
@@ -80,6 +84,7 @@ async function main(): Promise<void> {
     console.log('bench: etcd is not on the PATH, so only Quorate runs (Debian: apt-get install etcd-server)');
   const both: ServerKind[] = etcd === undefined ? ['quorate'] : ['etcd', 'quorate'];
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
+  const machine = `${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`;
   if (options.defragment !== undefined) {
     for (const kind of kinds) await measureDefragment(kind, Number(options.defragment));
     return;
@@ -94,12 +99,18 @@ async function main(): Promise<void> {
     return;
   }
   if (options['slow-member']) {
-    console.log(`${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`);
+    console.log(machine);
     await compareSlowMembers(kinds, choose(troubles));
     return;
   }
+  if (options['quiet-member']) {
+    console.log(machine);
+    const quiet = { seconds: Number(options['quiet-seconds']), directory: options.directory };
+    await compareQuietMembers(options.floor ? [...kinds, 'floor'] : kinds, choose(quietCases), quiet);
+    return;
+  }
   if (options['leader-faults']) {
-    console.log(`${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`);
+    console.log(machine);
     await compareLeaderFaults(kinds, choose(leaderFaults), Number(options.rounds), options['mix-with']);
     return;
   }

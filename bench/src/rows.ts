@@ -69,7 +69,8 @@ function columns([name = '', unit = '', ...numbers]: readonly string[]): string 
   return `${line} ${goal.padStart(6)} ${floor.padStart(10)}`.trimEnd();
 }
 
-const formatRatio = (ratio: number | undefined): string => (ratio === undefined ? '-' : `${ratio.toFixed(2)}x`);
+const formatRatio = (ratio: number | undefined): string =>
+  ratio === undefined || Number.isNaN(ratio) ? '-' : `${ratio.toFixed(2)}x`;
 
 function formatValue(value: number | undefined): string {
   if (value === undefined) return '-';

@@ -57,6 +57,8 @@ export interface ServerOptions {
   /** Clients and members use TLS with generated certificates. */
   readonly isSecure: boolean;
   readonly flags?: readonly string[];
+  /** Returns a new directory for a member, which its stop removes. The default is a temporary directory. */
+  readonly directoryOf?: (member: number) => string;
 }
 
 /** Starts a cluster of one member. */
@@ -94,10 +96,19 @@ async function isLeader(url: string): Promise<boolean> {
   return /^etcd_server_is_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text());
 }
 
-function prepare(kind: ServerKind, size: number, { isSecure, flags = [] }: ServerOptions): Promise<MemberOptions[]> {
+async function prepare(kind: ServerKind, size: number, options: ServerOptions): Promise<MemberOptions[]> {
+  const { isSecure, flags = [], directoryOf } = options;
   const scheme = isSecure ? 'https' : 'http';
   const kinds = new Array(size).fill(kind === 'etcd' ? 'etcd37' : 'quorate');
-  return prepareCluster(kinds, { ...programs[kind], clientScheme: scheme, peerScheme: scheme, extraArgs: flags });
+  const members = await prepareCluster(kinds, {
+    ...programs[kind],
+    clientScheme: scheme,
+    peerScheme: scheme,
+    extraArgs: flags,
+  });
+  return members.map((member, i) =>
+    directoryOf === undefined ? member : { ...member, dataDir: `${directoryOf(i)}/data` },
+  );
 }
 
 async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {

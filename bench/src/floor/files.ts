@@ -1,7 +1,6 @@
 import { constants, fdatasync, fsyncSync, mkdirSync, openSync, write, writeSync, writev } from 'node:fs';
 
 const segmentBytes = 64_000_000;
-const commitIntervalMs = 100;
 const page = Buffer.alloc(4096);
 
 const orThrow = (next: () => void) => (error: Error | null) => {
@@ -18,8 +17,11 @@ export class Files {
   private logPosition = 0;
   private databasePosition = page.length;
   private applied: Buffer[] = [];
+  private readonly commitIntervalMs: number;
+  private isCommitPlanned = false;
 
-  constructor(directory: string) {
+  constructor(directory: string, commitIntervalMs: number) {
+    this.commitIntervalMs = commitIntervalMs;
     mkdirSync(directory);
     // After longer writes the kernel would cache larger units, and write a whole one with each sync.
     const zeros = Buffer.alloc(4 * page.length);
@@ -28,7 +30,6 @@ export class Files {
     fsyncSync(filled);
     this.log = openSync(`${directory}/log`, constants.O_WRONLY | constants.O_DSYNC);
     this.database = openSync(`${directory}/db`, 'w');
-    this.commit();
   }
 
   /** The log begins again when it is full, so that no second file must be prepared. */
@@ -41,16 +42,18 @@ export class Files {
 
   store(entry: Buffer): void {
     this.applied.push(entry);
+    if (!this.isCommitPlanned) this.planCommit();
+  }
+
+  private planCommit(): void {
+    this.isCommitPlanned = this.applied.length > 0;
+    if (this.isCommitPlanned) setTimeout(() => this.commit(), this.commitIntervalMs);
   }
 
   private commit(): void {
     const { applied, database } = this;
-    const next = () => void setTimeout(() => this.commit(), commitIntervalMs);
+    const next = () => this.planCommit();
     const sync = (then: () => void) => orThrow(() => fdatasync(database, orThrow(then)));
-    if (applied.length === 0) {
-      next();
-      return;
-    }
     const writeMeta = () => write(database, page, 0, page.length, 0, sync(next));
     writev(database, applied, this.databasePosition, sync(writeMeta));
     for (const { length } of applied) this.databasePosition += length;

@@ -15,7 +15,7 @@ const peerPorts = (flags['initial-cluster'] ?? '').split(',').map(portOf);
 const own = peerPorts.indexOf(portOf(flags['listen-peer-urls']));
 
 const store = new Store();
-const files = new Files(flags['data-dir'] as string);
+const files = new Files(flags['data-dir'] as string, Number(flags['commit-interval-ms'] ?? 100));
 
 /** The calls that go through the log. */
 const writes: Record<string, (request: Buffer) => Uint8Array> = {
@@ -74,6 +74,7 @@ listen(peerPorts[own] as number, (socket, bytes) => {
   replication.peers.set(bytes.readUInt8(0), socket);
   if (replication.peers.size === peerPorts.length - 1) listen(portOf(flags['listen-client-urls']), serveClient);
 });
+if (peerPorts.length === 1) listen(portOf(flags['listen-client-urls']), serveClient);
 peerPorts.forEach((port, from) => {
   if (from !== own) receiveFrom(port, own, (type, number, payload) => replication.receive(from, type, number, payload));
 });

@@ -6,7 +6,7 @@ import { send, Type } from './peer.ts';
 export const entryLengthBytes = 4;
 const heartbeatMs = 100;
 
-/** Exchanges the messages of raft among three members, of which member 0 always leads and none fails. */
+/** Exchanges the messages of raft among one or three members, of which member 0 always leads and none fails. */
 export class Replication {
   /** The sockets to the other members, by their number. */
   readonly peers = new Map<number, Socket>();
@@ -73,7 +73,7 @@ export class Replication {
   private turn(): void {
     const proposals = this.isLeader && this.isWriting ? [] : this.proposals.splice(0);
     if (this.isLeader) {
-      const commit = Math.min(this.durable, this.acknowledged);
+      const commit = this.peers.size === 0 ? this.durable : Math.min(this.durable, this.acknowledged);
       if (commit > this.commit || proposals.length > 0) this.broadcast(Type.append, commit, proposals);
       this.commit = commit;
       this.unwritten.push(...proposals);
