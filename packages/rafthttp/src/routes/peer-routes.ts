@@ -4,7 +4,7 @@ import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
 import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from '../protocol/paths.ts';
-import { internalError, notFound } from '../protocol/responses.ts';
+import { internalError, jsonResponse, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
 import { serveJson } from './json-routes.ts';
@@ -20,7 +20,14 @@ const raftPaths = ({ clock, source }: PeerContext, raft: RaftRoutes): Routes => 
   ['/raft/snapshot', (request) => raft.snapshot(request)],
   ['/raft/probing', () => raft.probing()],
   ['/raft/stream/', (request) => raft.stream(request)],
-  [speedPath, (request) => serveJson(clock, request, source.speed)],
+  [
+    speedPath,
+    // Idle members send this request often, and reading its empty object would cost more than the response.
+    (request) =>
+      source.speed !== undefined && request.method === 'POST' && request.header('content-length') === '2'
+        ? jsonResponse(source.speed())
+        : serveJson(clock, request, source.speed),
+  ],
 ];
 
 const memberPaths = ({ clock }: PeerContext, source: MemberPeerSource, member: MemberRoutes): Routes => [

@@ -45,7 +45,7 @@ export class DamageReports {
     return {
       nowMs: () => clock.nowMs(),
       wallMs: () => clock.wallMs(),
-      setTimer: (ms, run) => clock.setTimer(ms, run),
+      setTimer: clock.setTimer.bind(clock),
       defer,
     };
   }
