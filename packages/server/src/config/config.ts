@@ -335,7 +335,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     quotaBytes: read.number('quota-backend-bytes'),
     writeLimits: readWriteLimits(read),
     memoryLimitBytes: readMemoryLimit(read),
-    backendBatchIntervalMs: read.durationMs('backend-batch-interval', 5000),
+    backendBatchIntervalMs: read.durationMs('backend-batch-interval', 15_000),
     backendBatchLimit: read.number('backend-batch-limit', 100_000),
     scrubIntervalMs: read.durationMs('scrub-interval'),
     txnOpsMax: read.number('max-txn-ops'),
