@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ServerKind, serverKinds, waitUntil } from '@quorate/harness';
+import { type ServerKind, serverKinds, tampered, waitUntil } from '@quorate/harness';
 import { waitFor } from '../support/wait-for.ts';
 import {
   codesOf,
@@ -141,7 +141,7 @@ export async function damageValues(machines: Three, digits: readonly number[]): 
   await stopAll(machines);
   for (const [i, { dataDir }] of machines.entries()) {
     const path = join(dataDir, 'member', 'snap', 'db');
-    writeFileSync(path, readFileSync(path, 'latin1').replaceAll('original-0', `original-${digits[i]}`), 'latin1');
+    writeFileSync(path, tampered(readFileSync(path), 'original-0', `original-${digits[i]}`));
   }
   await startAll(machines);
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { tampered } from '@quorate/harness';
 import type { Machine } from './machine.ts';
 
 /** Takes the directory of a stopped member away, as a boot without its volume does. */
@@ -18,16 +19,26 @@ export function copyCount({ dataDir }: Machine): number {
   return existsSync(member) ? readdirSync(member).filter((name) => name.startsWith('snap.aside')).length : 0;
 }
 
-export function damageHeader({ dataDir }: Machine): void {
-  writeFileSync(`${dataDir}/member/snap/db`, Buffer.alloc(8192, 0xff), { flag: 'r+' });
+export const walOf = ({ dataDir, hasConfigFile }: Machine): string =>
+  hasConfigFile ? `${dataDir}.wal` : `${dataDir}/member/wal`;
+
+/** Destroys the meta pages of the database, and the last record of the log. So the member cannot heal. */
+export function damageFiles(machine: Machine): void {
+  writeFileSync(`${machine.dataDir}/member/snap/db`, Buffer.alloc(8192, 0xff), { flag: 'r+' });
+  const path = `${walOf(machine)}/${readdirSync(walOf(machine)).findLast((name) => name.endsWith('.wal'))}`;
+  const log = readFileSync(path);
+  let last = 0;
+  // The length of a frame leaves out its padding to a multiple of 8 bytes.
+  for (let at = 0; at < log.length && log.readUInt32LE(at) > 0; at += 8 + 8 * Math.ceil(log.readUInt32LE(at) / 8))
+    last = at + 7 + log.readUInt32LE(at);
+  log.writeUInt8(log.readUInt8(last) ^ 0x40, last);
+  writeFileSync(path, log.subarray(0, last + 1), { flag: 'r+' });
 }
 
 /** Changes a value in the database, which only a comparison with other members shows. */
 export function rotValue({ dataDir }: Machine, value: string): void {
   const path = `${dataDir}/member/snap/db`;
-  const text = readFileSync(path, 'latin1');
-  assert.ok(text.includes(value));
-  writeFileSync(path, text.replaceAll(value, value.toUpperCase()), 'latin1');
+  writeFileSync(path, tampered(readFileSync(path), value, value.toUpperCase()));
 }
 
 /** Returns the flags of the command `quorate recover` that an advice quotes. */

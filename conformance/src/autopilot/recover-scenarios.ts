@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ServerKind } from '@quorate/harness';
-import { damageHeader } from './files.ts';
+import { damageFiles, walOf } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import {
@@ -36,8 +36,6 @@ const setups: readonly Setup[] = [
 const [plain, , service, pilotedService] = setups as [Setup, Setup, Setup, Setup];
 
 const serviceUser = process.geteuid?.() === 0 ? 65_534 : undefined;
-const walOf = ({ dataDir, hasConfigFile }: Machine): string =>
-  hasConfigFile ? `${dataDir}.wal` : `${dataDir}/member/wal`;
 const directoriesOf = (machine: Machine): string[] => [
   machine.dataDir,
   ...(machine.hasConfigFile ? [walOf(machine)] : []),
@@ -261,7 +259,7 @@ async function restoreBackup(site: Site, setup: Setup): Promise<void> {
 
 async function loseFilesOfOnlyMember(site: Site, setup: Setup): Promise<void> {
   const [only] = await found(site, setup, 1);
-  for (const lose of [() => damageHeader(only), () => rmSync(walOf(only), { recursive: true })]) {
+  for (const lose of [() => damageFiles(only), () => rmSync(walOf(only), { recursive: true })]) {
     await only.stop();
     lose();
     only.start();
@@ -273,7 +271,7 @@ async function loseFilesOfOnlyMember(site: Site, setup: Setup): Promise<void> {
 
 const cases: Readonly<Record<string, (site: Site, setup: Setup) => Promise<void>>> = {
   'a wiped member rejoins': (site, setup) => loseMember(site, setup, (machine) => putAway(machine, '.lost')),
-  'a member with a damaged database rejoins': (site, setup) => loseMember(site, setup, damageHeader),
+  'a member with damaged files rejoins': (site, setup) => loseMember(site, setup, damageFiles),
   'a member without its log rejoins': (site, setup) =>
     loseMember(site, setup, (machine) => rmSync(walOf(machine), { recursive: true })),
   'a removed member rejoins': (site, setup) =>
@@ -339,7 +337,7 @@ async function recoverBesideEtcd(site: Site, kind: ServerKind): Promise<void> {
   for (const command of ['user add root:secret', 'user grant-role root root', 'auth enable'])
     await ctl(second, ...command.split(' '));
   await first.stop();
-  damageHeader(first);
+  damageFiles(first);
   first.kind = 'quorate';
   await expectRefusal(first, /--user=root/);
   await recoverAndStart(first, '--user=root:secret');
@@ -449,7 +447,7 @@ async function interrupt(site: Site): Promise<void> {
   const file = `${site.directory}/backup.db`;
   await ctl(first, 'snapshot', 'save', file);
   await first.stop();
-  damageHeader(first);
+  damageFiles(first);
   await killAtEachStep(first, 'real', []);
   await killAll(machines);
   const [, second] = machines;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
-import { copyCount, damageHeader, rotValue } from './files.ts';
+import { copyCount, damageFiles, rotValue } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import { ctl, idOf, initialCluster, type Site, startAll, timingFlags, whenWhole } from './site.ts';
@@ -17,7 +17,7 @@ async function repairBesideLearner(site: Site): Promise<void> {
   const learnerId = await idOf(learner);
   for (const [machine, lose] of [
     [wiped, () => wiped.removeData()],
-    [damaged, () => damageHeader(damaged)],
+    [damaged, () => damageFiles(damaged)],
   ] as const) {
     await machine.stop();
     lose();
@@ -52,7 +52,7 @@ async function repairAfterUpdate(site: Site, updatesFlag: boolean): Promise<void
     `--listen-peer-urls=${peerUrl}`,
     ...(updatesFlag ? [`--initial-advertise-peer-urls=${peerUrl}`] : []),
   ];
-  for (const lose of [() => {}, () => damageHeader(moved), () => moved.removeData()]) {
+  for (const lose of [() => {}, () => damageFiles(moved), () => moved.removeData()]) {
     await moved.stop();
     lose();
     await startAll(machines);
@@ -66,7 +66,7 @@ async function limitRepairs(site: Site, record: string, allowed: number): Promis
   const [machine] = machines;
   const damage = async (each: Machine) => {
     await each.stop();
-    damageHeader(each);
+    damageFiles(each);
     each.start();
   };
   writeFileSync(`${machine.dataDir}/member/quorate.repairs`, record);

@@ -4,7 +4,7 @@ import type { Message } from '../grpc/services.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
-import { damageHeader } from './files.ts';
+import { damageFiles } from './files.ts';
 import type { Machine } from './machine.ts';
 import { runScenarios } from './run-scenarios.ts';
 import { idOf, Site, whenWhole } from './site.ts';
@@ -18,7 +18,7 @@ const secondsSince = (timeMs: number) => `${((performance.now() - timeMs) / 1000
 const faults: readonly Fault[] = [
   ['is killed and wiped', true, ({ dataDir }) => remove(dataDir)],
   ['loses its log while it runs', false, ({ dataDir }) => remove(`${dataDir}/member/wal`)],
-  ['is killed and its database damaged', true, damageHeader],
+  ['is killed and its files damaged', true, damageFiles],
   ['loses its directory while it runs', false, ({ dataDir }) => remove(dataDir)],
 ];
 

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ServerKind, waitUntil } from '@quorate/harness';
+import { type ServerKind, tampered, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
@@ -12,17 +12,10 @@ const CHANGED_VALUE = 'value as it is not!';
 const CORRUPT = 2;
 const ALARM_TIMEOUT_MS = 30_000;
 
-/** Replaces a value in the database of a stopped member by one of the same length. The pages have no checksums. */
+/** Replaces a value in the database of a stopped member. */
 function corruptDatabase(member: ClusterMember): void {
   const path = join(member.dataDir, 'member', 'snap', 'db');
-  const bytes = readFileSync(path);
-  let changed = 0;
-  for (let at = bytes.indexOf(ORIGINAL_VALUE); at >= 0; at = bytes.indexOf(ORIGINAL_VALUE, at + 1)) {
-    bytes.write(CHANGED_VALUE, at, 'latin1');
-    changed++;
-  }
-  if (changed === 0) throw new Error(`the value is not in ${path}`);
-  writeFileSync(path, bytes);
+  writeFileSync(path, tampered(readFileSync(path), ORIGINAL_VALUE, CHANGED_VALUE));
 }
 
 /** Writes a value, changes it in the database of a follower and restarts the follower. */

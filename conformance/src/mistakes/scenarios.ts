@@ -74,17 +74,23 @@ async function forceAfterKill(cluster: Cluster): Promise<void> {
 }
 
 /** Damages the files of the only member, and runs the command that the refusal names. */
-async function followAdvice(cluster: Cluster, damage: (directory: string) => void, needsBackup = false): Promise<void> {
+async function followAdvice(cluster: Cluster, damage: (directory: string) => void): Promise<void> {
   const [member] = cluster.members as Members;
-  const { dataDir, endpoint } = member;
   await putKeys(member, 'key', 30, 1000);
-  await runTool('etcdctl', `--endpoints=${endpoint}`, 'snapshot', 'save', `${dataDir}.db`);
   await member.stop();
-  damage(dataDir);
+  damage(member.dataDir);
   member.start();
   await expectFailure(member, /`quorate recover`/);
-  if (needsBackup) assert.match(await recover(member, 1), /add --keep=FILE/);
-  await recover(member, 0, ...(needsBackup ? [`--keep=${dataDir}.db`] : []));
+  await recover(member, 0);
+  member.start();
+  assert.equal(await countKeys(member, 'key'), 30);
+}
+
+async function rebuildDatabase(cluster: Cluster): Promise<void> {
+  const [member] = cluster.members as Members;
+  await putKeys(member, 'key', 30, 1000);
+  await member.stop();
+  rmSync(`${member.dataDir}/member/snap/db`);
   member.start();
   assert.equal(await countKeys(member, 'key'), 30);
 }
@@ -241,9 +247,7 @@ export function singleScenarios(kind: ServerKind): Scenario[] {
     scenario('the refusal of a log without its end names a command that works', (cluster) =>
       followAdvice(cluster, cutLog),
     ),
-    scenario('the refusal of a missing database names a command that works', (cluster) =>
-      followAdvice(cluster, (directory) => rmSync(`${directory}/member/snap/db`), true),
-    ),
+    scenario('a member rebuilds a missing database from its log', rebuildDatabase),
     scenario('a second save to one file is refused', saveTwice),
     scenario('a wiped founder stays out of the cluster that it has forgotten', wipeFounder),
   ];

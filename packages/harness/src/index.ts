@@ -9,3 +9,4 @@ export * from './process.ts';
 export * from './process-name.ts';
 export * from './programs.ts';
 export * from './server.ts';
+export { tampered } from './tampered.ts';

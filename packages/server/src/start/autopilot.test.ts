@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { LogFields } from '@quorate/base';
-import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
+import { freePorts, scratchDir, tampered, waitUntil } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -51,7 +51,7 @@ function withToken(folder: string): QuorateOptions {
   return { flags: { 'join-token-file': join(folder, 'token') } };
 }
 
-test('a member with a flipped bit, or with a deleted directory, returns under a new id with the right data', async (t) => {
+test('a member with a wrong value, or with a deleted directory, returns under a new id with the right data', async (t) => {
   const { folder, start, logged } = await setUp(t, 3, withToken);
   const [first, second, third] = await Promise.all([start(0), start(1), start(2)]);
   await third.client().put('key', 'a value that rots');
@@ -59,9 +59,7 @@ test('a member with a flipped bit, or with a deleted directory, returns under a 
   await first.client().get('key');
   await assert.rejects(start(2, { flags: { 'force-new-cluster': true } }), /the cluster has a majority/);
   const path = join(folder, 'm2/member/snap/db');
-  const database = readFileSync(path, 'latin1');
-  assert.ok(database.includes('that rots'));
-  writeFileSync(path, database.replaceAll('that rots', 'that rotS'), 'latin1');
+  writeFileSync(path, tampered(readFileSync(path), 'that rots', 'that rotS'));
   const repaired = await start(2);
   assert.notEqual(repaired.memberId, third.memberId);
   assert.equal((await repaired.client().get('key', { serializable: true }))?.value, 'a value that rots');
