@@ -12,6 +12,8 @@ export type { KeepOptions } from './kept-commits.ts';
 export type { CommitMark } from './meta.ts';
 export type { SpanVisitor } from './page.ts';
 export { ReadTransaction } from './read-transaction.ts';
+export { type DamagedCommit, DamagedFile, type LeafElement } from './salvage-file.ts';
+export { DamagedTree, type TreePart } from './salvage-tree.ts';
 export type { ScrubStep } from './scrub-pages.ts';
 export { isWorthShrinking, type ShrinkSteps } from './shrink.ts';
 export { Slice } from './slice.ts';

@@ -1,7 +1,15 @@
-export { canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
+export {
+  type Changed,
+  canResume,
+  carryOut,
+  changeFiles,
+  findFormerFiles,
+  type RecoverySteps,
+} from './command/carry-out.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
+export { salvageWork } from './command/plan-salvage.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkDatabase, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
@@ -21,7 +29,9 @@ export {
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
 export { type Contents, readContents, readSavedSnapshot } from './directory/read-contents.ts';
-export { type Join, RecoveryFile, type Seat } from './directory/recovery-file.ts';
+export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
-export { findCopy, listCopies, removeFiles } from './directory/set-aside.ts';
+export { removeStagings, type Salvaged, salvageReportPath, stagingIn } from './directory/salvage-files.ts';
+export { findCopy, layoutOfCopy, listCopies, namesIn, removeFiles, unusedTime } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
+export { isUnreadable, TolerantDisk } from './directory/tolerant-disk.ts';

@@ -2,7 +2,7 @@ export { durationProblem, formatDuration, parseDurationMs } from './duration.ts'
 export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
 export { goEscapes, goQuote, shownName } from './go-quote.ts';
-export { listed } from './listed.ts';
+export { counted, listed } from './listed.ts';
 export { printable } from './printable.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
 export { shellWord } from './shell-word.ts';

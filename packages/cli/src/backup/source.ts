@@ -2,7 +2,15 @@ import { rmSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createDecoding, type Moment, openStore, type Plan, type RestoreDeps } from '@quorate/backup/parts';
+import {
+  createDecoding,
+  type Moment,
+  openStore,
+  type Plan,
+  type RestoreDeps,
+  withPlan,
+  writeDatabase,
+} from '@quorate/backup/parts';
 import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { badFeature, ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -22,7 +30,11 @@ export interface Source extends RestoreDeps {
 }
 
 /** Runs a command that reads the backup of `--from`. */
-export function withSource({ program, flags }: Invocation, work: (source: Source) => Promise<void>): Promise<void> {
+export function withSource(
+  { program, flags }: Invocation,
+  work: (source: Source) => Promise<void>,
+  location = flags.text('from'),
+): Promise<void> {
   let progress: { readonly step: string; readonly line: Progress } | undefined;
   const endProgress = () => progress?.line.end();
   const note = (text: string) => {
@@ -40,7 +52,7 @@ export function withSource({ program, flags }: Invocation, work: (source: Source
   return withExitCodes(async () => {
     const identities = flags.isSet('identity-file') ? await readKeyFile(flags.text('identity-file')) : [];
     const decoding = await createDecoding(identities);
-    const store = await openStore(flags.text('from'), { env: program.env, logger });
+    const store = await openStore(location, { env: program.env, logger });
     const machine = { disk: new NodeDisk(), clock: new NodeClock(), random: new NodeRandom() };
     try {
       await work({ ...machine, store, decoding, logger, showTime: localTime, onProgress, note, endProgress });
@@ -55,6 +67,14 @@ export function withSource({ program, flags }: Invocation, work: (source: Source
       store.close();
     }
   });
+}
+
+/** Writes a database with the last state of a backup. */
+export function writeLatest(invocation: Invocation, location: string, path: string): Promise<void> {
+  const moment = { timeline: timelineOf(invocation.flags) };
+  const write = async (source: Source) =>
+    void (await withPlan(source, moment, (plan) => writeDatabase(source, plan, path)));
+  return withSource(invocation, write, location);
 }
 
 export const timelineOf = (flags: FlagValues): string | undefined =>

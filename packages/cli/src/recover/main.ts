@@ -18,6 +18,16 @@ const flags = [
     'other data directories to show beside that of the member; here and in --keep, DATA-DIR+WAL-DIR names a separate log',
   ),
   flag('replace', 'bool', 'lets the member rejoin its cluster although its files seem usable'),
+  flag('salvage', 'bool', 'salvages the files although they seem usable; the next three flags imply it'),
+  flag('combine', 'strings', 'directories of other members, or saved snapshots, that may have what is damaged here'),
+  flag(
+    'backup',
+    'string',
+    'the directory or s3://bucket/prefix of a continuous backup that may have what is damaged here',
+  ),
+  flag('output-dir', 'string', 'writes the salvaged data to this new data directory, and changes no other'),
+  flag('timeline', 'string', 'the timeline of --backup, if the backup has several'),
+  flag('identity-file', 'string', 'the file with the secret keys of --backup, if the backup is encrypted'),
   flag('unit', 'string', "takes the member's settings from this systemd unit, a name or a file"),
   flag('environment-file', 'string', "takes the member's variables from this file, such as /etc/default/quorate"),
   flag('endpoints', 'strings', 'the client addresses of the other members, if their advertised URLs do not work here'),
@@ -38,7 +48,8 @@ quorate.service or etcd.service. It shows what the directory and the other membe
 It deletes nothing. Afterwards, start the member with its usual settings.`,
     examples: `  quorate recover
   quorate recover --config-file=quorate.yaml --dry-run
-  quorate recover --config-file=quorate.yaml --keep=backup.db`,
+  quorate recover --config-file=quorate.yaml --keep=backup.db
+  quorate recover --unit=etcd --output-dir=/var/lib/etcd-salvaged`,
     flags,
     run: lazyModule(() => import('./recover.ts'))('recover'),
   },

@@ -24,11 +24,15 @@ export async function recover(invocation: Invocation): Promise<void> {
     compared: flags.list('compare').map(pathsOf),
     replaces: flags.isOn('replace'),
     isDryRun: flags.isOn('dry-run'),
+    ...salvageOptionsOf(invocation),
   };
+  const { salvages, combined, backup, outputPath } = options;
+  if ((salvages || combined?.length || backup || outputPath) && (options.replaces || options.keep?.kind === 'cluster'))
+    throw badArguments('a member that joins a running cluster gets its data from there, and needs no salvage');
   if (options.replaces === true && options.keep !== undefined && options.keep.kind !== 'cluster')
     throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');
   // A unit may change the working directory.
-  for (const name of ['cacert', 'cert', 'key', 'password-file'])
+  for (const name of ['cacert', 'cert', 'key', 'password-file', 'identity-file'])
     if (flags.text(name) !== '') flags.set(name, resolve(flags.text(name)));
   const { config, source, serviceUser } = await readMemberSettings(invocation);
   if (config.forceNewCluster)
@@ -52,8 +56,10 @@ export async function recover(invocation: Invocation): Promise<void> {
     say(...planLines(verdict), '');
     if (options.isDryRun === true) return say('Nothing was changed, because of --dry-run.');
     if (!flags.isOn('yes')) await confirm(program, recovery, verdict);
-    const aside = await recovery.carryOut(findings, verdict);
-    say(`Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`, verdict.next);
+    const { aside, report } = await recovery.carryOut(findings, verdict);
+    const reportLines =
+      report === undefined ? [] : [`The report ${report} lists the lost revisions and the doubtful keys.`];
+    say(`Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`, ...reportLines, verdict.next);
   }).finally(() => cleanup.close());
 }
 
@@ -87,6 +93,26 @@ async function confirm({ stdin, stdout }: Program, recovery: MemberRecovery, pla
   const [, again] = await examine(recovery, 0);
   if (again.kind !== 'plan' || String(planLines(again)) !== String(planLines(plan)))
     throw new ExitError(exitCodes.failure, 'the other members have changed meanwhile: run the command again');
+}
+
+function salvageOptionsOf(invocation: Invocation): MemberRecoveryOptions {
+  const { flags } = invocation;
+  const [backup, output] = [flags.text('backup'), flags.text('output-dir')];
+  const name = backup.includes('://') ? backup : resolve(backup);
+  return {
+    salvages: flags.isOn('salvage'),
+    combined: flags
+      .list('combine')
+      .map(pathsOf)
+      .map((paths) => ({ ...paths, isFile: statSync(paths.path).isFile() })),
+    backup: backup === '' ? undefined : { name, write: (path) => writeBackup(invocation, name, path) },
+    outputPath: output === '' ? undefined : resolve(output),
+  };
+}
+
+async function writeBackup(invocation: Invocation, location: string, path: string): Promise<void> {
+  const { writeLatest } = await import('../backup/source.ts');
+  await writeLatest(invocation, location, path);
 }
 
 function choiceOf(text: string): MemberRecoveryOptions['keep'] {

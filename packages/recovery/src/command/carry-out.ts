@@ -4,6 +4,7 @@ import { copyFile, type DataDirectoryLayout, instanceFileName, touchDirectory } 
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { type Progress, RecoveryFile, type Seat, type Work } from '../directory/recovery-file.ts';
 import { RepairJournal } from '../directory/repair-journal.ts';
+import { removeStagings, salvageReportPath } from '../directory/salvage-files.ts';
 import { hasFiles, layoutAfterMove, layoutOfCopy, setAside, unusedTime } from '../directory/set-aside.ts';
 import type { Findings } from './findings.ts';
 import type { Plan, Replacement } from './verdict.ts';
@@ -27,32 +28,45 @@ export interface RecoverySteps {
   beginCluster(revisionBump: number): Promise<void>;
 }
 
+/** The paths that a recovery has left for the operator. */
+export interface Changed {
+  /** The directory with the files that were set aside. */
+  readonly aside?: string | undefined;
+  /** The report of a salvage. */
+  readonly report?: string | undefined;
+}
+
+type FileSteps = InspectionDeps & Pick<RecoverySteps, 'beginCluster'> & Partial<Pick<RecoverySteps, 'force'>>;
+
 /**
- * Carries out a plan. The caller has the lock of the directory. From the first change of a file until the last one,
- * `quorate.recovery` keeps members from starting, and lets a later run finish the work.
- * @returns the directory with the files that were set aside, if there is one
+ * Carries out a plan. The caller has the lock of the directory.
  */
-export async function carryOut(
-  deps: InspectionDeps & RecoverySteps,
-  findings: Findings,
-  plan: Plan,
-): Promise<string | undefined> {
-  const { disk, clock } = deps;
+export async function carryOut(deps: InspectionDeps & RecoverySteps, findings: Findings, plan: Plan): Promise<Changed> {
   const { layout } = findings.own;
-  const file = new RecoveryFile(disk, layout);
   // A cluster that refuses the change leaves the directory as it was.
   const seat = plan.replacement && (await takeSeat(deps, plan.replacement, findings.advertisedUrls));
   const work: Work =
     plan.work.kind === 'rejoin' && seat ? { ...plan.work, join: { ...plan.work.join, seat } } : plan.work;
-  const newTime = () => unusedTime(disk, layout, clock.wallMs());
+  const timeMs = await unusedTime(deps.disk, layout, deps.clock.wallMs());
   const [keep, losses] = [findings.choice?.text, plan.losses];
-  const progress = plan.progress ?? { work, keep, losses, timeMs: await newTime(), isSetAside: false };
+  return changeFiles(deps, layout, { keep, losses, timeMs, isSetAside: false, ...plan.progress, work });
+}
+
+/**
+ * Begins or continues the work of a recovery. From the first change of a file until the last one, `quorate.recovery`
+ * keeps members from starting, and lets a later run finish the work.
+ */
+export async function changeFiles(deps: FileSteps, layout: DataDirectoryLayout, progress: Progress): Promise<Changed> {
+  const { disk, clock } = deps;
+  const { work } = progress;
+  const file = new RecoveryFile(disk, layout);
+  const report = work.kind === 'restore' && work.isSalvage ? salvageReportPath(layout, progress.timeMs) : undefined;
   await file.save({ ...progress, kind: 'working' });
   if (work.kind === 'rejoin' || work.source !== undefined) {
     if (!progress.isSetAside) await setAside(disk, layout, progress.timeMs);
     await file.save({ ...progress, kind: 'working', isSetAside: true });
     // These files are usually an unfinished copy, but somebody may have put others there since.
-    if (await hasFiles(disk, layout)) await setAside(disk, layout, await newTime());
+    if (await hasFiles(disk, layout)) await setAside(disk, layout, await unusedTime(disk, layout, clock.wallMs()));
   }
   if (work.kind === 'rejoin') await file.save({ kind: 'joining', ...work.join });
   else {
@@ -62,10 +76,12 @@ export async function carryOut(
       work,
       work.source && (await layoutAfterMove(disk, layout, progress.timeMs, work.source)),
     );
+    if (report !== undefined) await copyFile(disk, salvageReportPath(work.source as DataDirectoryLayout), report);
     await file.remove();
+    await removeStagings(disk, layout.member);
   }
   const aside = await layoutOfCopy(disk, layout, progress.timeMs);
-  return (await disk.exists(aside.root)) ? aside.root : undefined;
+  return { aside: (await disk.exists(aside.root)) ? aside.root : undefined, report };
 }
 
 /**
@@ -122,7 +138,7 @@ async function takeSeat(steps: RecoverySteps, replacement: Replacement, ownUrls:
 }
 
 async function install(
-  deps: InspectionDeps & RecoverySteps,
+  deps: FileSteps,
   layout: DataDirectoryLayout,
   work: Exclude<Work, { kind: 'rejoin' }>,
   source: DataDirectoryLayout | undefined,
@@ -138,7 +154,7 @@ async function install(
   const journal = new RepairJournal(deps, layout);
   const { damage, isMoving } = await journal.load();
   if (damage !== undefined || isMoving === true) await journal.update({ damage: undefined, isMoving: undefined });
-  if (work.forces) await deps.force(work.peerUrls);
+  if (work.forces) await deps.force?.(work.peerUrls);
 }
 
 /** The first segment and the database come last, so that an unfinished copy never looks like a usable directory. */

@@ -1,5 +1,6 @@
 import { memberIdText } from '@quorate/state-machine';
 import { describeInstance } from '@quorate/storage';
+import { counted } from '@quorate/text-formats';
 import {
   type Copy,
   damageOf,
@@ -13,7 +14,6 @@ import {
 
 type Row = readonly [name: string, value: string];
 
-const counted = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`;
 const rowLines = (rows: readonly Row[]): string[] => {
   const width = Math.max(...rows.map(([name]) => name.length));
   return rows.map(([name, value]) => `  ${name.padEnd(width)}  ${value}`);
@@ -39,7 +39,7 @@ export function describeFindings(findings: Findings, nowMs: number): string[] {
 function stateText(copy: Copy): string {
   const { state } = copy;
   if (state.kind === 'incomplete') return `incomplete: ${state.error.message}`;
-  const damage = damageOf(copy);
+  const damage = damageOf(copy) ?? copy.healable;
   if (damage === undefined) return state.kind;
   return `damaged${damage.place === undefined ? '' : ` ${damage.place}`}: ${damage.text}`;
 }

@@ -4,6 +4,7 @@ import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { DataDirectoryLayout, Instance } from '@quorate/storage';
 import type { DirectoryState } from '../directory/inspect-directory.ts';
 import type { Contents } from '../directory/read-contents.ts';
+import type { Salvaged } from '../directory/salvage-files.ts';
 
 /** The files of one member. */
 export interface Copy {
@@ -12,6 +13,8 @@ export interface Copy {
   readonly contents: Contents;
   /** The last change of the files, by the clock of their machine. It is shown, and decides nothing. */
   readonly modifiedMs?: number | undefined;
+  /** A start would heal this damage without a loss. `contents` describes the files after that. */
+  readonly healable?: Damage | undefined;
 }
 
 /** A member that responds at a peer URL. */
@@ -74,6 +77,12 @@ export interface Findings {
   readonly choice: Choice | undefined;
   /** The member rejoins even if its files seem usable. */
   readonly replaces: boolean;
+  /** The operator asks for a salvage even if the files seem usable. */
+  readonly wantsSalvage?: boolean;
+  /** The salvage writes this new directory, and the member's own one stays as it is. */
+  readonly outputPath?: string | undefined;
+  /** The result of the salvage that a verdict has asked for, or the reason why there is none. */
+  readonly salvage?: Salvaged | string | undefined;
   /** It has one of the own URLs only if a member responds there. */
   readonly others: readonly OtherMember[];
 }

@@ -1,4 +1,4 @@
-import { listed } from '@quorate/text-formats';
+import { listed, shellWord } from '@quorate/text-formats';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import {
   areMajority,
@@ -16,6 +16,7 @@ import {
   urlsOf,
   withData,
 } from './findings.ts';
+import { jumpText, planSalvage, revisionGap } from './plan-salvage.ts';
 import {
   askForChoice,
   backupText,
@@ -26,9 +27,6 @@ import {
   startText,
   type Verdict,
 } from './verdict.ts';
-
-/** Clients may have seen revisions that no copy has. etcd's manual suggests this distance. */
-const revisionGap = 1_000_000_000;
 
 /** Plans to continue with the files of a directory, as much of them as is usable. */
 export function planContinuation(findings: Findings, copy: Copy): Verdict {
@@ -42,7 +40,7 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const isMoved = self !== undefined && !isAt(self, ownUrls);
   const members = contents.members.length > 0 ? contents.members : (newestOf(related)?.members ?? []);
   // A log that lacks acknowledged entries could elect a leader that lacks them too.
-  const mayVote = copy === own && isIntact && !contents.mayLackEntries && !isMoved;
+  const mayVote = copy === own && !findings.wantsSalvage && isIntact && !contents.mayLackEntries && !isMoved;
   if (mayVote && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
     if (state.kind === 'damaged' || state.kind === 'incomplete') {
       const work = { kind: 'continue', rebuilds: false, forces: false } as const;
@@ -53,9 +51,17 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     if (choice === undefined || related.every(hasInstanceId))
       return needless('The files are usable, and this member completes a majority.');
   }
-  const obstacle = findObstacle(findings, copy, related);
+  const rebuilds = copy !== own && contents.damage?.place === 'database' && contents.hasWholeLog && !isRemoved;
+  // Without a log, an intact database is all that there is.
+  const hasLoneDatabase = contents.database !== undefined && state.kind === 'damaged' && !state.hasLog;
+  const salvages = findings.wantsSalvage || (contents.damage?.kind === 'unusable' && !rebuilds && !hasLoneDatabase);
+  const obstacle = findObstacle(
+    findings,
+    salvages ? { ...copy, contents: { ...contents, hasWrites: true } } : copy,
+    related,
+  );
   if (obstacle !== undefined) return refused(obstacle);
-  const rebuilds = contents.damage?.place === 'database' && contents.hasWholeLog && !isRemoved;
+  if (salvages) return planSalvagedCluster(findings, copy);
   if (!isIntact && !rebuilds) {
     if (contents.database !== undefined && contents.damage?.place !== 'database') return planRestore(findings, copy);
     return refused(`The database in ${layout.root} is lost, and the log cannot rebuild it. ${backupText}`);
@@ -119,23 +125,38 @@ const highestRevision = ({ own, compared, others, earlierRevision }: Findings): 
 export function planRestore(findings: Findings, copy: Copy): Verdict {
   const { layout, contents } = copy;
   const { damage, database } = contents;
+  if (findings.choice?.kind === 'snapshot' && (findings.wantsSalvage || damage !== undefined))
+    return planSalvagedCluster(findings, copy);
   if (database === undefined)
     return refused(`${layout.database} is no usable database: ${damage?.text ?? 'it is empty'}`);
   const revisionBump = revisionGap + Math.max(0, highestRevision(findings) - database.revision);
-  const { choice, others } = findings;
+  const { choice } = findings;
   const losses = [
     ...(choice?.kind === 'snapshot' && choice.lacksChecksum === true
       ? ['The file has no checksum, so it may be incomplete, or have damaged values.']
       : []),
     `Writes after revision ${database.revision} are lost.`,
     ...(damage?.place === 'log' ? ['If the log is only elsewhere, correct --wal-dir or its mount instead.'] : []),
-    `The revision jumps to ${database.revision + revisionBump}, so that clients read all keys again.`,
-    ...(others.length > 1
-      ? ['Members that start with their old files serve a second cluster, so keep them stopped.']
-      : []),
+    jumpText(database.revision + revisionBump),
+    ...secondClusterText(findings),
   ];
   const summary = `start a new cluster with the keys in ${layout.database}`;
   return asOnlyMember(findings, copy, { summary, losses, work: { kind: 'restore', source: layout, revisionBump } });
+}
+
+const secondClusterText = ({ others }: Findings): string[] =>
+  others.length > 1 ? ['Members that start with their old files serve a second cluster, so keep them stopped.'] : [];
+
+/** Plans a new cluster with what is intact in a copy, in the member's directory or in another one. */
+export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
+  const { outputPath, name } = findings;
+  const plan = planSalvage(findings, copy, highestRevision(findings));
+  if ('kind' in plan) return plan;
+  const losses = [...plan.losses, ...secondClusterText(findings)];
+  if (outputPath === undefined) return asOnlyMember(findings, copy, { ...plan, losses });
+  const summary = `write ${outputPath}, on which the member ${name} can ${plan.summary}`;
+  const next = `Start etcd or Quorate with --data-dir=${shellWord(outputPath)}, and without --wal-dir.`;
+  return { ...plan, kind: 'plan', summary, losses, next, leavesFiles: true };
 }
 
 /** Completes a plan after which this member is the only one. */

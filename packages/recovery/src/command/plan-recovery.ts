@@ -9,13 +9,27 @@ import {
   ownerOf,
   withData,
 } from './findings.ts';
-import { asOnlyMember, planContinuation, planRestore } from './plan-new-cluster.ts';
+import { asOnlyMember, planContinuation, planRestore, planSalvagedCluster } from './plan-new-cluster.ts';
 import { planRejoin } from './plan-rejoin.ts';
 import { askForChoice, backupText, keepFlag, refused, startText, type Verdict } from './verdict.ts';
 
 /** Chooses the one recovery that the findings justify. Where they allow several, the operator must choose. */
 export function planRecovery(findings: Findings): Verdict {
+  const verdict = chooseRecovery(findings);
+  if (findings.own.healable === undefined) return verdict;
+  if (verdict.kind === 'needless') {
+    const summary = 'heal the files from what is intact in them, as a start of Quorate does by itself';
+    const work = { kind: 'continue', rebuilds: false, forces: false } as const;
+    return { kind: 'plan', summary, losses: [], next: startText, work, heals: true, leavesFiles: true };
+  }
+  if (verdict.kind !== 'plan' || verdict.work.kind !== 'continue' || verdict.work.source !== undefined) return verdict;
+  return { ...verdict, summary: `heal the files, ${verdict.summary}`, heals: true };
+}
+
+function chooseRecovery(findings: Findings): Verdict {
   const { own, choice, others, ownUrls } = findings;
+  if (findings.outputPath !== undefined)
+    return planSalvagedCluster(findings, choice === undefined || choice.kind === 'cluster' ? own : choice.copy);
   const twin = others.find(({ url }) => ownUrls.includes(url));
   if (twin !== undefined) return refused(`This member still runs at ${twin.url}. Stop it first.`);
   const progress = own.state.kind === 'incomplete' ? own.state.progress : undefined;
@@ -47,6 +61,8 @@ function planWithoutChoice(findings: Findings): Verdict {
   const isDivided = related.some((one) => related.some((other) => !isSameCluster(one, other)));
   if (isDivided || (related.length < running.length && !isAlive(related)))
     return askForChoice(findings, 'There may be two histories, and only you know which one is right.');
+  if (isAlive(related) && findings.wantsSalvage === true)
+    return refused('The cluster has a majority, so it needs no salvage. Repeat the command without the flags for one.');
   if (isAlive(related)) return planRejoin(findings, related);
   if (findings.replaces) return refused('--replace needs a cluster with a majority, and none responds.');
   if (state.kind === 'empty') {

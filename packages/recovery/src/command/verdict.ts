@@ -1,7 +1,7 @@
 import type { MemberInfo } from '@quorate/api';
 import { shellWord } from '@quorate/text-formats';
 import type { Progress, Work } from '../directory/recovery-file.ts';
-import { type Findings, isSameCluster, type RunningMember, withData } from './findings.ts';
+import { type Copy, type Findings, isSameCluster, type RunningMember, withData } from './findings.ts';
 
 /** The change of the members with which a cluster gives this member a seat. */
 export interface Replacement {
@@ -22,6 +22,10 @@ export interface Plan {
   /** Tells the operator what to do afterwards. */
   readonly next: string;
   readonly work: Work;
+  /** The own files are healed first, as a start would heal them. */
+  readonly heals?: boolean;
+  /** The plan only heals, or only writes another directory. */
+  readonly leavesFiles?: boolean;
   readonly replacement?: Replacement | undefined;
   /** The plan finishes this earlier one. */
   readonly progress?: Progress | undefined;
@@ -31,7 +35,13 @@ export type Verdict =
   | Plan
   | { readonly kind: 'needless'; readonly reason: string }
   /** `mayPass` means that the reason normally ends within seconds. */
-  | { readonly kind: 'refused'; readonly reason: string; readonly mayPass: boolean };
+  | {
+      readonly kind: 'refused';
+      readonly reason: string;
+      readonly mayPass: boolean;
+      /** The verdict depends on a salvage of this copy, which the findings lack. */
+      readonly salvages?: Copy;
+    };
 
 export const refused = (reason: string, mayPass = false): Verdict => ({ kind: 'refused', reason, mayPass });
 export const keepFlag = (value: string): string => `--keep=${shellWord(value)}`;

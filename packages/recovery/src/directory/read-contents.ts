@@ -10,6 +10,8 @@ import {
   databaseName,
   hasMemberData,
   type Instance,
+  type OutlineOptions,
+  outlineLog,
   readCommitted,
   readInstanceRecord,
   unknownInstance,
@@ -20,6 +22,7 @@ import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
 import { RepairJournal } from './repair-journal.ts';
 import { namesIn } from './set-aside.ts';
+import { TolerantDisk } from './tolerant-disk.ts';
 
 /** What the files of a member contain, as far as they can be read. */
 export interface Contents {
@@ -48,8 +51,9 @@ export interface Contents {
  * Reads and checks all that a start would read. It changes nothing.
  * @throws CodedError of the disk, and bbolt/timeout if a member has the database open
  */
-export async function readContents(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<Contents> {
-  const { disk } = deps;
+export async function readContents(given: InspectionDeps, layout: DataDirectoryLayout): Promise<Contents> {
+  const disk = new TolerantDisk(given.disk);
+  const deps = { ...given, disk };
   const damages: Damage[] = [];
   const attempt = async <Result>(read: () => Promise<Result> | Result): Promise<Result | undefined> => {
     try {
@@ -63,8 +67,12 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
   const database = hasDatabase ? await attempt(() => readDatabase(deps, layout.database)) : undefined;
   const appliedIndex = database?.appliedIndex ?? 0;
   const hasLog = await hasMemberData(deps, layout);
-  const log = hasLog ? await describeLog(deps, layout.wal, await newestSnapshotIndex(deps, layout)) : undefined;
-  const intactLog = log && (await attempt(() => checkLog(log)));
+  const fromIndex = await newestSnapshotIndex(deps, layout);
+  const log = hasLog ? await describeLog(deps, layout.wal, fromIndex) : undefined;
+  const durableIndex = Math.max(appliedIndex, database?.durableIndex ?? 0);
+  const intactLog = log && (await attempt(() => checkLog(deps, layout, log, { fromIndex, durableIndex })));
+  const [unreadable] = disk.failures.keys();
+  if (unreadable !== undefined) damages.unshift(unreadableDamage(unreadable, layout.database));
   const snapshotIndex = Math.max(0, ...(log?.snapshots ?? []).map(({ index }) => index));
   if (hasLog) await attempt(() => checkLogPair(disk, layout, { isReadOnly: true }));
   // The start installs a database that the leader has sent.
@@ -73,6 +81,7 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
     await attempt(() => {
       if (!hasDatabase && (snapshotIndex > 0 || (log?.entries?.first ?? 1) > 1)) throw noDatabaseError(layout.database);
       checkDatabase(layout.database, appliedIndex, snapshotIndex, log?.last.index ?? 0);
+      checkDatabase(layout.database, durableIndex, 0, log?.last.index ?? 0);
     });
   }
   const record = await readInstanceRecord(disk, layout);
@@ -105,7 +114,13 @@ export async function readContents(deps: InspectionDeps, layout: DataDirectoryLa
 
 /** Does the same for the file of `snapshot save`. Its members are of no use, because a restore replaces them. */
 export async function readSavedSnapshot(deps: InspectionDeps, path: string): Promise<Contents> {
-  const database = await readDatabase(deps, path);
+  const disk = new TolerantDisk(deps.disk);
+  let damage: Damage | undefined;
+  const database = await readDatabase({ ...deps, disk }, path).catch((error: unknown) => {
+    damage = damageIn(error);
+    return undefined;
+  });
+  if (disk.failures.size > 0) damage = unreadableDamage(path, path);
   const nothing = {
     committedIndex: 0,
     samples: [],
@@ -114,8 +129,14 @@ export async function readSavedSnapshot(deps: InspectionDeps, path: string): Pro
     hasWholeLog: false,
     mayLackEntries: false,
   };
-  return { ...nothing, instance: unknownInstance, database, hasWrites: true };
+  return { ...nothing, instance: unknownInstance, database, hasWrites: true, damage };
 }
+
+const unreadableDamage = (path: string, databasePath: string): Damage => ({
+  kind: 'unusable',
+  place: path.startsWith(databasePath) ? 'database' : 'log',
+  text: `the device cannot read a part of ${path}`,
+});
 
 /** The database may lack the members that the log adds, or be lost. A removal counts only if it is committed. */
 function membersAfter(members: readonly MemberInfo[], entry: Entry, committedIndex: number): readonly MemberInfo[] {
@@ -141,7 +162,10 @@ function damageIn(error: unknown): Damage {
 }
 
 /** @returns undefined for an empty file, which a start takes for a new database */
-async function readDatabase(deps: InspectionDeps, path: string): Promise<DatabaseOverview | undefined> {
+async function readDatabase(
+  deps: InspectionDeps,
+  path: string,
+): Promise<(DatabaseOverview & { readonly durableIndex: number }) | undefined> {
   const file = await deps.disk.open(path);
   const isEmpty = file.size() === 0;
   await file.close();
@@ -152,15 +176,24 @@ async function readDatabase(deps: InspectionDeps, path: string): Promise<Databas
     const [problem] = (await database.check()).errors;
     if (problem !== undefined)
       throw new CodedError('bbolt/corrupt', problem, { damage: { kind: 'unusable', place: 'database' } });
-    return await describeDatabase(database, deps.clock, { countsLiveKeys: true });
+    const overview = await describeDatabase(database, deps.clock, { countsLiveKeys: true });
+    return { ...overview, durableIndex: database.marks.newestSaved.index };
   } finally {
     await database.close();
   }
 }
 
-/** A start cuts a torn record off the end. */
-function checkLog(log: LogOverview): LogOverview {
+/** A start cuts a torn record off the end, unless later records show that the log was durable there. */
+async function checkLog(
+  deps: InspectionDeps,
+  { wal }: DataDirectoryLayout,
+  log: LogOverview,
+  options: OutlineOptions,
+): Promise<LogOverview> {
   if (log.error !== undefined && !hasCode(log.error, 'wal/unexpected-eof')) throw log.error;
+  const [hole] = (await outlineLog(deps, wal, options)).end.errors;
+  if (hole !== undefined)
+    throw new CodedError('wal/corrupt', hole.message, { damage: { kind: 'unusable', place: 'log' } });
   if (log.metadata !== undefined) return log;
   throw new CodedError('wal/corrupt', 'the log names no member', { damage: { kind: 'unusable', place: 'log' } });
 }

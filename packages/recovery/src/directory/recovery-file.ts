@@ -35,7 +35,13 @@ export type Work =
       readonly peerUrls?: readonly string[];
     }
   /** A new cluster begins with the database of a directory, or with a saved snapshot. */
-  | { readonly kind: 'restore'; readonly source: DataDirectoryLayout; readonly revisionBump: number };
+  | {
+      readonly kind: 'restore';
+      readonly source: DataDirectoryLayout;
+      readonly revisionBump: number;
+      /** The source is the result of a salvage, with a report. */
+      readonly isSalvage?: boolean;
+    };
 
 /** A recovery that has begun to change the directory. */
 export interface Progress {

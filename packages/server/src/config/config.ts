@@ -92,6 +92,8 @@ export interface MemberConfig extends HttpSettings {
   readonly backendBatchLimit: number;
   /** The member reads its database and its log at this interval, to find damage. 0 means never. */
   readonly scrubIntervalMs?: number;
+  /** The only member of a cluster salvages damaged files that it cannot heal, and so may lose writes. */
+  readonly continuesAfterDamage?: boolean;
   readonly txnOpsMax: number;
   readonly requestBytesMax: number;
   readonly concurrentStreamsMax: number;
@@ -338,6 +340,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     backendBatchIntervalMs: read.durationMs('backend-batch-interval', 5000),
     backendBatchLimit: read.number('backend-batch-limit', 100_000),
     scrubIntervalMs: read.durationMs('scrub-interval'),
+    continuesAfterDamage: read.bool('continue-after-damage'),
     txnOpsMax: read.number('max-txn-ops'),
     requestBytesMax: read.number('max-request-bytes'),
     concurrentStreamsMax: read.number('max-concurrent-streams'),

@@ -28,7 +28,11 @@ const subjectTable: readonly (readonly [topic: string, title: string, names: str
   ['http', 'HTTP', 'enable-dashboard enable-grpc-gateway cors host-whitelist'],
   ['space', 'Quota and compaction', 'quota-* auto-disarm-nospace *compaction-* bootstrap-defrag-*'],
   ['raft', 'Raft', 'heartbeat-interval *election-* pre-vote raft-* snapshot-*'],
-  ['storage', 'Storage', 'backend-* max-snapshots max-wals scrub-* memory-* corrupt-* compact-hash-* unsafe-* v2-*'],
+  [
+    'storage',
+    'Storage',
+    'backend-* max-snapshots max-wals scrub-* continue-* memory-* corrupt-* compact-hash-* unsafe-* v2-*',
+  ],
   ['log', 'Log', 'logger log-* enable-log-rotation warning-*'],
   ['monitoring', 'Metrics, profiles and tracing', 'metrics count-load enable-pprof *distributed-tracing*'],
 ];

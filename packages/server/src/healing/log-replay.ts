@@ -5,6 +5,7 @@ import {
   Applier,
   Cluster,
   encodeConfStateJson,
+  type Lessor,
   type MvccStore,
   openStore,
   Quota,
@@ -26,10 +27,12 @@ export type LogReplayDeps = Pick<MemberDeps, 'clock' | 'random'> & {
 export class LogReplay {
   readonly store: MvccStore;
   readonly cluster: Cluster;
+  readonly leases: Lessor;
   private readonly applier: Applier;
   private confState: ConfState;
 
-  private constructor(store: MvccStore, cluster: Cluster, applier: Applier) {
+  private constructor(store: MvccStore, cluster: Cluster, leases: Lessor, applier: Applier) {
+    this.leases = leases;
     this.store = store;
     this.cluster = cluster;
     this.applier = applier;
@@ -70,7 +73,7 @@ export class LogReplay {
       },
       backend.consistentIndex,
     );
-    return new LogReplay(store, cluster, applier);
+    return new LogReplay(store, cluster, leases, applier);
   }
 
   /** Applies the entry after the last one. */

@@ -19,6 +19,7 @@ import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
 import { openInstance } from '../membership/instance/open-instance.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
+import { openContinued } from '../recovery/continue-after-damage.ts';
 import type { Proposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
 import { alarmName } from '../services/maintenance.ts';
@@ -124,7 +125,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    * @throws CodedError, UsageError
    */
   static open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
-    return openHealed(deps, config, () => Member.openOnce(deps, config, first));
+    return openContinued(deps, config, () => openHealed(deps, config, () => Member.openOnce(deps, config, first)));
   }
 
   private static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {

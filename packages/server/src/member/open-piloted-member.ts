@@ -11,6 +11,7 @@ import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap
 import { type FirstStart, joiningStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
+import { continueAfterDamage, finishContinuation } from '../recovery/continue-after-damage.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
@@ -29,7 +30,11 @@ export interface PilotedMemberDeps extends MemberDeps {
  */
 export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberConfig): Promise<Member> {
   if (given.autopilot === undefined) return Member.open(deps, given);
-  const state = await inspectMemberDirectory(deps, given);
+  await finishContinuation(deps, given);
+  let state = await inspectMemberDirectory(deps, given);
+  // The autopilot does not open a directory that has lost its log.
+  if (state.kind === 'damaged' && (await continueAfterDamage(deps, given, state.error)))
+    state = await inspectMemberDirectory(deps, given);
   checkForceHasData(state, given);
   const join = 'join' in state ? state.join : undefined;
   const autopilot = withJoin(given.autopilot, join);

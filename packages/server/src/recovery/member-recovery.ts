@@ -1,5 +1,6 @@
-import { CleanupStack, CodedError, nextUint64, parentOf } from '@quorate/base';
+import { assert, CleanupStack, CodedError, type Damage, hasCode, messageOf, parentOf } from '@quorate/base';
 import {
+  type Changed,
   type Choice,
   type Copy,
   canResume,
@@ -9,37 +10,52 @@ import {
   findFormerFiles,
   inspectDirectory,
   listCopies,
+  namesIn,
   type Plan,
+  planRecovery,
+  RecoveryFile,
   type RecoverySteps,
   readContents,
   readRevision,
   readSavedSnapshot,
+  removeStagings,
+  salvageReportPath,
+  stagingIn,
+  TolerantDisk,
 } from '@quorate/recovery';
 import {
   DataDirectory,
   type DataDirectoryLayout,
   layoutOf,
+  restoreDirectoryName,
   type SnapshotFileDeps,
   touchDirectory,
   verifySnapshotDigest,
 } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import { describeNewCluster } from '../membership/bootstrap/first-start.ts';
+import { healDirectory } from '../healing/heal-directory.ts';
+import type { LogReplayDeps } from '../healing/log-replay.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { forceStorage, type StorageDeps } from '../membership/bootstrap/open-storage.ts';
-import { startLog, writeMembership } from '../restore/new-member.ts';
+import type { SalvageInput } from '../salvage/read-sources.ts';
+import { salvage } from '../salvage/salvage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
+import { beginCluster } from './begin-cluster.ts';
+import { tryHealing } from './try-healing.ts';
 
 /** The dependencies of a `MemberRecovery`. */
 export type MemberRecoveryDeps = StorageDeps &
   AskDeps &
+  LogReplayDeps &
   SnapshotFileDeps &
   Pick<RecoverySteps, 'withMembership'> & {
     /** Tells whether two paths lead to the same existing directory. */
     readonly isSameFile?: (path: string, other: string) => Promise<boolean>;
     /** Makes the directories ready for a plan, before any file changes. It throws if the plan would fail. */
     readonly prepare?: (plan: Plan) => Promise<void>;
+    /** Creates a directory for files that no later run needs. By default they go into the member's directory. */
+    readonly makeScratch?: () => Promise<string>;
     /** Returns the time of the last change of the files. */
     readonly modifiedMs?: (layout: DataDirectoryLayout) => Promise<number | undefined>;
   };
@@ -64,6 +80,14 @@ export interface MemberRecoveryOptions {
   /** The member rejoins even if its files seem usable. */
   readonly replaces?: boolean;
   readonly isDryRun?: boolean;
+  /** The command salvages even if the files seem usable. Each of the next three options implies that. */
+  readonly salvages?: boolean;
+  /** Directories of other members, and saved snapshots, that may have what the damaged files have lost. */
+  readonly combined?: readonly (DirectoryPaths & { readonly isFile?: boolean })[];
+  /** A continuous backup. `write` creates a database with its last state. */
+  readonly backup?: { readonly name: string; readonly write: (path: string) => Promise<void> } | undefined;
+  /** The salvage writes this new data directory, and changes no other. */
+  readonly outputPath?: string | undefined;
   /** The user that runs the member. It gets the new files, unless the directory belongs to another user than root. */
   readonly serviceUser?: { readonly uid: number; readonly gid: number } | undefined;
 }
@@ -77,6 +101,8 @@ export class MemberRecovery {
   private readonly held = new CleanupStack();
   private directory: DataDirectory | undefined;
   private files: Pick<Findings, 'own' | 'compared' | 'choice' | 'earlierCopies' | 'earlierRevision'> | undefined;
+  private salvaged: Findings['salvage'];
+  private hasWrongDigest = false;
 
   constructor(deps: MemberRecoveryDeps, config: MemberConfig, options: MemberRecoveryOptions = {}) {
     this.deps = { ...deps, checkDatabaseVersion };
@@ -90,7 +116,24 @@ export class MemberRecovery {
    * @throws CodedError datadir/locked, and the errors of the disk
    */
   async examine(): Promise<Findings> {
+    const findings = await this.gatherFindings();
+    const verdict = planRecovery(findings);
+    if (verdict.kind !== 'refused' || verdict.salvages === undefined) return findings;
+    this.salvaged = await this.salvage(verdict.salvages, findings.choice).catch((error: unknown) => {
+      if (hasCode(error, 'salvage/other-history')) return messageOf(error);
+      throw error;
+    });
+    return { ...findings, salvage: this.salvaged };
+  }
+
+  private get wantsSalvage(): boolean {
+    const { salvages = false, combined = [], backup, outputPath } = this.options;
+    return salvages || combined.length > 0 || (backup ?? outputPath) !== undefined;
+  }
+
+  private async gatherFindings(): Promise<Findings> {
     const { deps, config } = this;
+    const { outputPath } = this.options;
     this.files ??= await this.readFiles();
     const { own, compared, choice } = this.files;
     const { name, initialCluster, learnersMax } = config;
@@ -107,7 +150,7 @@ export class MemberRecovery {
       ...(join?.peerUrls ?? []),
       ...ownUrls,
     ];
-    const answers = await askMembers(deps, config, urls, subject);
+    const answers = outputPath === undefined ? await askMembers(deps, config, urls, subject) : [];
     // A proxy may accept connections for a member that does not run.
     const others = answers.filter(
       ({ url, kind }) => !ownUrls.includes(url) || kind === 'running' || kind === 'waiting',
@@ -124,38 +167,131 @@ export class MemberRecovery {
       learnersMax,
       others,
       replaces: this.options.replaces === true,
+      wantsSalvage: this.wantsSalvage,
+      outputPath,
+      salvage: this.salvaged,
     };
   }
 
-  /** @returns the directory with the files that were set aside, if there is one */
-  async carryOut(findings: Findings, plan: Plan): Promise<string | undefined> {
+  async carryOut(findings: Findings, plan: Plan): Promise<Changed> {
     const { deps, config, layout } = this;
+    if (findings.outputPath !== undefined) return this.writeOutput(layoutOf(findings.outputPath), plan);
     await deps.prepare?.(plan);
     if (this.directory === undefined) {
       await touchDirectory(deps.disk, layout.member, 'member');
       await this.lock();
-      if ((await inspectDirectory(deps, layout)).kind !== findings.own.state.kind)
+      if ((await this.inspect(layout)).kind !== findings.own.state.kind)
         throw new CodedError('datadir/locked', `another program has changed ${layout.root}`);
+    }
+    if (plan.heals === true) {
+      const reason = await healDirectory(
+        deps,
+        config,
+        layout,
+        findings.own.healable?.place === 'log' ? 'log' : 'database',
+      );
+      if (reason !== undefined) throw new CodedError('healing/failed', `${reason}: repeat the command with --salvage`);
+      if (plan.leavesFiles === true) return {};
     }
     const force: RecoverySteps['force'] = (peerUrls) =>
       forceStorage(deps, config, this.directory as DataDirectory, peerUrls);
-    return carryOut({ ...deps, force, beginCluster: (bump) => this.beginCluster(bump) }, findings, plan);
+    return carryOut(
+      { ...deps, force, beginCluster: (bump) => beginCluster(deps, config, layout, bump) },
+      findings,
+      plan,
+    );
   }
 
   close(): Promise<void> {
     return this.held.close();
   }
 
+  private get mayChange(): boolean {
+    return this.options.isDryRun !== true && this.options.outputPath === undefined;
+  }
+
+  /** One rename completes the directory, so an interrupted run leaves nothing that a member could start on. */
+  private async writeOutput(output: DataDirectoryLayout, { work }: Plan): Promise<Changed> {
+    const { deps, config } = this;
+    assert(work.kind === 'restore', 'only a salvage writes another directory');
+    await beginCluster(deps, config, work.source, work.revisionBump);
+    await deps.disk.rename(work.source.member, output.member);
+    await deps.disk.syncDirectory(output.root);
+    return { report: salvageReportPath(output) };
+  }
+
+  /** Returns an unused place for a new database. `close` removes it, unless an unfinished recovery needs it. */
+  private async makeStaging(): Promise<DataDirectoryLayout> {
+    const { deps, layout, options } = this;
+    const { disk } = deps;
+    if (options.outputPath !== undefined && options.isDryRun !== true) {
+      // No member starts on a directory that has only this name.
+      const root = `${options.outputPath}/${restoreDirectoryName}`;
+      await disk.removeAll(root);
+      return this.held.add(layoutOf(root), () => disk.removeAll(root));
+    }
+    const scratch = this.mayChange && this.directory !== undefined ? undefined : await deps.makeScratch?.();
+    const directory = scratch ?? layout.member;
+    const removeUnused = async () => {
+      const record = await new RecoveryFile(disk, layout).load();
+      const work = record?.kind === 'working' ? record.work : undefined;
+      await removeStagings(disk, directory, work?.kind === 'restore' ? work.source.root : undefined);
+    };
+    await removeUnused();
+    let timeMs = deps.clock.wallMs();
+    while (await disk.exists(stagingIn(directory, timeMs).root)) timeMs++;
+    return this.held.add(stagingIn(directory, timeMs), removeUnused);
+  }
+
+  private async salvage(copy: Copy, choice: Choice | undefined): Promise<Findings['salvage']> {
+    const { deps, config, options, hasWrongDigest } = this;
+    const { disk } = deps;
+    const { combined = [], backup, outputPath } = options;
+    const taken = outputPath === undefined ? [] : await namesIn(disk, outputPath);
+    if (taken.some((name) => name !== restoreDirectoryName && name !== 'lost+found'))
+      return `${outputPath} is not empty.`;
+    const { layout } = copy;
+    const isFile = choice?.kind === 'snapshot';
+    const inputs: SalvageInput[] = [
+      isFile ? { kind: 'snapshot', path: layout.database, hasWrongDigest } : { kind: 'directory', layout },
+    ];
+    for (const { path, walPath, isFile } of combined) {
+      const other = isFile === true ? undefined : await findCopy(disk, this.layout, path, walPath);
+      // The files of a member that runs would change during the salvage.
+      if (other !== undefined) await readContents(deps, other);
+      inputs.push(other === undefined ? { kind: 'snapshot', path } : { kind: 'directory', layout: other });
+    }
+    const staged = await this.makeStaging();
+    const path = `${staged.root}/backup.db`;
+    if (backup !== undefined) {
+      await touchDirectory(disk, staged.root);
+      await backup.write(path);
+      inputs.push({ kind: 'backup', path, name: backup.name });
+    }
+    return salvage(deps, config, inputs, staged).finally(() => disk.removeAll(path));
+  }
+
+  /** Returns the files as they are after a healing, if that would succeed. */
+  private async afterHealing(own: Copy): Promise<Copy> {
+    const { deps, config, layout } = this;
+    const { state, contents } = own;
+    const { kind, place } = contents.damage ?? {};
+    const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
+    if (!mayHeal || this.wantsSalvage || kind !== 'unusable' || (place !== 'log' && place !== 'database')) return own;
+    const healed = await tryHealing(deps, config, { layout, place }, await this.makeStaging());
+    return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
+  }
+
   private async lock(): Promise<void> {
-    const use = this.options.isDryRun === true ? 'read' : 'change';
+    const use = this.mayChange ? 'change' : 'read';
     this.directory = this.held.add(await DataDirectory.open(this.deps, this.layout, { use }));
   }
 
   private async readFiles(): Promise<NonNullable<MemberRecovery['files']>> {
     const { deps, layout, options } = this;
     if (await deps.disk.exists(layout.member)) await this.lock();
-    const former = await findFormerFiles(deps.disk, layout, options.isDryRun !== true);
-    const own = await this.readOwn();
+    const former = await findFormerFiles(deps.disk, layout, this.mayChange);
+    const own = await this.afterHealing(await this.readOwn());
     const readAt = async ({ path, walPath }: DirectoryPaths) => {
       const found = await findCopy(deps.disk, layout, path, walPath);
       const [member, snap] = [await this.ownPath(found.member), await this.ownPath(found.snap)];
@@ -195,30 +331,31 @@ export class MemberRecovery {
     return (await canResume(this.deps.disk, this.layout, progress)) ? own : { ...own, state };
   }
 
+  private inspect(layout: DataDirectoryLayout): Promise<Copy['state']> {
+    return inspectDirectory({ ...this.deps, disk: new TolerantDisk(this.deps.disk) }, layout);
+  }
+
   private async read(layout: DataDirectoryLayout): Promise<Copy> {
     const { deps } = this;
-    const [state, contents] = [await inspectDirectory(deps, layout), await readContents(deps, layout)];
+    const [state, contents] = [await this.inspect(layout), await readContents(deps, layout)];
     return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 
   private async readSnapshot(path: string): Promise<{ copy: Copy; lacksChecksum: boolean }> {
     const { deps } = this;
-    const lacksChecksum = !(await verifySnapshotDigest(deps, path));
+    let damage: Damage | undefined;
+    const reading = { ...deps, disk: new TolerantDisk(deps.disk) };
+    const lacksChecksum = !(await verifySnapshotDigest(reading, path).catch((error: unknown) => {
+      if (!hasCode(error, 'restore/checksum') && !hasCode(error, 'restore/truncated')) throw error;
+      damage = { kind: 'unusable', place: 'database', text: messageOf(error) };
+      this.hasWrongDigest = hasCode(error, 'restore/checksum');
+    }));
     const parent = parentOf(deps.disk, path);
     const ownParent = await this.ownPath(parent);
     const layout = { ...layoutOf(path), database: ownParent === parent ? path : ownParent + path.slice(parent.length) };
-    const contents = await readSavedSnapshot(deps, path);
+    const found = await readSavedSnapshot(deps, path);
+    const contents = { ...found, damage: found.damage ?? damage };
     const modifiedMs = await deps.modifiedMs?.(layout);
     return { copy: { layout, state: { kind: 'complete' }, contents, modifiedMs }, lacksChecksum };
-  }
-
-  /** The random token gives the cluster new ids, so that not even etcd takes it for the former one. */
-  private async beginCluster(revisionBump: number): Promise<void> {
-    const { deps, config, layout } = this;
-    const initialCluster = new Map([[config.name, config.advertisePeerUrls.map(({ href }) => href)]]);
-    const initialClusterToken = nextUint64(deps.random).toString(16);
-    const member = await describeNewCluster(deps, { ...config, initialCluster, initialClusterToken });
-    await writeMembership(deps, layout, member, revisionBump);
-    await startLog(deps, layout, member, deps.walShape?.segmentBytes);
   }
 }

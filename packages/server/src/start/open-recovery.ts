@@ -6,6 +6,7 @@ import { NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/nod
 import { makePeerClient } from '@quorate/rafthttp';
 import { NodePeerDialer, probePeer } from '@quorate/rafthttp/node';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
+import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
 import { giveIfEmpty, nearestExisting, ownerOf } from './directory-owner.ts';
@@ -43,6 +44,8 @@ export async function openRecovery(
       if (progress === undefined) await checkSpace(layout, work);
       for (const directory of [root, layout.wal]) await giveIfEmpty(directory, owner);
     },
+    makeScratch: () => makeScratch(cleanup),
+    passwords: { hashNow: (password) => makeBcryptHashing(config.bcryptCost, logger).hashNow(password) },
     random: new NodeRandom(),
     metrics: noMetrics,
     resolver: hostResolver,
@@ -58,8 +61,11 @@ export async function openRecovery(
 /** A self-signed certificate must not change the data directory. */
 async function openTls(logger: Logger, config: MemberConfig, cleanup: CleanupStack) {
   if (!config.peerTls.autoTls) return openPeerTls(logger, config);
-  const dataDir = cleanup.add(await mkdtemp(join(tmpdir(), 'quorate-')), (path) => rm(path, { recursive: true }));
-  return openPeerTls(logger, { ...config, dataDir });
+  return openPeerTls(logger, { ...config, dataDir: await makeScratch(cleanup) });
+}
+
+async function makeScratch(cleanup: CleanupStack): Promise<string> {
+  return cleanup.add(await mkdtemp(join(tmpdir(), 'quorate-')), (path) => rm(path, { recursive: true }));
 }
 
 async function isSameFile(path: string, other: string): Promise<boolean> {

@@ -3,7 +3,7 @@ export * from './contract.ts';
 export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
-export { KeyValueEncoder, KeyValueFields } from './key-value.ts';
+export { KeyValueEncoder, KeyValueFields, recordLengthOf } from './key-value.ts';
 export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';

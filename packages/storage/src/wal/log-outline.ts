@@ -56,12 +56,14 @@ export interface OutlineOptions {
   /** This entry is known to have been durable, so a crash cannot explain a gap before it. */
   readonly durableIndex: number;
   readonly sampled?: ReadonlySet<number>;
+  /** The outline leaves out the segments that end before this index. */
+  readonly fromIndex?: number;
 }
 
 /** Reads a whole log, and keeps none of its entries. @throws WalError wal/not-found, wal/metadata-conflict */
 export async function outlineLog(deps: ReadDeps, directory: string, options: OutlineOptions): Promise<LogOutline> {
   const outliner = new Outliner(options);
-  const crc = await scanWal(deps, directory, (event) => outliner.add(event));
+  const crc = await scanWal(deps, directory, (event) => outliner.add(event), options);
   const { beforeTear, metadata, snapshots, samples, hasSyncMarks, hasConflict } = outliner;
   if (hasConflict) throw walError('wal/metadata-conflict', 'wal: conflicting metadata found');
   const isEndUncertain = beforeTear !== undefined && outliner.end.firstIndex !== undefined && !hasSyncMarks;

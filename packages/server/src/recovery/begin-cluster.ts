@@ -1,0 +1,23 @@
+import { nextUint64 } from '@quorate/base';
+import type { DataDirectoryLayout } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import type { MemberDeps } from '../member/member-deps.ts';
+import { describeNewCluster } from '../membership/bootstrap/first-start.ts';
+import { type NewMemberDeps, startLog, writeMembership } from '../restore/new-member.ts';
+
+/**
+ * Makes the database in a directory that of a new cluster of this member, and writes its log. The random token gives
+ * the cluster new ids, so that not even etcd takes it for the former one.
+ */
+export async function beginCluster(
+  deps: NewMemberDeps & Pick<MemberDeps, 'sha1' | 'resolver' | 'walShape'>,
+  config: MemberConfig,
+  layout: DataDirectoryLayout,
+  revisionBump: number,
+): Promise<void> {
+  const initialCluster = new Map([[config.name, config.advertisePeerUrls.map(({ href }) => href)]]);
+  const initialClusterToken = nextUint64(deps.random).toString(16);
+  const member = await describeNewCluster(deps, { ...config, initialCluster, initialClusterToken });
+  await writeMembership(deps, layout, member, revisionBump);
+  await startLog(deps, layout, member, deps.walShape?.segmentBytes);
+}

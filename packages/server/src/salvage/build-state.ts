@@ -1,0 +1,229 @@
+import { leasepb, type MemberInfo } from '@quorate/api';
+import { CodedError, copyBytes, emptyBytes, equalBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { Slice } from '@quorate/bbolt';
+import { type Entry, EntryType } from '@quorate/raft';
+import { KeySet } from '@quorate/recovery';
+import { KeyValueFields, leaseKey } from '@quorate/state-machine';
+import { type Backend, BucketId, encodeRevisionKey, MetaKey } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
+import type { Checkpoint } from './checkpoints.ts';
+import { Doubts } from './doubts.ts';
+import type { Rewind } from './find-rewind.ts';
+import type { History } from './history.ts';
+import { pairsOf, plainBucketIds } from './plain-buckets.ts';
+import { appendRevisions, mainOf, subMax, subOf } from './positions.ts';
+import type { SourceDeps, Sources } from './read-sources.ts';
+import type { StoredRecord } from './record-leaves.ts';
+import { EntryChain, requestOf } from './salvaged-log.ts';
+
+/** One way to the newest state. */
+export interface Route {
+  /** The leases, the users and the index come from it. Without it, they are empty or lost. */
+  readonly checkpoint: Checkpoint | undefined;
+  readonly history: History;
+  /** The route applies the entries after this index. Without it, the route uses no log. */
+  readonly index: number | undefined;
+  readonly rewind?: Rewind | undefined;
+}
+
+/** What a route has written. */
+export interface BuiltState {
+  readonly doubts: Doubts;
+  /** The last entry that was applied or skipped. */
+  readonly index: number | undefined;
+  /** The revision after that entry. */
+  readonly replayedRevision: number;
+  /** It is higher if the leaves have later records than the log. */
+  readonly revision: number;
+  readonly members: readonly MemberInfo[];
+  readonly removedIds: readonly bigint[];
+}
+
+export const wrongRouteCode = 'salvage/wrong-route';
+/** A lease whose record is lost gets this time, in which its client can keep it alive again. */
+export const lostLeaseSeconds = 3600;
+
+export function putLease(backend: Backend, id: bigint): boolean {
+  if (backend.get(BucketId.lease, leaseKey(id)) !== undefined) return false;
+  const lease = leasepb.Lease.encode(leasepb.Lease.create({ id, ttl: lostLeaseSeconds }));
+  backend.put(BucketId.lease, leaseKey(id), copyBytes(lease));
+  return true;
+}
+
+/**
+ * Fills an empty database along a route.
+ * @throws CodedError {@link wrongRouteCode} if the log does not produce the records that the leaves have
+ */
+export async function buildState(
+  deps: SourceDeps & LogReplayDeps,
+  config: MemberConfig,
+  backend: Backend,
+  sources: Sources,
+  route: Route,
+): Promise<BuiltState> {
+  const { checkpoint, history, rewind } = route;
+  const isEmpty = checkpoint === undefined && route.index === 0;
+  const doubts = new Doubts(checkpoint?.damagedBuckets ?? new Set(isEmpty ? [] : plainBucketIds));
+  const knownRevision = isEmpty ? 1 : (rewind ?? checkpoint)?.revision;
+  const firstRevision = knownRevision ?? history.lastSeen;
+  const firstIndex = rewind?.index ?? route.index;
+  const writer = new RecordWriter(deps, backend, doubts, new Set(sources.conflicts));
+  if (checkpoint !== undefined) await copyPlainBuckets(backend, checkpoint, history);
+  for (const id of rewind?.revokedLeases ?? []) putLease(backend, id);
+  await writer.write(history, 0, firstRevision);
+  if (knownRevision === undefined) doubts.addLostEnd(firstRevision);
+  backend.setConsistentIndex(firstIndex ?? 1, checkpoint?.term ?? 0);
+  await backend.commit();
+  const chain = firstIndex === undefined ? undefined : new EntryChain(sources.logs, firstIndex);
+  const replay = await LogReplay.open(deps, config, backend);
+  try {
+    const check = new ReplayCheck(replay, route, doubts);
+    await chain?.visit(deps, (entry) => check.apply(entry), replay.pause);
+    check.finish();
+  } finally {
+    await replay.close();
+  }
+  const replayedRevision = replay.store.currentRevision;
+  const revision = Math.max(replayedRevision, doubts.driftsAfter === undefined ? history.lastComplete : 0);
+  await writer.append(history, replayedRevision, revision);
+  const { members, removedIds } = replay.cluster.state;
+  return { doubts, index: chain?.lastIndex, replayedRevision, revision, members, removedIds };
+}
+
+async function copyPlainBuckets(backend: Backend, { tree }: Checkpoint, { scheduled }: History): Promise<void> {
+  const skipped: readonly string[] = [
+    MetaKey.consistentIndex,
+    MetaKey.term,
+    MetaKey.finishedCompactRevision,
+    MetaKey.scheduledCompactRevision,
+  ];
+  for (const id of plainBucketIds) {
+    for (const pair of pairsOf(tree, id)) {
+      if (pair === undefined || (id === BucketId.meta && skipped.includes(latin1FromBytes(pair.key)))) continue;
+      backend.put(id, copyBytes(pair.key), copyBytes(pair.value));
+      await backend.whenBelow();
+    }
+  }
+  // The store repeats the compaction, which removes the superseded records of old leaves.
+  if (scheduled > 0)
+    backend.put(BucketId.meta, latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(scheduled, 0, false));
+}
+
+/** Copies records. It leaves out the tombstones whose puts are lost, which a store does not expect. */
+class RecordWriter {
+  private readonly backend: Backend;
+  private readonly doubts: Doubts;
+  private readonly conflicts: ReadonlySet<number>;
+  private readonly slice: Slice;
+  private live = new KeySet();
+
+  constructor({ clock }: SourceDeps, backend: Backend, doubts: Doubts, conflicts: ReadonlySet<number>) {
+    this.backend = backend;
+    this.doubts = doubts;
+    this.conflicts = conflicts;
+    this.slice = new Slice(clock);
+  }
+
+  async write(history: History, afterRevision: number, lastRevision: number): Promise<void> {
+    const { backend, doubts, slice } = this;
+    doubts.addGaps(history, afterRevision, lastRevision);
+    let written = 1;
+    for (const { position, isTombstone, value, key, isSuspect, isVerified } of history.records(
+      afterRevision,
+      lastRevision,
+    )) {
+      const main = mainOf(position);
+      if (value.length === 0 || !this.track(key, isTombstone)) continue;
+      if (isSuspect || (!isVerified && this.conflicts.has(main)))
+        appendRevisions(doubts.unchecked, { first: main, last: main });
+      backend.putRevision(main, subOf(position), isTombstone, copyBytes(value));
+      written = main;
+      if (slice.spent()) await slice.rest();
+      if (backend.isFull === true) await backend.whenBelow();
+    }
+    // As in a restore, an empty record gives the store its revision.
+    if (written < lastRevision) backend.putRevision(lastRevision, subMax, false, emptyBytes);
+  }
+
+  /** Continues after a replay, which has changed the keys. */
+  async append(history: History, afterRevision: number, lastRevision: number): Promise<void> {
+    if (lastRevision <= afterRevision) return;
+    const fields = new KeyValueFields();
+    this.live = new KeySet();
+    this.backend.scanRevisions(0, 0, Number.MAX_SAFE_INTEGER, (_main, _sub, isTombstone, value) => {
+      const { keyStart, keyEnd } = fields.read(value);
+      this.track(value.subarray(keyStart, keyEnd), isTombstone);
+      return true;
+    });
+    await this.write(history, afterRevision, lastRevision);
+  }
+
+  /** @returns false for the tombstone of a key that does not exist */
+  private track(key: Uint8Array, isTombstone: boolean): boolean {
+    const { live } = this;
+    const { size } = live;
+    if (isTombstone) live.delete(key, 0, key.length);
+    else live.add(key, 0, key.length);
+    return !isTombstone || live.size < size;
+  }
+}
+
+/** Applies the entries of a route, and compares their records with those of the leaves. */
+class ReplayCheck {
+  private readonly replay: LogReplay;
+  private readonly route: Route;
+  private readonly doubts: Doubts;
+  private readonly known: Iterator<StoredRecord, undefined>;
+  private next: StoredRecord | undefined;
+  private matches = 0;
+  private mismatches = 0;
+
+  constructor(replay: LogReplay, route: Route, doubts: Doubts) {
+    this.replay = replay;
+    this.route = route;
+    this.doubts = doubts;
+    this.known = route.history.records(replay.store.currentRevision, Infinity);
+    this.next = this.known.next().value;
+  }
+
+  apply(entry: Entry): void {
+    const { replay, doubts } = this;
+    const { store } = replay;
+    const { rewind, checkpoint, index = 0 } = this.route;
+    const isRepeated = entry.index <= index;
+    const request = isRepeated || doubts.hasAny ? requestOf(entry) : undefined;
+    const write = request?.put ?? request?.deleteRange ?? request?.txn ?? request?.leaseGrant ?? request?.leaseRevoke;
+    // The checkpoint has the effects of the other entries.
+    const isSkipped = isRepeated && write === undefined;
+    const isAdmitted = !isSkipped && (!doubts.hasAny || request === undefined || doubts.admit(request, replay));
+    replay.apply(isAdmitted ? entry : { ...entry, type: EntryType.Normal, data: emptyBytes });
+    if (!doubts.hasAny) this.compare();
+    if (rewind === undefined || entry.index !== index) return;
+    // Without checksums, the last leaf of the checkpoint may be an old one.
+    const { revision = 0, isVerified = false } = checkpoint ?? {};
+    if (revision > 0 && (isVerified ? store.currentRevision !== revision : store.currentRevision < revision))
+      throw wrongRoute();
+  }
+
+  finish(): void {
+    const { matches, mismatches } = this;
+    const isGuess = this.route.rewind !== undefined;
+    // Without a checksum, a single record of a leaf may be the wrong one.
+    if (isGuess ? matches <= 4 * mismatches || this.doubts.hasAny : mismatches > Math.max(1, matches))
+      throw wrongRoute();
+  }
+
+  private compare(): void {
+    const { backend, currentRevision } = this.replay.store;
+    for (; this.next && mainOf(this.next.position) <= currentRevision; this.next = this.known.next().value) {
+      const { position, isTombstone, value, isVerified } = this.next;
+      const made = backend.getRevision(mainOf(position), subOf(position), isTombstone);
+      if (made !== undefined && equalBytes(made, value)) this.matches++;
+      else if (isVerified) throw wrongRoute();
+      else this.mismatches++;
+    }
+  }
+}
+
+const wrongRoute = (): CodedError => new CodedError(wrongRouteCode, 'the log does not match the database');

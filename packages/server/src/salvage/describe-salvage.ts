@@ -1,0 +1,72 @@
+import { BucketId } from '@quorate/storage';
+import { counted, listed } from '@quorate/text-formats';
+import { type BuiltState, lostLeaseSeconds } from './build-state.ts';
+import type { KeyCounts } from './finish-state.ts';
+import { authBucketIds } from './plain-buckets.ts';
+import type { Revisions } from './positions.ts';
+import type { SecuredAuth } from './secure-auth.ts';
+
+/** All that a salvage has found out about its result. */
+export interface SalvageFacts {
+  readonly state: BuiltState;
+  readonly counts: KeyCounts;
+  readonly auth: SecuredAuth;
+  /** Tells whether writes after the salvaged state existed. */
+  readonly end: 'complete' | 'uncertain' | 'lost';
+  /** The state has all writes up to this revision, except those in the lost revisions. */
+  readonly revision: number;
+  /** Records come from pages without checksums. */
+  readonly lacksChecksums: boolean;
+  readonly notes: readonly string[];
+}
+
+const rangesMax = 5;
+
+function rangesText(ranges: readonly Revisions[]): string {
+  const texts = ranges.slice(0, rangesMax).map(({ first, last }) => {
+    if (last === Infinity) return `an unknown number from ${first} on`;
+    return first === last ? `${first}` : `${first} to ${last}`;
+  });
+  return listed(ranges.length > rangesMax ? [...texts, counted(ranges.length - rangesMax, 'more range')] : texts);
+}
+
+const endTexts = {
+  complete: () => undefined,
+  uncertain: (revision: number) => `The log ends with a torn record, so writes after revision ${revision} may be lost.`,
+  lost: (revision: number) =>
+    `Writes after revision ${revision} are lost, including any changes of users, roles and leases.`,
+};
+
+/** Returns the sentences that tell a person what the salvage loses, and what it cannot know. */
+export function describeSalvage(facts: SalvageFacts): string[] {
+  const { state, counts, auth, end, revision } = facts;
+  const { lost, damagedBuckets, skippedRequests, driftsAfter } = state.doubts;
+  const keys = (count: number) => counted(count, 'key');
+  const lacksUsers = authBucketIds.some((id) => damagedBuckets.has(id));
+  const sentences = [
+    ...facts.notes,
+    endTexts[end](revision),
+    lost.length > 0 &&
+      `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing, and their names are unknown.`,
+    counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
+    counts.unchecked > 0 &&
+      `${keys(counts.unchecked)} may have a damaged value: a checksum or another copy shows damage, but not its place.`,
+    skippedRequests > 0 &&
+      `The salvage skips ${counted(skippedRequests, 'request')} of the log, whose effect depends on lost data.`,
+    counts['lost-write'] > 0 && `${keys(counts['lost-write'])} may lack a write that the log has.`,
+    (lost.length > 0 || driftsAfter !== undefined) &&
+      state.index !== undefined &&
+      'Keys that the log has written after the damage may have other versions and revisions than before.',
+    damagedBuckets.has(BucketId.lease) && 'Leases may be lost.',
+    counts.newLeases > 0 &&
+      `Keys need ${counted(counts.newLeases, 'lost lease')}. They expire unless a client keeps the lease alive within ${lostLeaseSeconds} s after the start.`,
+    auth.isEnabled && lacksUsers && 'Users and roles may be missing or outdated.',
+    auth.isSwitchedOn &&
+      'Authentication may have been on, so it is on now. If it was off, run "quorate ctl auth disable --user=root".',
+    auth.password !== undefined && 'The user root gets a new password, which is in the last line of the report.',
+    facts.lacksChecksums &&
+      'The database has no checksums. A changed byte within a key, a value or a user cannot be found, and neither can every old page.',
+  ];
+  const found = sentences.filter((sentence) => typeof sentence === 'string');
+  return found.length > facts.notes.length ? found : [...found, 'No write that these files had is lost.'];
+}

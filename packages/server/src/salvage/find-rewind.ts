@@ -1,0 +1,62 @@
+import type { InspectionDeps } from '@quorate/recovery';
+import { changesAuth } from '@quorate/state-machine';
+import type { Checkpoint } from './checkpoints.ts';
+import type { History } from './history.ts';
+import { mainOf } from './positions.ts';
+import { fingerprintOf, fingerprintOfRecord, writesOf } from './requests.ts';
+import { EntryChain, requestOf, type SalvagedLog } from './salvaged-log.ts';
+
+/** A point before the damage of a checkpoint, from which the log leads to that checkpoint. */
+export interface Rewind {
+  readonly index: number;
+  readonly revision: number;
+  /** These leases are revoked on the way, so the checkpoint may lack them. */
+  readonly revokedLeases: readonly bigint[];
+}
+
+/** The search looks at this many revisions before the first gap. The replay must then produce their records again. */
+const revisionsMax = 32;
+
+/**
+ * Finds the entry that has made a revision shortly before the first gap. No file records that, so this looks for a put
+ * that only one entry has. The result is a guess, which the replay checks.
+ */
+export async function findRewind(
+  deps: InspectionDeps,
+  logs: readonly SalvagedLog[],
+  checkpoint: Checkpoint,
+  history: History,
+): Promise<Rewind | undefined> {
+  const { index: lastIndex = 0, revision: lastRevision = Infinity } = checkpoint;
+  const [gap] = history.gaps(0, lastRevision);
+  const complete = gap === undefined ? lastRevision : mainOf(gap.from) - 1;
+  const candidates = new Map<number, { readonly revision: number; readonly indexes: Set<number> }>();
+  // The state before a compaction is gone.
+  for (const record of history.records(Math.max(0, history.scheduled - 1, complete - revisionsMax), complete)) {
+    if (record.isTombstone || record.value.length === 0) continue;
+    const fingerprint = fingerprintOfRecord(record);
+    const revision = candidates.has(fingerprint) ? 0 : mainOf(record.position);
+    candidates.set(fingerprint, { revision, indexes: new Set() });
+  }
+  if (candidates.size === 0) return undefined;
+  const revocations: { readonly index: number; readonly id: bigint }[] = [];
+  let lastRuleChange = 0;
+  for (const log of logs) {
+    await log.visitAll(deps, (entry) => {
+      const [request, { index }] = [requestOf(entry), entry];
+      if (request === undefined) return;
+      for (const put of writesOf(request).puts) candidates.get(fingerprintOf(put))?.indexes.add(index);
+      if (index > lastIndex) return;
+      if (request.leaseRevoke !== undefined) revocations.push({ index, id: request.leaseRevoke.id });
+      if (changesAuth(request) || request.alarm?.action) lastRuleChange = Math.max(lastRuleChange, index);
+    });
+  }
+  for (const { revision, indexes } of candidates.values()) {
+    const [index = 0] = indexes;
+    // The replay has the users and the alarms of the checkpoint, which decide whether a request fails.
+    if (revision === 0 || indexes.size !== 1 || index < lastRuleChange) continue;
+    if (new EntryChain(logs, index).lastIndex < lastIndex) continue;
+    return { index, revision, revokedLeases: revocations.filter((one) => one.index > index).map(({ id }) => id) };
+  }
+  return undefined;
+}

@@ -1,0 +1,113 @@
+import {
+  copyBytes,
+  emptyBytes,
+  hexFromBytes,
+  latin1FromBytes,
+  latin1ToBytes,
+  nextTurn,
+  type SequentialWriter,
+  utf8FromBytes,
+  utf8ToBytes,
+} from '@quorate/base';
+import { EntryType } from '@quorate/raft';
+import { KeyValueFields, type MvccStore } from '@quorate/state-machine';
+import { type Backend, BucketId } from '@quorate/storage';
+import type { LogReplay } from '../healing/log-replay.ts';
+import { type BuiltState, putLease } from './build-state.ts';
+import type { Doubts, KeyDoubt } from './doubts.ts';
+import type { SourceDeps, Sources } from './read-sources.ts';
+import { requestOf } from './salvaged-log.ts';
+
+/** What the intact entries show, whether or not they were applied. */
+export interface LogEvidence {
+  /** The index of the last entry that has enabled authentication, or that needed it, unless a later one disabled it. */
+  readonly authIndex: number;
+  /** An entry that was not applied changes the members. */
+  readonly changesMembers: boolean;
+}
+
+/** Reads all logs, and notes the keys of the entries that were not applied. */
+export async function readEvidence(
+  deps: SourceDeps,
+  { logs }: Sources,
+  { index = Infinity, doubts }: BuiltState,
+  replay: LogReplay,
+): Promise<LogEvidence> {
+  let [enabled, disabled, changesMembers] = [0, 0, false];
+  for (const log of logs) {
+    await log.visitAll(deps, (entry) => {
+      const request = requestOf(entry);
+      changesMembers ||= entry.index > index && entry.type !== EntryType.Normal;
+      if (request === undefined) return;
+      if (request.authEnable ?? request.authenticate) enabled = Math.max(enabled, entry.index);
+      if (request.authDisable) disabled = Math.max(disabled, entry.index);
+      if (entry.index > index) doubts.noteLost(request, replay);
+    });
+  }
+  return { authIndex: enabled > disabled ? enabled : 0, changesMembers };
+}
+
+/** The numbers of keys and leases in a salvaged state. */
+export interface KeyCounts extends Record<KeyDoubt | 'live' | 'newLeases', number> {
+  /** The revision of the last record that is left. */
+  lastRecord: number;
+}
+
+export const reportLine = (fields: object): Uint8Array => utf8ToBytes(`${JSON.stringify(fields)}\n`);
+
+function keyLine(key: Uint8Array, doubt: KeyDoubt, revision: number | undefined): Uint8Array {
+  const text = utf8FromBytes(key);
+  const name = text.includes('\ufffd') ? { keyHex: hexFromBytes(key) } : { key: text };
+  return reportLine({ kind: 'key', ...name, doubt, revision });
+}
+
+const recordsPerStep = 1000;
+
+/**
+ * Removes the history, and writes a line for each doubtful key. etcd counts the version of a key by its records, so it
+ * must not get a history with gaps.
+ */
+export async function settleKeys(
+  { clock }: SourceDeps,
+  store: MvccStore,
+  doubts: Doubts,
+  report: SequentialWriter,
+): Promise<KeyCounts> {
+  const { backend } = store;
+  await store.compact(store.currentRevision).physical;
+  const counts: KeyCounts = { live: 0, outdated: 0, unchecked: 0, 'lost-write': 0, newLeases: 0, lastRecord: 0 };
+  const fields = new KeyValueFields();
+  for (let next: readonly [number, number] | undefined = [0, 0]; next !== undefined; await nextTurn(clock)) {
+    const [lines, changes]: [Uint8Array[], (() => void)[]] = [[], []];
+    const [fromMain, fromSub]: readonly [number, number] = next;
+    let count = 0;
+    next = undefined;
+    backend.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, isTombstone, value) => {
+      if (count++ === recordsPerStep) next = [main, sub];
+      else if (isTombstone || value.length === 0) changes.push(() => backend.deleteRevision(main, sub, isTombstone));
+      else {
+        const { keyStart, keyEnd, lease } = fields.read(value);
+        const doubt = doubts.of(latin1FromBytes(value, keyStart, keyEnd), main);
+        [counts.live, counts.lastRecord] = [counts.live + 1, main];
+        if (doubt !== undefined) counts[doubt]++;
+        if (doubt !== undefined) lines.push(keyLine(value.subarray(keyStart, keyEnd), doubt, main));
+        if (lease !== 0n) changes.push(() => (counts.newLeases += Number(putLease(backend, lease))));
+      }
+      return next === undefined;
+    });
+    for (const change of changes) change();
+    for (const line of lines) await report.append(line);
+  }
+  for (const key of doubts.absentKeys(store)) {
+    counts['lost-write']++;
+    await report.append(keyLine(latin1ToBytes(key), 'lost-write', undefined));
+  }
+  return counts;
+}
+
+/** The alarms are those of members that the new cluster does not have. */
+export function removeAlarms(backend: Backend): void {
+  const keys: Uint8Array[] = [];
+  backend.range(BucketId.alarm, emptyBytes, undefined, Number.MAX_SAFE_INTEGER, (key) => keys.push(copyBytes(key)) > 0);
+  for (const key of keys) backend.delete(BucketId.alarm, key);
+}
