@@ -23,7 +23,8 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
-  --rounds n               rounds of the suites kill and replica (default 20)
+  --rounds n               rounds of the suites kill and replica, and damages of each server in the suite damage (default 20)
+  --etcd-every n           the suite damage runs etcd and bbolt surgery on every nth damage (default 10; 0 for none)
 ${soakUsage}
   --minutes n              duration of the suites chaos, partition, client, robustness, guards, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
   --memory-mib n           memory cap of the member in the suite guards (default 512)
@@ -33,7 +34,7 @@ ${soakUsage}
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup, agreement and guards
+  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup, agreement, damage and guards
   --keep                   keep scratch directories
   --help`;
 
@@ -86,6 +87,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       seed: { type: 'string', default: '1' },
       operations: { type: 'string', default: '6000' },
       rounds: { type: 'string', default: '20' },
+      'etcd-every': { type: 'string', default: '10' },
       ...soakFlags,
       minutes: { type: 'string', default: '0' },
       'memory-mib': { type: 'string', default: '512' },
@@ -120,6 +122,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     seed: values.seed === 'random' ? randomInt(2 ** 32) : parseInteger(values.seed, 'seed'),
     operations: parseInteger(values.operations, 'operations'),
     rounds: parseInteger(values.rounds, 'rounds'),
+    etcdEvery: parseInteger(values['etcd-every'], 'etcd-every'),
     autopilotSoak: {
       faultMs: 1000 * parseNumber(values['fault-seconds'], 'fault-seconds'),
       liveBytes: 1e6 * parseNumber(values['live-megabytes'], 'live-megabytes'),

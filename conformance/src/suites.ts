@@ -9,6 +9,7 @@ import { runClientsSuite } from './clients.ts';
 import { runChaosSuite } from './cluster/chaos-suite.ts';
 import { runMixedSuite } from './cluster/mixed-suite.ts';
 import { runPartitionSuite } from './cluster/partition-suite.ts';
+import { runDamageSuite } from './damage/suite.ts';
 import { runDashboardSuite } from './dashboard/suite.ts';
 import { runDeploySuite } from './deploy/suite.ts';
 import { runEtcd3Suite } from './etcd3-client.ts';
@@ -58,6 +59,7 @@ export const suites = {
   flags: byDefault(runFlagsSuite),
   start: byDefault(runStartSuite),
   kill: slow(runKillSuite),
+  damage: slow(runDamageSuite),
   mistakes: slow(runMistakesSuite),
   autopilot: slow(runAutopilotSuite),
   'autopilot-soak': slow(runAutopilotSoak),

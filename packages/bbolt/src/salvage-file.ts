@@ -11,6 +11,8 @@ import { Slice } from './slice.ts';
 const pageSizes = [4096, 16_384, 65_536, 8192, 32_768, 2048, 1024];
 /** The search for a flipped bit takes some 20 ms in each slot, and finds a wrong bit in one of 130,000 slots. */
 const repairsMax = 64;
+/** A value with this many zeros in a slot has probably lost that slot. */
+const sectorBytes = 512;
 
 /** A commit of a damaged file. It has `checksums` if the checksum file knows it. */
 export interface DamagedCommit {
@@ -141,9 +143,11 @@ export class DamagedFile {
     const leaf = parseLeaf(bytes, (start, end) => {
       for (let slot = Math.floor(start / pageSize); slot * pageSize < end; slot++) {
         if (!isIntact(id + slot)) return false;
-        const isCovered = slot * pageSize >= start && (slot + 1) * pageSize <= end;
-        if (isCovered && writtenBy[id] === 0)
-          hasEmptySlot ||= isZero(bytes.subarray(slot * pageSize, (slot + 1) * pageSize));
+        if (slot === 0 || writtenBy[id] !== 0) continue;
+        // Another page has been written into this one, by a later commit or by mistake.
+        if (this.leaves.has(id + slot) || this.branches.has(id + slot)) return false;
+        const part = bytes.subarray(Math.max(start, slot * pageSize), Math.min(end, (slot + 1) * pageSize));
+        hasEmptySlot ||= part.length >= sectorBytes && isZero(part);
       }
       return true;
     });

@@ -16,7 +16,7 @@ import {
   urlsOf,
   withData,
 } from './findings.ts';
-import { jumpText, planSalvage, revisionGap } from './plan-salvage.ts';
+import { jumpText, noChecksumsText, planSalvage, revisionGap } from './plan-salvage.ts';
 import {
   askForChoice,
   backupText,
@@ -137,6 +137,7 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
       : []),
     `Writes after revision ${database.revision} are lost.`,
     ...(damage?.place === 'log' ? ['If the log is only elsewhere, correct --wal-dir or its mount instead.'] : []),
+    ...(damage !== undefined && database.hasChecksums === false ? [noChecksumsText] : []),
     jumpText(database.revision + revisionBump),
     ...secondClusterText(findings),
   ];

@@ -14,6 +14,7 @@ import { storageVersion } from './storage-version.ts';
 
 export interface DatabaseOverview {
   readonly sizeBytes: number;
+  readonly hasChecksums?: boolean;
   readonly storageVersion: string;
   readonly clusterVersion: string;
   readonly revision: number;
@@ -48,6 +49,7 @@ export async function describeDatabase(
     const clusterVersion = bucketOf(transaction, BucketId.cluster)?.get(latin1ToBytes('clusterVersion'));
     return {
       sizeBytes: database.sizeBytes,
+      hasChecksums: transaction.meta.stamp !== undefined,
       storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
       clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
       revision: lastRevisionOf(transaction),

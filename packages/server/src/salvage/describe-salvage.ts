@@ -1,3 +1,4 @@
+import { noChecksumsText } from '@quorate/recovery';
 import { BucketId } from '@quorate/storage';
 import { counted, listed } from '@quorate/text-formats';
 import { type BuiltState, lostLeaseSeconds } from './build-state.ts';
@@ -40,23 +41,22 @@ const endTexts = {
 /** Returns the sentences that tell a person what the salvage loses, and what it cannot know. */
 export function describeSalvage(facts: SalvageFacts): string[] {
   const { state, counts, auth, end, revision } = facts;
-  const { lost, damagedBuckets, skippedRequests, driftsAfter } = state.doubts;
+  const { lost, damagedBuckets, skippedRequests } = state.doubts;
   const keys = (count: number) => counted(count, 'key');
   const lacksUsers = authBucketIds.some((id) => damagedBuckets.has(id));
   const sentences = [
     ...facts.notes,
     endTexts[end](revision),
     lost.length > 0 &&
-      `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing, and their names are unknown.`,
+      `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing.`,
+    lost.length > 0 && `The log names ${counts.missing === 0 ? 'none' : counts.missing} of the keys that may be missing. The names of any others are unknown.`,
     counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
     counts.unchecked > 0 &&
       `${keys(counts.unchecked)} may have a damaged value: a checksum or another copy shows damage, but not its place.`,
     skippedRequests > 0 &&
       `The salvage skips ${counted(skippedRequests, 'request')} of the log, whose effect depends on lost data.`,
     counts['lost-write'] > 0 && `${keys(counts['lost-write'])} may lack a write that the log has.`,
-    (lost.length > 0 || driftsAfter !== undefined) &&
-      state.index !== undefined &&
-      'Keys that the log has written after the damage may have other versions and revisions than before.',
+    state.doubts.hasInexactKeys && 'Keys that were written from the log may have other versions and revisions than before.',
     damagedBuckets.has(BucketId.lease) && 'Leases may be lost.',
     counts.newLeases > 0 &&
       `Keys need ${counted(counts.newLeases, 'lost lease')}. They expire unless a client keeps the lease alive within ${lostLeaseSeconds} s after the start.`,
@@ -64,8 +64,7 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     auth.isSwitchedOn &&
       'Authentication may have been on, so it is on now. If it was off, run "quorate ctl auth disable --user=root".',
     auth.password !== undefined && 'The user root gets a new password, which is in the last line of the report.',
-    facts.lacksChecksums &&
-      'The database has no checksums. A changed byte within a key, a value or a user cannot be found, and neither can every old page.',
+    facts.lacksChecksums && noChecksumsText,
   ];
   const found = sentences.filter((sentence) => typeof sentence === 'string');
   return found.length > facts.notes.length ? found : [...found, 'No write that these files had is lost.'];

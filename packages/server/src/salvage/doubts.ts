@@ -13,8 +13,9 @@ import type { Request } from './salvaged-log.ts';
  * - `outdated`: lost revisions may have changed or deleted the key
  * - `unchecked`: the value may be damaged
  * - `lost-write`: the log has a write of the key that could not be applied
+ * - `missing`: the key does not exist, but the log has a put of it, which may have been in a lost revision
  */
-export type KeyDoubt = 'outdated' | 'unchecked' | 'lost-write';
+export type KeyDoubt = 'outdated' | 'unchecked' | 'lost-write' | 'missing';
 
 type KeyRange = { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array };
 
@@ -33,6 +34,7 @@ export class Doubts {
   private outdatedUpTo = 0;
   /** The values of these keys are right, but their versions and revisions may not be. */
   private readonly inexact = new Set<string>();
+  private readonly missing = new Set<string>();
   private readonly fields = new KeyValueFields();
 
   constructor(damagedBuckets: ReadonlySet<PlainBucketId>) {
@@ -43,6 +45,10 @@ export class Doubts {
     const { lost, unchecked, damagedBuckets } = this;
     const matters = (id: PlainBucketId) => damagedBuckets.has(id);
     return lost.length + unchecked.length > 0 || [...authBucketIds, BucketId.alarm, BucketId.lease].some(matters);
+  }
+
+  get hasInexactKeys(): boolean {
+    return this.inexact.size > 0;
   }
 
   /** A finished compaction has left only current records, so a gap among those makes no other record outdated. */
@@ -112,9 +118,17 @@ export class Doubts {
     }
   }
 
-  /** Returns the keys with lost writes that do not exist. */
-  absentKeys(store: MvccStore): string[] {
-    return [...this.lostWrites].filter((key) => store.get(latin1ToBytes(key)) === undefined);
+  /** Notes the keys of an applied request that do not exist. A key with a lease has more likely expired. */
+  noteEarlier(request: Request, store: MvccStore): void {
+    const { puts, deletes } = writesOf(request);
+    for (const { key, lease } of puts) if (lease === 0n && store.get(key) === undefined) this.missing.add(textOf(key));
+    for (const { key } of deletes) this.missing.delete(textOf(key));
+  }
+
+  /** Yields the doubtful keys that do not exist. */
+  *absentKeys(store: MvccStore): Generator<[string, KeyDoubt]> {
+    for (const key of this.lostWrites) if (store.get(latin1ToBytes(key)) === undefined) yield [key, 'lost-write'];
+    for (const key of this.missing) if (!this.lostWrites.has(key)) yield [key, 'missing'];
   }
 
   /** An absent key may have been in a lost page. */

@@ -16,12 +16,16 @@ import type { LogReplay } from '../healing/log-replay.ts';
 import { type BuiltState, putLease } from './build-state.ts';
 import type { Doubts, KeyDoubt } from './doubts.ts';
 import type { SourceDeps, Sources } from './read-sources.ts';
-import { requestOf } from './salvaged-log.ts';
+import type { History } from './history.ts';
+import { fingerprintOf, lastPutsOf, writesOf } from './requests.ts';
+import { EntryChain, type Request, requestOf } from './salvaged-log.ts';
 
 /** What the intact entries show, whether or not they were applied. */
 export interface LogEvidence {
   /** The index of the last entry that has enabled authentication, or that needed it, unless a later one disabled it. */
   readonly authIndex: number;
+  /** A write shows that authentication was off, and the log has all entries since. */
+  readonly provesAuthOff: boolean;
   /** An entry that was not applied changes the members. */
   readonly changesMembers: boolean;
 }
@@ -30,10 +34,12 @@ export interface LogEvidence {
 export async function readEvidence(
   deps: SourceDeps,
   { logs }: Sources,
+  history: History,
   { index = Infinity, doubts }: BuiltState,
   replay: LogReplay,
 ): Promise<LogEvidence> {
-  let [enabled, disabled, changesMembers] = [0, 0, false];
+  let [enabled, disabled, lastOpenWrite, changesMembers] = [0, 0, 0, false];
+  const lastPuts = lastPutsOf(history);
   for (const log of logs) {
     await log.visitAll(deps, (entry) => {
       const request = requestOf(entry);
@@ -41,10 +47,25 @@ export async function readEvidence(
       if (request === undefined) return;
       if (request.authEnable ?? request.authenticate) enabled = Math.max(enabled, entry.index);
       if (request.authDisable) disabled = Math.max(disabled, entry.index);
+      if (isOpenWrite(request, lastPuts)) lastOpenWrite = Math.max(lastOpenWrite, entry.index);
       if (entry.index > index) doubts.noteLost(request, replay);
+      else if (doubts.lost.length > 0) doubts.noteEarlier(request, replay.store);
     });
   }
-  return { authIndex: enabled > disabled ? enabled : 0, changesMembers };
+  const { lastIndex } = new EntryChain(logs, lastOpenWrite);
+  const isComplete = logs.every(({ highestIndex, end }) => highestIndex <= lastIndex && end !== 'damaged');
+  const provesAuthOff = lastOpenWrite > enabled && isComplete;
+  return { authIndex: enabled > disabled ? enabled : 0, provesAuthOff, changesMembers };
+}
+
+/**
+ * Tells whether a write shows that authentication was off. An anonymous put fails while it is on. A write with a
+ * certificate has the auth revision, which stays 1 until a user is added.
+ */
+function isOpenWrite(request: Request, appliedPuts: ReadonlySet<number>): boolean {
+  const { username = '', authRevision = 0 } = request.header ?? {};
+  const { puts } = writesOf(request);
+  return puts.some((put) => (username === '' ? appliedPuts.has(fingerprintOf(put)) : authRevision === 1));
 }
 
 /** The numbers of keys and leases in a salvaged state. */
@@ -75,7 +96,7 @@ export async function settleKeys(
 ): Promise<KeyCounts> {
   const { backend } = store;
   await store.compact(store.currentRevision).physical;
-  const counts: KeyCounts = { live: 0, outdated: 0, unchecked: 0, 'lost-write': 0, newLeases: 0, lastRecord: 0 };
+  const counts: KeyCounts = { live: 0, outdated: 0, unchecked: 0, 'lost-write': 0, missing: 0, newLeases: 0, lastRecord: 0 };
   const fields = new KeyValueFields();
   for (let next: readonly [number, number] | undefined = [0, 0]; next !== undefined; await nextTurn(clock)) {
     const [lines, changes]: [Uint8Array[], (() => void)[]] = [[], []];
@@ -98,9 +119,9 @@ export async function settleKeys(
     for (const change of changes) change();
     for (const line of lines) await report.append(line);
   }
-  for (const key of doubts.absentKeys(store)) {
-    counts['lost-write']++;
-    await report.append(keyLine(latin1ToBytes(key), 'lost-write', undefined));
+  for (const [key, doubt] of doubts.absentKeys(store)) {
+    counts[doubt]++;
+    await report.append(keyLine(latin1ToBytes(key), doubt, undefined));
   }
   return counts;
 }

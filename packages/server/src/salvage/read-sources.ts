@@ -6,7 +6,7 @@ import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
 import { after, mainOf } from './positions.ts';
 import { RecordLeaves, type StoredRecord } from './record-leaves.ts';
-import { fingerprintOf, fingerprintOfRecord, writesOf } from './requests.ts';
+import { fingerprintOf, lastPutsOf, writesOf } from './requests.ts';
 import { requestOf, SalvagedLog } from './salvaged-log.ts';
 
 /** A place from which a salvage reads. */
@@ -186,14 +186,9 @@ async function compareRecords({ clock }: SourceDeps, ours: Part, theirs: Part) {
   return { ...result, end: Math.min(...histories.map(({ lastSeen }) => lastSeen)) };
 }
 
-const lastPutsRevisions = 16;
-
 /** Tells whether the logs have requests for the last puts of a database. */
 async function hasLastPuts(deps: SourceDeps, logs: readonly SalvagedLog[], part: Part): Promise<boolean> {
-  const history = historyOf(part);
-  const missing = new Set<number>();
-  for (const record of history.records(Math.max(0, history.lastSeen - lastPutsRevisions), Infinity))
-    if (!record.isTombstone && record.value.length > 0) missing.add(fingerprintOfRecord(record));
+  const missing = lastPutsOf(historyOf(part));
   if (missing.size === 0) return false;
   for (const log of logs) {
     await log.visitAll(deps, (entry) => {

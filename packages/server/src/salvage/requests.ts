@@ -1,6 +1,7 @@
 import type { etcdserverpb } from '@quorate/api';
 import { crc32c } from '@quorate/base';
 import { KeyValueFields, withNestedTxns } from '@quorate/state-machine';
+import type { History } from './history.ts';
 import type { StoredRecord } from './record-leaves.ts';
 import type { Request } from './salvaged-log.ts';
 
@@ -22,4 +23,14 @@ export const fingerprintOf = ({ key, value }: { readonly key: Uint8Array; readon
 export function fingerprintOfRecord({ key, value }: StoredRecord): number {
   const { valueStart, valueEnd } = new KeyValueFields().read(value);
   return fingerprintOf({ key, value: value.subarray(valueStart, valueEnd) });
+}
+
+const lastRevisions = 16;
+
+/** Returns the fingerprints of the last puts of a history. */
+export function lastPutsOf(history: History): Set<number> {
+  const puts = new Set<number>();
+  for (const record of history.records(Math.max(0, history.lastSeen - lastRevisions), Infinity))
+    if (!record.isTombstone && record.value.length > 0) puts.add(fingerprintOfRecord(record));
+  return puts;
 }

@@ -145,13 +145,13 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   await backend.commit();
   const replay = await LogReplay.open(deps, config, backend);
   const settle = async () => ({
-    evidence: await readEvidence(deps, sources, state, replay),
+    evidence: await readEvidence(deps, sources, route.history, state, replay),
     counts: await settleKeys(deps, replay.store, doubts, report),
   });
   const { evidence, counts } = await settle().finally(() => replay.close());
   const end = endOf(sources, state);
   const lacksChecksums = route.index !== 0 && route.checkpoint?.isVerified !== true;
-  const mayBeOn = evidence.authIndex > (state.index ?? Infinity) || isAuthUnknown(built, end);
+  const mayBeOn = evidence.authIndex > (state.index ?? Infinity) || (isAuthUnknown(built, end) && !evidence.provesAuthOff);
   const wasEnabled = evidence.authIndex > 0 && (lacksChecksums || state.index === undefined);
   const auth = secureAuth(deps, backend, { mayBeOn, wasEnabled });
   removeAlarms(backend);
