@@ -49,6 +49,8 @@ const noHashing = { hash: async () => '', hashNow: () => '', compare: async () =
 
 /** Runs the start of a member and `quorate recover` within this process, on a disk in memory. */
 export class Machine {
+  /** The files after the last healing or recovery. A member that starts raises the cluster version beyond etcd 3.5. */
+  repaired: Files | undefined;
   private readonly disk = new MemoryDisk();
   private readonly config: MemberConfig;
 
@@ -69,7 +71,7 @@ export class Machine {
   }
 
   /** Returns the files that a server reads. */
-  async files(): Promise<Files> {
+  private async files(): Promise<Files> {
     const files = new Map<string, Buffer>();
     for (const directory of ['member/snap', 'member/wal']) {
       for (const name of await this.disk.list(`${root}/${directory}`))
@@ -90,6 +92,7 @@ export class Machine {
     let member: Member | undefined;
     try {
       member = await Promise.race([Member.open({ ...this.deps(), onFatal: fail }, this.config), failure]);
+      this.repaired ??= await this.files();
       const started = member;
       await Promise.race([started.start().then(() => started.checkRead(false)), failure]);
       return { keys: keysOf(member), hasAuth: member.isAuthEnabled() };
@@ -110,6 +113,7 @@ export class Machine {
       const verdict = planRecovery(findings);
       if (verdict.kind !== 'plan') return { kind: verdict.kind, text: verdict.reason };
       const { report: path } = await recovery.carryOut(findings, verdict);
+      this.repaired = await this.files();
       const lines =
         path === undefined
           ? []
@@ -142,7 +146,7 @@ export class Machine {
       passwords: new Passwords(noHashing),
       connect: () => noPeers,
       resolver: { resolve: unreachable },
-      walShape: { segmentBytes: 2 * 1024 * 1024, preallocation: 'sparse' },
+      walShape: { segmentBytes: 512 * 1024, preallocation: 'sparse' },
       onFatal: () => {},
     };
   }

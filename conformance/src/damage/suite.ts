@@ -6,7 +6,7 @@ import { RandomChoices } from '../support/random-choices.ts';
 import type { Report } from '../support/report.ts';
 import { indent } from '../support/text.ts';
 import { type Damaged, damage } from './damages.ts';
-import { type Fixture, makeFixture, type Shape } from './fixtures.ts';
+import { type Files, type Fixture, makeFixture, type Shape } from './fixtures.ts';
 import { isEarlierState, isRight, unreportedDifferences } from './judge.ts';
 import { Machine, type Served } from './machine.ts';
 import { etcdFor, serveAfterSurgery, serveWithEtcd } from './real-etcd.ts';
@@ -86,9 +86,9 @@ async function runTrial(fixture: Fixture, damaged: Damaged, triesEtcd: boolean):
   if (!triesEtcd || trial.served === undefined || trial.outcome === 'unreported loss or wrong value') return trial;
   // The machine does not hash the password of a new user root.
   if (trial.detail?.includes('new password')) return trial;
-  const served = await serveWithEtcd(fixture, await machine.files());
+  const served = await serveWithEtcd(fixture, machine.repaired as Files);
   if (isDeepStrictEqual(served, trial.served)) return trial;
-  const problem = served instanceof Error ? served.message : 'it has other keys';
+  const problem = served instanceof Error ? served.message.slice(-600) : 'it has other keys';
   return { ...trial, isFault: true, detail: `${etcdFor(fixture)} fails on the result: ${problem}` };
 }
 

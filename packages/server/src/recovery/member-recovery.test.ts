@@ -1,99 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { emptyBytes, type Logger, MemoryDisk, SeededRandom, silentLogger, utf8FromBytes } from '@quorate/base';
-import { describeFindings, planRecovery } from '@quorate/recovery';
-import { ConfChangeKind, encodeMember } from '@quorate/state-machine';
+import { emptyBytes, SeededRandom, utf8FromBytes } from '@quorate/base';
 import { copyFile, layoutOf } from '@quorate/storage';
-import { makeConfig } from '../config/config.ts';
-import { parseArguments } from '../config/parse.ts';
-import { Member } from '../member/member.ts';
-import type { MemberReplica } from '../replica/member-replica.ts';
-import { put, read } from '../testing/local-cluster.ts';
-import { memberDeps } from '../testing/member-deps.ts';
-import { MemberRecovery, type MemberRecoveryOptions } from './member-recovery.ts';
-
-const ownFlags = ['--name=m1', '--data-dir=/data', '--heartbeat-interval=1', '--election-timeout=10'];
-const clusterFlag = '--initial-cluster=m1=http://localhost:2380,m2=http://localhost:2381';
-const walShape = { segmentBytes: 16_384, preallocation: 'sparse' } as const;
-
-/** A machine whose power may fail after some operations of its disk. */
-class Machine {
-  operationsLeft = Number.POSITIVE_INFINITY;
-  readonly disk = new MemoryDisk({ onOperation: () => (this.operationsLeft-- === 0 ? 'crash' : undefined) });
-  readonly flags: readonly string[];
-  readonly warnings: string[] = [];
-
-  constructor(...flags: readonly string[]) {
-    this.flags = [...ownFlags, ...flags];
-  }
-
-  open(...flags: readonly string[]): Promise<Member> {
-    const logger: Logger = { ...silentLogger, warn: (message) => void this.warnings.push(message) };
-    const config = makeConfig(parseArguments([...this.flags, ...flags]), { sharesProcess: true });
-    return Member.open({ ...memberDeps(this.disk), walShape, logger }, config);
-  }
-
-  /** Leaves the files of a member that has a key, and has then added a voter which never starts. */
-  async loseMajority(): Promise<void> {
-    const member = await this.open();
-    await member.start();
-    await put(member, 'key', 'value');
-    const added = { id: 2n, name: '', peerUrls: ['http://localhost:2381'], clientUrls: [], isLearner: false };
-    const change = { type: ConfChangeKind.addNode, nodeId: added.id, context: encodeMember(added) };
-    await new Promise((applied, failed) =>
-      (member.proposals as MemberReplica).proposeConfChange(change, { applied, failed }),
-    );
-    await member.stop();
-  }
-
-  /** Returns the verdict, after it has carried out a plan. */
-  async recover(options: MemberRecoveryOptions = {}): Promise<string> {
-    const deps = {
-      ...memberDeps(this.disk),
-      walShape,
-      onFatal() {},
-      probe: async () => 'refused',
-      withMembership: assert.fail,
-    };
-    const recovery = new MemberRecovery(deps as never, makeConfig(parseArguments(this.flags)), options);
-    try {
-      const findings = await recovery.examine();
-      const verdict = planRecovery(findings);
-      if (verdict.kind === 'plan') await recovery.carryOut(findings, verdict);
-      return `${describeFindings(findings, 0).join('\n')}\n${verdict.kind === 'plan' ? verdict.summary : verdict.reason}`;
-    } finally {
-      await recovery.close().catch(() => {});
-    }
-  }
-
-  async expectKey(step = ''): Promise<void> {
-    const member = await this.open(clusterFlag);
-    await member.start();
-    const found = [await read(member, 'key'), member.cluster.members.length];
-    await member.stop();
-    assert.deepEqual(found, ['value', 1], step);
-  }
-
-  /** Returns a machine with the same files. */
-  async clone(): Promise<Machine> {
-    const copy = new Machine(...this.flags);
-    await copyTree(this.disk, copy.disk, '', '');
-    return copy;
-  }
-}
-
-async function copyTree(from: MemoryDisk, to: MemoryDisk, source: string, target: string): Promise<void> {
-  await to.makeDirectory(target || '/');
-  for (const name of await from.list(source || '/')) {
-    const content = await from.readFile(`${source}/${name}`).catch(() => undefined);
-    if (content === undefined) await copyTree(from, to, `${source}/${name}`, `${target}/${name}`);
-    else {
-      const file = await to.open(`${target}/${name}`, { write: true, create: true });
-      await file.writeAndDatasync([content], 0).finally(() => file.close());
-    }
-  }
-  await to.syncDirectory(target || '/');
-}
+import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
+import type { MemberRecoveryOptions } from './member-recovery.ts';
 
 const own = { keep: { kind: 'directory', text: '/data', path: '/data' } } as const;
 const cases: Record<string, (machine: Machine, wal: string) => Promise<MemberRecoveryOptions>> = {
@@ -101,6 +11,11 @@ const cases: Record<string, (machine: Machine, wal: string) => Promise<MemberRec
   'a lost log': async ({ disk }, wal) => disk.removeAll(wal).then(() => own),
   'a damaged database': async ({ disk }) => {
     for (const position of [16, 4112]) disk.rot('/data/member/snap/db', position, 1);
+    return own;
+  },
+  'a damaged log and a damaged page': async (machine, wal) => {
+    await machine.zero(await machine.logPath(wal), 'value');
+    await machine.flip(databasePath, 'value');
     return own;
   },
   'another directory': async ({ disk }, wal) => {
@@ -231,4 +146,20 @@ test('a recovered member is found as forced, and warns that the members of its f
   await machine.expectKey();
   assert.match(String(machine.warnings), /alone in its cluster, although --initial-cluster names others/);
   assert.match(await machine.recover(), /state +forced.*The files are usable/s);
+});
+
+test('a member that continues after damage finishes that after a power loss at any step', async () => {
+  const start = new Machine('--continue-after-damage');
+  await start.run((client) => client.put([['key', 'value']]));
+  await start.disk.removeAll('/data/member/wal');
+  for (let step = 0, hasCrashed = true; hasCrashed; step++) {
+    const machine = await start.clone();
+    machine.operationsLeft = step;
+    const member = await machine.open().catch(() => undefined);
+    hasCrashed = machine.operationsLeft < 0;
+    machine.operationsLeft = Number.POSITIVE_INFINITY;
+    await member?.stop().catch(() => {});
+    machine.disk.crash(new SeededRandom(step), step % 2 === 0 ? 'synced' : 'torn');
+    assert.deepEqual((await machine.read()).values, { key: 'value' }, `step ${step}`);
+  }
 });

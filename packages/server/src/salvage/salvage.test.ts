@@ -1,0 +1,219 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { layoutOf } from '@quorate/storage';
+import { copyTree, databasePath, Machine } from '../testing/machine.ts';
+
+const valueAt = (round: number, key: number): string => `<${round}/${key}>`.padEnd(400, '.');
+const keys = 30;
+const expected = Object.fromEntries(Array.from({ length: keys }, (_, key) => [`k${key}`, valueAt(2, key)]));
+
+/**
+ * Returns the files of a restored member, whose log has only round 2. Round 0 is compacted, except for the key `cold`.
+ */
+async function makeFiles({ hasAuth = false } = {}): Promise<Machine> {
+  const machine = new Machine();
+  const round = (number: number) =>
+    Array.from({ length: keys }, (_, key) => [`k${key}`, valueAt(number, key)] as const);
+  await machine.run(async (client) => {
+    await client.put([
+      ['cold', '<cold>'.padEnd(5000, '.')],
+      ['cold2', '<cold2>'.padEnd(5000, '.')],
+      ...round(0),
+      ['gone', 'old'],
+    ]);
+    await client.compact();
+    await client.put(round(1).slice(0, 15));
+    await client.delete('gone');
+    await client.put(round(1).slice(15));
+  });
+  await machine.recover({ keep: { kind: 'snapshot', text: 'db', path: databasePath } }, { revisionBump: 0 });
+  await machine.run(async (client) => {
+    await client.put(round(2));
+    if (hasAuth) await client.enableAuth();
+  });
+  return machine;
+}
+
+const [plain, secured] = [await makeFiles(), await makeFiles({ hasAuth: true })];
+const withoutCold = ({ cold, cold2, ...rest }: Record<string, string>) => rest;
+
+test('the checksums find a flipped bit, and the plan says that nothing is lost', async () => {
+  const machine = await plain.clone();
+  await machine.flip(databasePath, '<cold>');
+  assert.match(await machine.recover(), /restored a flipped bit.*No write that these files had is lost/s);
+  const { values, revision, compacted } = await machine.read();
+  assert.deepEqual([withoutCold(values), values.cold?.slice(0, 6)], [expected, '<cold>']);
+  assert.ok(revision > 1e9 && compacted === revision);
+});
+
+test('a page that is lost before the compaction loses its keys, and makes no other key doubtful', async () => {
+  const machine = await plain.clone();
+  await machine.zero(databasePath, '<cold>');
+  assert.match(await machine.recover(), /revisions are lost or incomplete: 2/);
+  assert.equal((await machine.read()).values.cold, undefined);
+  assert.deepEqual(await machine.doubtfulKeys(), {});
+});
+
+test('a key whose tombstone is lost returns only with a report', async () => {
+  const machine = await plain.clone();
+  await machine.zero(databasePath, '\x0a\x04gone', (bytes, at) => bytes[at - 1] === 0x74);
+  await machine.recover();
+  assert.equal((await machine.read()).values.gone, 'old');
+  assert.equal((await machine.doubtfulKeys()).gone, 'outdated');
+});
+
+test('the log gives back the lost pages of a database without checksums', async () => {
+  const machine = await plain.clone();
+  await machine.dropChecksums();
+  await machine.zero(databasePath, '<2/20>');
+  const text = await machine.recover();
+  assert.doesNotMatch(text, /lost/);
+  assert.match(text, /No checksums confirm the database/);
+  assert.deepEqual(withoutCold((await machine.read()).values), expected);
+});
+
+test('a block that the device cannot read costs only its own records', async () => {
+  const machine = await plain.clone();
+  await machine.makeUnreadable(databasePath, '<cold>');
+  assert.match(await machine.recover(), /The device cannot read 1 block/);
+  assert.deepEqual(withoutCold((await machine.read()).values), expected);
+});
+
+test('the entries before a hole in the log are applied, and the keys of later entries are reported', async () => {
+  const machine = await plain.clone();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.run((client) => client.put(Array.from({ length: 30 }, (_, i) => [`new${i}`, valueAt(3, i)])));
+  await machine.write(databasePath, older);
+  await machine.zero(await machine.logPath(), '<3/15>');
+  assert.match(await machine.recover(), /Writes after revision \d+ are lost/);
+  const { values } = await machine.read();
+  assert.deepEqual([values.new0, values.new29], [valueAt(3, 0), undefined]);
+  assert.equal((await machine.doubtfulKeys()).new29, 'lost-write');
+});
+
+test('a transaction that depends on a lost key writes nothing, and its key is reported', async () => {
+  const machine = await plain.clone();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.run((client) => client.create('cold', 'never written'));
+  await machine.write(databasePath, older);
+  await machine.zero(databasePath, '<cold>');
+  assert.match(await machine.recover(), /skips 1 request/);
+  assert.equal((await machine.read()).values.cold, undefined);
+  assert.deepEqual(await machine.doubtfulKeys(), { cold: 'lost-write' });
+});
+
+test('authentication stays on when its records are lost, and the report has a new password', async () => {
+  const machine = await secured.clone();
+  await machine.zero(databasePath, 'authEnabled');
+  await machine.zero(await machine.logPath(), '<2/20>');
+  assert.match(await machine.recover(), /Authentication may have been on, so it is on now/);
+  assert.equal((await machine.read()).hasAuth, true);
+  assert.match(String((await machine.report()).at(-1)?.rootPassword), /^\w{32}$/);
+});
+
+test('authentication stays off when its records are lost but the log shows an anonymous write', async () => {
+  const machine = await plain.clone();
+  await machine.zero(databasePath, 'authRevision');
+  await machine.recover();
+  const { hasAuth, values } = await machine.read();
+  assert.deepEqual([hasAuth, withoutCold(values)], [false, expected]);
+});
+
+test('two damaged directories of one history give all keys together', async () => {
+  const [machine, other] = [await plain.clone(), await plain.clone()];
+  await machine.zero(databasePath, '<cold>');
+  await other.zero(databasePath, '<0/15>');
+  await copyTree(other.disk, machine.disk, '/data', '/other');
+  assert.match(await machine.recover({ combined: [{ path: '/other' }] }), /No write that these files had is lost/);
+  assert.equal((await machine.read()).values.cold?.length, 5000);
+});
+
+test('a directory with the same ids and another history is refused', async () => {
+  const [machine, other] = [await plain.clone(), await plain.clone()];
+  await machine.run((client) => client.put([['fork', 'one']]));
+  await other.run((client) => client.put([['fork', 'two']]));
+  await copyTree(other.disk, machine.disk, '/data', '/other');
+  assert.match(await machine.recover({ combined: [{ path: '/other' }] }), /Nothing proves that .* different entries/);
+  await machine.disk.removeAll('/other/member/wal');
+  await machine.dropChecksums();
+  await machine.disk.removeAll('/data/member/wal');
+  const options = { combined: [{ path: '/other' }] };
+  assert.match(await machine.recover(options), /Nothing proves that .* different keys/);
+});
+
+test('a backup fills the holes, and adds its later revisions', async () => {
+  const [machine, later] = [await plain.clone(), await plain.clone()];
+  await later.run((client) => client.put([['later', 'write']]));
+  await machine.zero(databasePath, '<cold>');
+  const write = async (path: string) => machine.write(path, await later.disk.readFile(databasePath));
+  await machine.recover({ backup: { name: 'the backup', write } });
+  const { values, hasAuth } = await machine.read();
+  assert.deepEqual([values.cold?.length, values.later, hasAuth], [5000, 'write', false]);
+});
+
+test('a damaged snapshot is salvaged into another directory, and no other file changes', async () => {
+  const machine = await plain.clone();
+  await machine.write('/saved.db', await machine.disk.readFile(databasePath));
+  await machine.zero('/saved.db', '<cold>');
+  const before = await machine.disk.list('/data/member');
+  await machine.recover({ keep: { kind: 'snapshot', text: '', path: '/saved.db' }, outputPath: '/new' });
+  assert.deepEqual([await machine.disk.list('/data/member'), await machine.disk.list('/new')], [before, ['member']]);
+  assert.ok(await machine.disk.exists(layoutOf('/new').database));
+  assert.deepEqual(withoutCold((await machine.read('--data-dir=/new')).values), expected);
+});
+
+test('the command heals the files that a start would heal, and the revision stays', async () => {
+  const machine = await plain.clone();
+  const { revision } = await machine.read();
+  await machine.zero(await machine.logPath(), '<2/15>');
+  assert.match(await machine.recover(), /damaged log.*heal the files/s);
+  assert.match(await machine.recover(), /The files are usable/);
+  assert.equal((await machine.read()).revision, revision);
+});
+
+const flag = '--continue-after-damage';
+
+test('with the flag, a single member continues by itself, and keeps the files of three damages', async () => {
+  const machine = await secured.clone();
+  await machine.zero(databasePath, '<cold>');
+  await assert.rejects(machine.read(), /quorate recover/);
+  for (let i = 1; i <= 4; i++) {
+    const { hasAuth, values, revision } = await machine.read(flag);
+    assert.deepEqual([hasAuth, withoutCold(values), Math.floor(revision / 1e9)], [true, expected, i]);
+    await machine.disk.removeAll('/data/member/wal');
+  }
+  assert.match(String(machine.warnings), /continuing after damage/);
+  const copies = (await machine.disk.list('/data/member')).filter((name) => name.startsWith('snap.aside'));
+  // The restore of the test has left one more.
+  assert.equal(copies.length, 3 + 1);
+});
+
+const obstacles: Record<string, (machine: Machine) => Promise<unknown>> = {
+  'the files do not prove': async (machine) => {
+    await machine.run((client) => client.addVoter());
+    await machine.zero(databasePath, '<cold>');
+  },
+  'no key is intact|do not prove': (machine) => machine.disk.remove(databasePath),
+  'a value is damaged': async (machine) => {
+    await machine.disk.remove(`${databasePath}.checksums`);
+    await machine.flip(databasePath, '<cold>');
+  },
+};
+
+for (const [reason, damage] of Object.entries(obstacles)) {
+  test(`with the flag, a member still stops for this reason: ${reason}`, async () => {
+    const machine = await plain.clone();
+    await damage(machine);
+    const before = await machine.disk.list('/data/member');
+    await assert.rejects(machine.read(flag), /quorate recover/);
+    assert.match(String(machine.warnings), new RegExp(reason));
+    assert.deepEqual(await machine.disk.list('/data/member'), before);
+  });
+}
+
+test('with the flag, a member whose flags name another member stops', async () => {
+  const machine = await plain.clone();
+  await machine.zero(databasePath, '<cold>');
+  await assert.rejects(machine.read(flag, '--initial-cluster=m1=http://localhost:2380,m2=http://localhost:2381'));
+  assert.match(String(machine.warnings), /the flags name other members/);
+});
