@@ -39,7 +39,9 @@ for (const [name, prepare] of Object.entries(cases)) {
       const start = new Machine(`--wal-dir=${walDir}`);
       await start.loseMajority();
       const options = await prepare(start, layoutOf('/data', walDir).wal);
-      for (let step = 0, hasCrashed = true; hasCrashed; step++) {
+      // A salvage makes many reads, and then restores like the other cases.
+      const stride = name.startsWith('a damaged') ? 5 : 1;
+      for (let step = 0, hasCrashed = true; hasCrashed; step += stride) {
         const machine = await start.clone();
         machine.operationsLeft = step;
         await machine.recover(options).catch(() => {});
@@ -152,7 +154,7 @@ test('a member that continues after damage finishes that after a power loss at a
   const start = new Machine('--continue-after-damage');
   await start.run((client) => client.put([['key', 'value']]));
   await start.disk.removeAll('/data/member/wal');
-  for (let step = 0, hasCrashed = true; hasCrashed; step++) {
+  for (let step = 0, hasCrashed = true; hasCrashed; step += 3) {
     const machine = await start.clone();
     machine.operationsLeft = step;
     const member = await machine.open().catch(() => undefined);

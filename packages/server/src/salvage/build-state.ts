@@ -40,7 +40,6 @@ export interface BuiltState {
   readonly removedIds: readonly bigint[];
 }
 
-export const wrongRouteCode = 'salvage/wrong-route';
 /** A lease whose record is lost gets this time, in which its client can keep it alive again. */
 export const lostLeaseSeconds = 3600;
 
@@ -53,7 +52,7 @@ export function putLease(backend: Backend, id: bigint): boolean {
 
 /**
  * Fills an empty database along a route.
- * @throws CodedError {@link wrongRouteCode} if the log does not produce the records that the leaves have
+ * @throws CodedError salvage/wrong-route if the log does not produce the records that the leaves have
  */
 export async function buildState(
   deps: SourceDeps & LogReplayDeps,
@@ -226,4 +225,4 @@ class ReplayCheck {
   }
 }
 
-const wrongRoute = (): CodedError => new CodedError(wrongRouteCode, 'the log does not match the database');
+const wrongRoute = (): CodedError => new CodedError('salvage/wrong-route', 'the log does not match the database');

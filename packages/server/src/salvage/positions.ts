@@ -16,7 +16,8 @@ export interface Revisions {
   readonly last: number;
 }
 
-export const subMax = 2 ** 32 - 1;
+/** A backend accepts no higher number within a revision. */
+export const subMax = 2 ** 29 - 1;
 export const positionOf = (main: number, sub = 0): Position => (BigInt(main) << 32n) + BigInt(sub);
 export const mainOf = (position: Position): number => Number(position >> 32n);
 export const subOf = (position: Position): number => Number(position & 0xffff_ffffn);

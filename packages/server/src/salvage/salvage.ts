@@ -1,4 +1,4 @@
-import { CleanupStack, CodedError, hasCode, noMetrics, SequentialWriter, silentLogger } from '@quorate/base';
+import { CleanupStack, CodedError, noMetrics, SequentialWriter, silentLogger } from '@quorate/base';
 import { checksumPathOf } from '@quorate/bbolt';
 import { type Salvaged, salvageReportPath, TolerantDisk } from '@quorate/recovery';
 import { type Backend, BucketId, type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
@@ -7,7 +7,7 @@ import type { MemberConfig } from '../config/config.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
 import { openDatabase } from '../membership/bootstrap/open-database.ts';
-import { type BuiltState, buildState, type Route, wrongRouteCode } from './build-state.ts';
+import { type BuiltState, buildState, type Route } from './build-state.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import { describeSalvage, type SalvageFacts } from './describe-salvage.ts';
 import { findRewind } from './find-rewind.ts';
@@ -50,19 +50,23 @@ export async function salvage(
     );
     const sources = { ...read, notes: [...unreadable, ...read.notes] };
     await touchDirectory(given.disk, staged.snap);
+    let failure: unknown;
     for await (const route of routesOf(deps, sources)) {
-      const result = await follow({ ...deps, writes: given.disk }, config, sources, route, staged).catch((error) => {
-        if (!hasCode(error, wrongRouteCode)) throw error;
-      });
-      if (result !== undefined) return result;
+      try {
+        return await follow({ ...deps, writes: given.disk }, config, sources, route, staged);
+      } catch (error) {
+        // Records without checksums can make a replay fail in any way.
+        if (error instanceof CodedError && /^(disk|io|backend)\//.test(error.code)) throw error;
+        failure = error;
+      }
     }
-    throw new CodedError(wrongRouteCode, 'no route has led to a state');
+    throw failure;
   } finally {
     await opened.close();
   }
 }
 
-/** Yields the routes in the order in which they are tried. The last one uses no log, so it cannot fail. */
+/** Yields the routes in the order in which they are tried. The last one uses no log. */
 async function* routesOf(deps: Deps, sources: Sources): AsyncGenerator<Route> {
   const { logs } = sources;
   const usable = sources.checkpoints.filter(({ source }) => source.limit === undefined);
@@ -151,7 +155,8 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   const { evidence, counts } = await settle().finally(() => replay.close());
   const end = endOf(sources, state);
   const lacksChecksums = route.index !== 0 && route.checkpoint?.isVerified !== true;
-  const mayBeOn = evidence.authIndex > (state.index ?? Infinity) || (isAuthUnknown(built, end) && !evidence.provesAuthOff);
+  const mayBeOn =
+    evidence.authIndex > (state.index ?? Infinity) || (isAuthUnknown(built, end) && !evidence.provesAuthOff);
   const wasEnabled = evidence.authIndex > 0 && (lacksChecksums || state.index === undefined);
   const auth = secureAuth(deps, backend, { mayBeOn, wasEnabled });
   removeAlarms(backend);

@@ -27,7 +27,7 @@ import { memberDeps } from './member-deps.ts';
 const ownFlags = ['--name=m1', '--data-dir=/data', '--heartbeat-interval=1', '--election-timeout=10'];
 export const clusterFlag = '--initial-cluster=m1=http://localhost:2380,m2=http://localhost:2381';
 export const databasePath = '/data/member/snap/db';
-const walShape = { segmentBytes: 65_536, preallocation: 'sparse' } as const;
+const walShape = { segmentBytes: 32_768, preallocation: 'sparse' } as const;
 const blockBytes = 4096;
 
 /** A disk with blocks that give an error when they are read. */
@@ -111,9 +111,10 @@ export class Machine {
 
   open(...flags: readonly string[]): Promise<Member> {
     const warn: Logger['warn'] = (message, fields) => void this.warnings.push(`${message} ${fields?.reason ?? ''}`);
+    const onFatal = (error: unknown) => assert.ok(this.disk.isStopped, String(error));
     const logger: Logger = { ...silentLogger, warn, error: warn };
     const config = makeConfig(parseArguments([...this.flags, ...flags]), { sharesProcess: true });
-    return Member.open({ ...memberDeps(this.disk), walShape, logger }, config);
+    return Member.open({ ...memberDeps(this.disk), walShape, logger, onFatal }, config);
   }
 
   /** Starts the member, makes requests, and stops it. */
