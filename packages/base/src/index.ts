@@ -18,6 +18,7 @@ export { isFileAt, type LockRequest, openLocked } from './locked-file.ts';
 export * from './logger.ts';
 export { lowerBound } from './lower-bound.ts';
 export * from './memory-disk.ts';
+export type { InspectedFile } from './memory-disk-content.ts';
 export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { MinHeap } from './min-heap.ts';

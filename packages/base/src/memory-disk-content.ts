@@ -46,6 +46,20 @@ class Pages {
     if (page !== undefined) page[position % pageSizeBytes] = (page[position % pageSizeBytes] as number) ^ mask;
   }
 
+  /** Returns an object with the same pages. */
+  share(): Pages {
+    const other = new Pages();
+    other.size = this.size;
+    for (const page of this.pages) other.pages.push(page);
+    return other;
+  }
+
+  bytes(): Uint8Array {
+    const bytes = allocateUnsafe(this.size);
+    this.read(bytes, 0);
+    return bytes;
+  }
+
   sharesPage(position: number, other: Pages): boolean {
     const index = Math.floor(position / pageSizeBytes);
     return this.pages[index] === other.pages[index];
@@ -72,6 +86,14 @@ class Pages {
   }
 }
 
+const noPages = new Pages();
+
+/** The bytes of a file on the device, and the bytes that it would have without any damage. */
+export interface InspectedFile {
+  readonly stored: Uint8Array;
+  readonly written: Uint8Array;
+}
+
 /** A change that is not synced yet. */
 type Change =
   | { readonly kind: 'write'; readonly data: Uint8Array; readonly position: number }
@@ -84,6 +106,8 @@ type Change =
 export class MemoryContent {
   private current = new Pages();
   private durable = new Pages();
+  /** The bytes that the file would have without any damage. They are tracked from the first damage on. */
+  private written: Pages | undefined;
   private changes: Change[] = [];
   /** The number of the first element of `changes`, counted from the first change of the file. */
   private firstChange = 0;
@@ -101,27 +125,68 @@ export class MemoryContent {
     return this.current.read(target, position);
   }
 
+  /** Reads what the device has after it has got all changes. */
+  readDevice(target: Uint8Array, position: number): number {
+    if (this.written === undefined) return this.read(target, position);
+    const device = this.durable.share();
+    for (const change of this.changes) apply(device, change, this.durable);
+    return device.read(target, position);
+  }
+
+  inspect(): InspectedFile {
+    const stored = allocateUnsafe(this.size);
+    this.readDevice(stored, 0);
+    return { stored, written: this.written?.bytes() ?? stored };
+  }
+
   /** Writes `data` and keeps a reference to it. */
   write(data: Uint8Array, position: number): void {
     if (data.length === 0) return;
     this.current.write(data, position, this.durable);
+    this.written?.write(data, position, noPages);
     this.changes.push({ kind: 'write', data, position });
   }
 
   /** Damages a byte in a way that neither a sync nor a crash can undo. */
   rot(position: number, mask: number): void {
+    this.trackWritten();
     if (!this.current.sharesPage(position, this.durable)) this.durable.invert(position, mask);
     this.current.invert(position, mask);
   }
 
   /** Overwrites bytes of the file in a way that neither a sync nor a crash can undo. */
-  overwrite(data: Uint8Array, position: number): void {
-    this.current.write(data, position, this.durable);
+  overwrite(data: Uint8Array, position: number, sparesCache = false): void {
+    this.trackWritten();
+    if (!sparesCache) this.current.write(data, position, this.durable);
     const durable = data.subarray(0, Math.max(0, this.durable.size - position));
     if (durable.length > 0) this.durable.write(durable, position, this.current);
   }
 
+  /** Acknowledges a write, and changes only the size of the file. */
+  lose(data: Uint8Array, position: number): void {
+    const written = this.trackWritten();
+    this.truncate(Math.max(this.size, position + data.length));
+    written.write(data, position, noPages);
+  }
+
+  /** Cuts off the end of the file in a way that neither a sync nor a crash can undo. */
+  cut(size: number): void {
+    this.trackWritten();
+    this.syncUpTo(this.mark);
+    this.current.truncate(size, this.durable);
+    this.durable.truncate(size, this.current);
+  }
+
+  private trackWritten(): Pages {
+    if (this.written === undefined) {
+      this.written = new Pages();
+      this.written.write(this.current.bytes(), 0, noPages);
+    }
+    return this.written;
+  }
+
   truncate(size: number): void {
+    this.written?.truncate(size, noPages);
     if (size === this.current.size) return;
     this.current.truncate(size, this.durable);
     this.changes.push({ kind: 'truncate', size });
@@ -146,20 +211,29 @@ export class MemoryContent {
    * Simulates a power failure. With `random`, each sector of an unsynced write and each unsynced change of the size
    * survives or is lost at random.
    */
-  crash(random: Random | undefined): void {
+  crash(random: Random | undefined, unitBytes = sectorSizeBytes): void {
     if (random !== undefined) {
       // The share of survivors varies from crash to crash, so that "all survive" and "none survives" both occur often.
       const keptOutOf8 = nextBelow(random, 9);
-      for (const change of this.changes) this.applyRandomParts(change, random, keptOutOf8);
+      for (const change of this.changes) this.applyRandomParts(change, random, keptOutOf8, unitBytes);
     }
+    if (this.written !== undefined) this.forgetUnsynced(this.written);
     this.firstChange += this.changes.length;
     this.changes = [];
-    this.current = new Pages();
-    this.current.size = this.durable.size;
-    for (const page of this.durable.pages) this.current.pages.push(page);
+    this.current = this.durable.share();
   }
 
-  private applyRandomParts(change: Change, random: Random, keptOutOf8: number): void {
+  /** The loss of an unsynced change is no damage. */
+  private forgetUnsynced(written: Pages): void {
+    for (const change of this.changes) {
+      const position = change.kind === 'write' ? change.position : change.size;
+      const bytes = allocateUnsafe(change.kind === 'write' ? change.data.length : this.durable.size);
+      written.write(bytes.subarray(0, this.durable.read(bytes, position)), position, noPages);
+    }
+    if (this.changes.length > 0) written.truncate(this.durable.size, noPages);
+  }
+
+  private applyRandomParts(change: Change, random: Random, keptOutOf8: number, unitBytes: number): void {
     if (change.kind === 'truncate') {
       if (nextBelow(random, 8) < keptOutOf8) apply(this.durable, change, this.current);
       return;
@@ -167,7 +241,7 @@ export class MemoryContent {
     const { data, position } = change;
     const end = position + data.length;
     for (let at = position; at < end; ) {
-      const part = Math.min(sectorSizeBytes - (at % sectorSizeBytes), end - at);
+      const part = Math.min(unitBytes - (at % unitBytes), end - at);
       if (nextBelow(random, 8) < keptOutOf8) {
         this.durable.write(data.subarray(at - position, at - position + part), at, this.current);
       }

@@ -2,7 +2,7 @@ import { assert } from './assert.ts';
 import { allocateUnsafe, concatBytes } from './bytes.ts';
 import type { Disk, DiskFile, OpenOptions } from './disk.ts';
 import { CodedError } from './errors.ts';
-import { MemoryContent } from './memory-disk-content.ts';
+import { type InspectedFile, MemoryContent } from './memory-disk-content.ts';
 import { nextBelow, type Random } from './random.ts';
 
 /**
@@ -55,8 +55,9 @@ export interface Misdirection {
  * - `synced`: only what was synced, for each file and each directory.
  * - `torn`: the same, and in addition random sectors of unsynced writes and the first few unsynced changes of
  *   directories.
+ * - `reordered`: like `torn`, but any of the unsynced changes of directories, and often whole writes.
  */
-export type CrashMode = 'process' | 'synced' | 'torn';
+export type CrashMode = 'process' | 'synced' | 'torn' | 'reordered';
 
 export interface MemoryDiskOptions {
   /** Applies the rules of {@link Disk.isWindows}. */
@@ -106,6 +107,8 @@ export class MemoryDisk implements Disk {
   /** Counts the crashes. Handles that were opened before the last one are invalid. */
   private incarnation = 0;
   onOperation: MemoryDiskOptions['onOperation'];
+  /** A sync of a file or directory whose path contains this text succeeds, but makes nothing durable. */
+  ignoredSyncs: string | undefined;
 
   constructor(options: MemoryDiskOptions = {}) {
     this.options = options;
@@ -136,6 +139,7 @@ export class MemoryDisk implements Disk {
       const kept = nextBelow(random, this.changes.length + 1);
       for (const change of this.changes.slice(0, kept)) makeDurable(change);
     }
+    if (mode === 'reordered') keepSome(this.changes, random);
     if (mode !== 'process') this.changes = [];
     this.restart(this.root, random, mode);
     this.stopped = false;
@@ -155,7 +159,8 @@ export class MemoryDisk implements Disk {
       node.exclusive = undefined;
       node.shared.clear();
       node.handles.clear();
-      if (mode !== 'process') node.content.crash(mode === 'torn' ? random : undefined);
+      const unitBytes = mode === 'reordered' && nextBelow(random, 2) === 0 ? Number.MAX_SAFE_INTEGER : undefined;
+      if (mode !== 'process') node.content.crash(mode === 'synced' ? undefined : random, unitBytes);
     }
   }
 
@@ -164,20 +169,51 @@ export class MemoryDisk implements Disk {
    * and all readers see the change.
    */
   rot(path: string, position: number, mask: number): void {
+    this.contentOf(path).rot(position, mask);
+  }
+
+  /**
+   * Overwrites bytes within a file, as a damaged disk can do.
+   * @param sparesCache only {@link DiskFile.readUncached} sees the change before the next power loss
+   */
+  damage(path: string, position: number, bytes: Uint8Array, sparesCache = false): void {
+    const content = this.contentOf(path);
+    if (position < content.size) content.overwrite(bytes.subarray(0, content.size - position), position, sparesCache);
+  }
+
+  /** Cuts off the end of a file, as a damaged file system can do. */
+  cut(path: string, size: number): void {
+    this.contentOf(path).cut(size);
+  }
+
+  /** Returns the files in a directory by their paths. It takes no time, and works on a stopped machine too. */
+  inspect(path: string, suffix = ''): Map<string, InspectedFile> {
+    const directory = this.find(path);
+    const files = new Map<string, InspectedFile>();
+    for (const [name, node] of directory instanceof MemoryDirectory ? directory.current : [])
+      if (node instanceof MemoryFile && name.endsWith(suffix)) files.set(`${path}/${name}`, node.content.inspect());
+    return files;
+  }
+
+  private contentOf(path: string): MemoryContent {
     const file = this.find(path);
     if (!(file instanceof MemoryFile)) throw notFound(path);
-    file.content.rot(position, mask);
+    return file.content;
+  }
+
+  /** @internal */
+  ignoresSync(path: string): boolean {
+    return this.ignoredSyncs !== undefined && path.includes(this.ignoredSyncs);
   }
 
   /** @internal */
   misdirect(file: MemoryFile, data: Uint8Array, position: number, { byBytes, into }: Misdirection): void {
-    const size = Math.max(file.content.size, position + data.length);
     const target = into === undefined ? file : this.find(into);
     const misdirected = position + byBytes;
     if (target instanceof MemoryFile && misdirected >= 0 && misdirected + data.length <= target.content.size) {
       target.content.overwrite(data, misdirected);
     }
-    file.content.truncate(size);
+    file.content.lose(data, position);
   }
 
   async open(path: string, options: OpenOptions = {}): Promise<DiskFile> {
@@ -292,6 +328,7 @@ export class MemoryDisk implements Disk {
     const directories = new Set([this.directory(path)]);
     const count = this.changes.length;
     await this.end('sync-directory', path, fault);
+    if (this.ignoresSync(path)) return;
     const synced: DirectoryChange[] = [];
     const unsynced = this.changes.slice(count).reverse();
     for (const change of this.changes.slice(0, count).reverse()) {
@@ -396,6 +433,14 @@ class MemoryHandle implements DiskFile {
     return count;
   }
 
+  async readUncached(target: Uint8Array, position: number): Promise<number> {
+    this.check();
+    this.disk.begin('read', this.path, this.incarnation);
+    const count = this.file.content.readDevice(target, position);
+    await this.disk.end('read', this.path, undefined);
+    return count;
+  }
+
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
     this.checkWritable();
     const fault = this.disk.begin('write', this.path, this.incarnation);
@@ -423,7 +468,7 @@ class MemoryHandle implements DiskFile {
     const fault = this.disk.begin(operation, this.path, this.incarnation);
     const mark = this.file.content.mark;
     await this.disk.end(operation, this.path, fault);
-    this.file.content.syncUpTo(mark);
+    if (!this.disk.ignoresSync(this.path)) this.file.content.syncUpTo(mark);
   }
 
   async truncate(size: number): Promise<void> {
@@ -488,6 +533,18 @@ function makeDurable(change: DirectoryChange): void {
   for (const { directory, name, node } of change) {
     if (node === undefined) directory.durable.delete(name);
     else directory.durable.set(name, node);
+  }
+}
+
+/** Makes random changes durable. A change of a name is lost if an earlier change of that name is lost. */
+function keepSome(changes: readonly DirectoryChange[], random: Random): void {
+  const lost: DirectoryChange[number][] = [];
+  for (const change of changes) {
+    const follows = change.some(({ directory, name }) =>
+      lost.some((part) => part.directory === directory && part.name === name),
+    );
+    if (follows || nextBelow(random, 3) === 0) lost.push(...change);
+    else makeDurable(change);
   }
 }
 

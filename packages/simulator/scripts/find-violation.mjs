@@ -2,7 +2,7 @@
 //
 //     node find-violation.mjs NAME --seeds N --from S --operations N [--slow] [--limits] [--first SEED] [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
-//     node find-violation.mjs NAME --model client|replica|autopilot|backup --seeds N --from S
+//     node find-violation.mjs NAME --model client|replica|autopilot|backup|disks --seeds N --from S
 //     node find-violation.mjs NAME --test FILE
 //
 // mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it

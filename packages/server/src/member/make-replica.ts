@@ -76,7 +76,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       snapshotsMax: config.snapshotsMax,
       compactEveryEntries,
       compactEveryBytes: Math.min(compactEveryBytesDefault, memory.logBytes / 4),
-      purgeEveryMs,
+      purgeEveryMs: deps.purgeEveryMs ?? purgeEveryMs,
     },
     storage.snapshot.index,
   );

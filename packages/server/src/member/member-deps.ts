@@ -6,6 +6,7 @@ import type { WalOptions } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
+import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { HostResolver } from '../config/url-match.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import type { RequestSpans } from '../services/request-spans.ts';
@@ -59,6 +60,10 @@ export interface MemberDeps {
   readonly shrinkSlackBytes?: number;
   /** The age of the older checkpoint. Simulations set this value, because they are short. */
   readonly checkpointAgeMs?: number | undefined;
+  /** The time between two searches for old files. Simulations set this value, because they are short. */
+  readonly purgeEveryMs?: number | undefined;
+  /** Changes the sizes of the caches. Simulations set them, because their databases are small. */
+  readonly caches?: Pick<MemoryBudget, 'pageCacheBytes' | 'recordCacheSlots'> | undefined;
   /** The least size of the window of proposals. Simulations set this value, because their writes are small. */
   readonly windowBytesMin?: number | undefined;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */

@@ -158,7 +158,7 @@ async function loadStoreOver(
   leases: Lessor,
 ): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
-  const { recordCacheSlots, copiesKeptBytes } = memoryBudgetOf(config);
+  const { recordCacheSlots, copiesKeptBytes } = { ...memoryBudgetOf(config), ...deps.caches };
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
     {

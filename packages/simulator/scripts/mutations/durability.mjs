@@ -58,7 +58,7 @@ export const durability = [
     edits: [
       edit(
         'apply/applier.js',
-        'const result = this.put(putEntry.call);\n            this.hadValidText = true;\n            this.advance(entry.index, entry.term);',
+        'const result = this.put(putEntry.call);\n            this.hadValidText = true;\n            this.advance(entry.index, entry.term, data);',
         'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call);\n            this.hadValidText = true;',
       ),
       edit(
@@ -68,7 +68,7 @@ export const durability = [
       ),
       edit(
         'apply/applier.js',
-        'this.unfinished = undefined;\n                this.advance(entry.index, entry.term);',
+        'this.unfinished = undefined;\n                this.advance(entry.index, entry.term, entry.data);',
         'this.unfinished = undefined;',
       ),
       commitsBatchAtOnce,
@@ -136,7 +136,7 @@ export const durability = [
     why: 'After a kill some pages exist only in the page cache, while the member already deletes the log that contains their entries.',
     seeds: 1,
     test: 'storage/dist/backend/backend.test.js',
-    edits: [edit('dist/database.js', 'else if (!readOnly)\n                await file.datasync();', '')],
+    edits: [edit('dist/open-pages.js', 'else if (!readOnly)\n        await file.datasync();', '')],
   },
   {
     name: 'meta page is written before its pages are synced',

@@ -1,7 +1,7 @@
 import { latin1FromBytes, latin1ToBytes, type MemoryDisk, nextBelow } from '@quorate/base';
 import { between, chance, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { databaseOf } from '../faults/corrupt-files.ts';
+import { databaseOf, removeStamps } from '../faults/corrupt-files.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';
 
 /** The value of a key that is written once, before all faults. */
@@ -92,8 +92,8 @@ export class DataFaults {
     await this.recover();
   }
 
-  /** Damages files in a way that the member must find. It keeps one copy of them. */
-  async damage(kind: 'value' | 'database header' | 'log header' | 'no log'): Promise<void> {
+  /** Damages files in a way that the member must find, and cannot heal. It keeps one copy of them. */
+  async damage(kind: 'value' | 'database header' | 'whole log' | 'no log'): Promise<void> {
     const { piloted } = this;
     const node = pick(piloted.random, piloted.members);
     if (!this.mayDamage(node)) return;
@@ -101,8 +101,8 @@ export class DataFaults {
     const wal = `${memberDirectory(node)}/wal`;
     const before = await this.asideNames(node);
     if (kind === 'no log') await disk.removeAll(wal);
-    else if (kind === 'log header') {
-      for (const name of await disk.list(wal)) if (name.endsWith('.wal')) disk.rot(`${wal}/${name}`, 32, 0x55);
+    else if (kind === 'whole log') {
+      for (const [path, { stored }] of disk.inspect(wal, '.wal')) disk.damage(path, 32, stored.fill(0x55));
     } else if (kind === 'value') await rotMarker(node);
     else rotHeader(node);
     await disk.syncDirectory(memberDirectory(node));
@@ -198,6 +198,7 @@ export class DataFaults {
     cluster.markSuspect(node);
     const disk = this.stop(node);
     const bytes = await disk.readFile(databaseOf(node));
+    if (chance(random, 0.7)) removeStamps(node);
     const used = [...bytes.keys()].filter((position) => bytes[position] !== 0);
     disk.rot(databaseOf(node), pick(random, used), 1 << nextBelow(random, 8));
     cluster.startNode(node);
@@ -273,12 +274,18 @@ export class DataFaults {
   }
 }
 
+/** Destroys both meta pages, and what a healing could use instead: the checksum file and the first entries. */
 export function rotHeader(node: SimulatedNode): void {
-  for (const position of [16, 4112]) node.disk.disk.rot(databaseOf(node), position, 1);
+  const { disk } = node.disk;
+  for (const position of [16, 4112]) disk.rot(databaseOf(node), position, 1);
+  const [segment] = disk.inspect(`${memberDirectory(node)}/wal`, '0000000000000000.wal').keys();
+  if (segment !== undefined) disk.damage(segment, 80, new Uint8Array(240).fill(0x55));
+  for (const path of disk.inspect(`${memberDirectory(node)}/snap`, 'db.checksums').keys()) disk.cut(path, 0);
 }
 
 async function rotMarker(node: SimulatedNode): Promise<void> {
   const { disk } = node.disk;
+  removeStamps(node);
   const text = latin1FromBytes(await disk.readFile(databaseOf(node)));
   for (const { index } of text.matchAll(new RegExp(marker, 'g'))) disk.rot(databaseOf(node), index, 1);
 }

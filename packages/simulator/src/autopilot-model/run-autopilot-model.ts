@@ -116,7 +116,7 @@ class AutopilotModel {
       wipe: () => faults.wipe(),
       'roll back': () => faults.rollBack(),
       'rot a value': () => (piloted.hasShortLogs && members.length === 3 ? faults.dispute() : faults.damage('value')),
-      damage: () => faults.damage(pick(random, ['database header', 'log header', 'no log'] as const)),
+      damage: () => faults.damage(pick(random, ['database header', 'whole log', 'no log'] as const)),
       'no majority': () => faults.damageWithoutMajority(),
       ...(chance(random, 0.3) ? { 'failing disk': () => faults.damageAgainAndAgain() } : {}),
       ...(hasToken ? { rot: () => faults.rot(), grow: () => this.grow(), intrude: () => this.intrude() } : {}),

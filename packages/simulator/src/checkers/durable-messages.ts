@@ -1,4 +1,4 @@
-import { type Message, MessageType } from '@quorate/raft';
+import { type Entry, type Message, MessageType } from '@quorate/raft';
 import type { NodeObserver, SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 
@@ -11,7 +11,7 @@ interface Claim {
 
 /**
  * Checks after each restart that the disk has everything that the member has claimed in its acknowledgements, votes and
- * vote requests. It needs a run in which no disk is wiped or damaged.
+ * vote requests.
  */
 export class DurableMessages implements NodeObserver {
   private readonly cluster: SimulatedCluster;
@@ -34,8 +34,19 @@ export class DurableMessages implements NodeObserver {
     else claim.vote = (type === MessageType.MsgVote ? from : to).toString(16);
   }
 
-  applied(node: SimulatedNode, index: number): void {
+  applied(node: SimulatedNode, { index }: Entry): void {
     this.appliedIndexes.set(node, index);
+  }
+
+  /** The member has told a client that it has this entry. */
+  acknowledged(node: SimulatedNode, term: number, index: number): void {
+    const known = this.claims.get(node);
+    if (known === undefined || known.term <= term) this.claims.set(node, { term, index });
+  }
+
+  /** The earlier claims of the node no longer count. */
+  forget(node: SimulatedNode): void {
+    this.claims.delete(node);
   }
 
   opened(node: SimulatedNode): void {

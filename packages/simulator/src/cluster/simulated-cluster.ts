@@ -1,5 +1,5 @@
 import { CodedError, type CrashMode } from '@quorate/base';
-import type { Message } from '@quorate/raft';
+import type { Entry, Message } from '@quorate/raft';
 import {
   Network,
   type RunSteps,
@@ -55,8 +55,10 @@ interface Recovery {
 /** Sees what the member of each node does. */
 export interface NodeObserver {
   sent(node: SimulatedNode, message: Message): void;
-  applied(node: SimulatedNode, index: number): void;
+  applied(node: SimulatedNode, entry: Entry): void;
   opened(node: SimulatedNode): void;
+  started?(node: SimulatedNode): void;
+  wentDown?(node: SimulatedNode, cause: DownCause): void;
 }
 
 /** A cluster of simulated nodes in one network, on one scheduler. */
@@ -147,7 +149,7 @@ export class SimulatedCluster {
           sha1: deps.sha1,
           sha256: deps.sha256,
           onApplied: (entry, error) => {
-            this.observer?.applied(node, entry.index);
+            this.observer?.applied(node, entry);
             const now = memberStateOf(node);
             const initial = this.initialStates.get(node);
             const { agreement } = this.checkersOf(node);
@@ -156,6 +158,7 @@ export class SimulatedCluster {
               agreement.applied(node.name, this.scheduler.nowMs, entry, { ...now, error }, initial);
           },
         }),
+        onStart: (node) => this.observer?.started?.(node),
         onMemberOpen: (node) => {
           this.observer?.opened(node);
           const now = memberStateOf(node);
@@ -230,6 +233,7 @@ export class SimulatedCluster {
   }
 
   private nodeWentDown(node: SimulatedNode, cause: DownCause): void {
+    this.observer?.wentDown?.(node, cause);
     this.downCounts.set(cause.kind, (this.downCounts.get(cause.kind) ?? 0) + 1);
     const isCorrupted = this.corruptedNodes.has(node);
     // A member that finds two different hashes cannot tell which one is correct.

@@ -37,6 +37,8 @@ export interface SimulatedNodeDeps {
     clock: SimulatedClock,
     random: SeededRandom,
   ) => Omit<MemberDeps, OwnDeps>;
+  /** The node calls it when a process has begun, before the process reads a file. */
+  readonly onStart: (node: SimulatedNode) => void;
   /** The node calls it when the member is open, before the member joins the cluster. */
   readonly onMemberOpen: (node: SimulatedNode) => void;
   /** The node calls it when a process ends, by a planned fault or because its member failed. */
@@ -99,6 +101,8 @@ export class SimulatedNode implements ProcessScheduler {
   /** The flags of every start. */
   flags: readonly string[] = [];
   joinToken: MemberDeps['joinToken'];
+  /** Replaces the usual settings of the simulator. */
+  tuning: Pick<MemberDeps, 'checkpointAgeMs' | 'purgeEveryMs' | 'caches'> = {};
   /** The autopilot answers other members through it, until the member is open. */
   waiting: WaitingPeerSource | undefined;
 
@@ -240,6 +244,7 @@ export class SimulatedNode implements ProcessScheduler {
     this.isExpected = false;
     this.upSinceMs = this.scheduler.nowMs;
     this.deps.trace.add(this.name, `start ${this.startCount}`);
+    this.deps.onStart(this);
     const { processNumber } = this;
     run(processNumber).catch((error: unknown) => this.memberFailed(processNumber, error));
   }
@@ -249,6 +254,7 @@ export class SimulatedNode implements ProcessScheduler {
     const random = sourceOf(this.deps.seed, `member ${this.name} ${processNumber}`);
     return {
       ...this.deps.memberDepsOf(this, clock, random),
+      ...this.tuning,
       clock,
       random,
       logger: this.loggerOf(processNumber),

@@ -43,7 +43,7 @@ export async function corruptFile(
   await restartLater(cluster, node);
 }
 
-/** Inverts bits of the database while the node is down. The node is suspect from then on. */
+/** Inverts bits of a database without checksums while the node is down. The node is suspect from then on. */
 export async function corruptDatabase(
   cluster: SimulatedCluster,
   node: SimulatedNode,
@@ -57,6 +57,7 @@ export async function corruptDatabase(
   const path = databaseOf(node);
   // On Windows the database has another name for a moment while it is replaced.
   const bytes = (await node.disk.disk.exists(path)) ? await node.disk.disk.readFile(path) : new Uint8Array(1);
+  if (bytes.length > 1) removeStamps(node);
   invertBits(cluster, node, path, random, bits, () => {
     for (let draws = 0; draws < drawsMax; draws++) {
       const position = nextBelow(random, bytes.length);
@@ -77,6 +78,11 @@ async function restartLater(cluster: SimulatedCluster, node: SimulatedNode): Pro
 
 export function databaseOf({ name }: SimulatedNode): string {
   return `${name}.etcd/member/snap/db`;
+}
+
+/** Makes the database look as if etcd had written its last commits, so that no checksum shows damage. */
+export function removeStamps(node: SimulatedNode): void {
+  for (const page of [0, 4096]) node.disk.disk.damage(databaseOf(node), page + 80, new Uint8Array(24));
 }
 
 function invertBits(

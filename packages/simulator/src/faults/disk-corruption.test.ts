@@ -55,7 +55,7 @@ test('a corruption check finds a corrupted database; its node serves no clients 
     const isInitial = seed > 6;
     const flags = ['--corrupt-check-time=500ms', `--feature-gates=InitialCorruptCheck=${isInitial}`];
     const lines = await traceOf(onlyFaults(seed, [corruption], flags));
-    found.rejected += count(lines, /m1 down, fatal/);
+    found.rejected += count(lines, /m1 (down, fatal|warn: found damaged files)/);
     found.alarms += count(lines, /admin corrupt: /);
     const from = lines.findIndex((line) => line.includes('m1 is suspect'));
     const to = lines.findIndex((line) => line.includes('m1 wipe'));
@@ -64,7 +64,7 @@ test('a corruption check finds a corrupted database; its node serves no clients 
     const meanwhile = lines.slice(from, to).filter((line) => / c\d \d+ \w+ at m1: ok/.test(line));
     assert.ok(meanwhile.length <= 4, `seed ${seed}: it has served ${meanwhile.length} clients`);
   }
-  assert.ok(found.rejected > 0, 'no member refused to start');
+  assert.ok(found.rejected > 0, 'no member found the damage at its start');
   assert.ok(found.alarms > 0, 'no alarm was activated');
 });
 
@@ -100,10 +100,10 @@ test('a misdirected write is detected when the file is read again, or has no eff
     };
     const lines = await traceOf(onlyFaults(seed, [misdirected], ['--backend-batch-interval=1ms']));
     assert.equal(count(lines, /m1 disk: misdirect/), 1);
-    detected.log += count(lines, /m1 down, fatal: CodedError: wal/);
-    detected.database += count(lines, /m1 down, fatal: CodedError: (page|checksum|invalid|a bucket)/);
+    detected.log += count(lines, /m1 warn: found damaged files.*"log"/);
+    detected.database += count(lines, /m1 (warn: found damaged files.*"database"|down, fatal: .*database is damaged)/);
     assert.equal(count(lines, /m1 wipe/), 1, `seed ${seed}: it is replaced`);
   }
-  assert.ok(detected.log > 0, 'no log was rejected');
-  assert.ok(detected.database > 0, 'no database was rejected');
+  assert.ok(detected.log > 0, 'no damaged log was found');
+  assert.ok(detected.database > 0, 'no damaged database was found');
 });

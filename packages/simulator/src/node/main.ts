@@ -90,7 +90,7 @@ async function runCrashes(drawn: Scenario, stride: number): Promise<boolean> {
 }
 
 function run(): Promise<boolean> {
-  const model = (['client', 'replica', 'autopilot', 'backup'] as const).find((name) => options[name]);
+  const model = (['client', 'replica', 'autopilot', 'backup', 'disks'] as const).find((name) => options[name]);
   if (model !== undefined) return runModelSeeds(model, options);
   const { scenario, seed, everyCrash, from, seeds } = options;
   if (scenario !== undefined) return runOne(readScenario(scenario), options.trace);

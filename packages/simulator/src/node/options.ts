@@ -6,6 +6,7 @@ export const usage = `npm run sim -- [options]
   --replica        runs the model test of the replica library
   --autopilot      runs the model test of the autopilot
   --backup         runs the model test of the continuous backup
+  --disks          runs the model test of damaged files and their healing
   --slow           runs short scenarios with slow and dead members, and checks their times
   --limits         adds write limits and a small window of proposals to the scenarios
   --seeds N        number of seeds to run (100)
@@ -29,6 +30,7 @@ const options = {
   replica: { type: 'boolean', default: false },
   autopilot: { type: 'boolean', default: false },
   backup: { type: 'boolean', default: false },
+  disks: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
   slow: { type: 'boolean', default: false },
   limits: { type: 'boolean', default: false },
@@ -52,10 +54,10 @@ export function readOptions(args: readonly string[]) {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');
-  const isModel = values.client || values.replica || values.autopilot || values.backup;
+  const isModel = values.client || values.replica || values.autopilot || values.backup || values.disks;
   if (isModel && (scenario ?? everyCrash ?? values.script) !== undefined)
     throw new Error(
-      '--autopilot, --backup, --replica or --client cannot be used with --scenario, --every-crash or --script',
+      '--autopilot, --backup, --disks, --replica or --client cannot be used with --scenario, --every-crash or --script',
     );
   if (values.slow && (isModel || (scenario ?? values.script) !== undefined))
     throw new Error('--slow cannot be used with a model test, --scenario or --script');

@@ -7,7 +7,7 @@ import type { MemberDeps, PartDeps } from '../../member/member-deps.ts';
 
 export type DatabaseDeps = Pick<
   MemberDeps,
-  'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep' | 'shrinkSlackBytes'
+  'disk' | 'clock' | 'logger' | 'random' | 'onFatal' | 'onStartStep' | 'shrinkSlackBytes' | 'caches'
 > &
   Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
 
@@ -57,7 +57,7 @@ export async function openDatabase(
   const memory = memoryBudgetOf(config);
   const backend = await openBackend(deps, path, {
     ...file,
-    cacheBytesMax: memory.pageCacheBytes,
+    cacheBytesMax: (deps.caches ?? memory).pageCacheBytes,
     pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
