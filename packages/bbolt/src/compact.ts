@@ -6,6 +6,7 @@ import { encodeMeta, type Meta } from './meta.ts';
 import { Node } from './node.ts';
 import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './page.ts';
 import { appendJoined, PageBuffers } from './page-buffers.ts';
+import { PageChecksums } from './page-checksums.ts';
 import type { ReadTransaction } from './read-transaction.ts';
 import type { Slice } from './slice.ts';
 
@@ -160,12 +161,19 @@ interface Level {
   pageCount: number;
 }
 
-/** Writes a compact copy into an empty file, makes it durable and reads it back. @throws CodedError bbolt/corrupt */
+/**
+ * Writes a compact copy into an empty file, makes it durable and reads it back. The copy of a stamped commit gets a
+ * stamp too, so that later damage does not get new checksums.
+ * @throws CodedError bbolt/corrupt
+ */
 export async function compactInto(file: DiskFile, source: ReadTransaction, slice: Slice): Promise<void> {
-  let position = 2 * source.pageSize;
+  const { pageSize, stamp } = source.meta;
+  const pages = stamp && new PageChecksums(pageSize, 0);
+  let position = 2 * pageSize;
   let checksum = 0;
   const meta = await SequentialWriter.run(file, position, (writer) => {
     const sink: CompactSink = (bytes) => {
+      pages?.add(position / pageSize, bytes);
       position += bytes.length;
       checksum = crc32c(checksum, bytes);
       return writer.append(bytes);
@@ -173,7 +181,7 @@ export async function compactInto(file: DiskFile, source: ReadTransaction, slice
     return new CompactWriter(sink, source, slice).copy();
   });
   await file.datasync();
-  const metaPages = encodeMetaPages(meta);
+  const metaPages = encodeMetaPages({ ...meta, stamp: pages && { digest: pages.digest, mark: stamp.mark } });
   await file.write([metaPages], 0);
   await file.sync();
   await verifyRange(file, 0, metaPages.length, crc32c(0, metaPages));

@@ -60,16 +60,12 @@ export async function computeChecksums(
   const { pageSize, highWaterMark, freelistId, stamp } = meta;
   const checksums = new PageChecksums(pageSize, highWaterMark);
   const order = stamp === undefined ? new OrderCheck(highWaterMark) : undefined;
-  const addPage = (id: number, bytes: Uint8Array) => {
-    checksums.compute(id, bytes);
-    for (let slot = 0; slot < bytes.length / pageSize; slot++) checksums.use(id + slot);
-  };
   await reachablePages({ ...meta, file }, slice, onProgress, (page) => {
-    addPage(page.id, page.bytes);
+    checksums.add(page.id, page.bytes);
     order?.add(page);
   });
   if (freelistId !== undefined)
-    addPage(freelistId, (await readFreelist(file, pageSize, freelistId, highWaterMark)).bytes);
+    checksums.add(freelistId, (await readFreelist(file, pageSize, freelistId, highWaterMark)).bytes);
   if (order?.isSuspicious === true) {
     const [problem] = (await checkPages({ ...meta, file, freeIds: undefined, freelist: undefined }, slice)).errors;
     if (problem !== undefined) throw bboltError('bbolt/corrupt', problem);

@@ -35,6 +35,12 @@ export class PageChecksums {
     for (let at = 0; at < bytes.length; at += pageSize) this.set(id + at / pageSize, pageChecksum(bytes, at, pageSize));
   }
 
+  /** Computes the checksums of whole slots, which the commit uses. */
+  add(id: number, bytes: Uint8Array): void {
+    this.compute(id, bytes);
+    for (let slot = 0; slot < bytes.length / this.pageSize; slot++) this.use(id + slot);
+  }
+
   /** Computes the checksums of a page that is about to be written. @returns the number of its slots */
   computeNew({ id, bytes, value }: NewPage): number {
     const { pageSize } = this;
