@@ -1,4 +1,13 @@
-import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer, TurnQueue } from '@quorate/base';
+import {
+  type Clock,
+  type Counter,
+  type Logger,
+  type Metrics,
+  messageOf,
+  noMetrics,
+  type Timer,
+  TurnQueue,
+} from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -35,6 +44,8 @@ export class GrpcServer {
   /** Code that serves clients by local calls counts its memory here too. */
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
+  /** A unary call fails if its handler throws while this returns true. Otherwise nothing catches the error. */
+  expectsErrors: () => boolean = () => false;
   private readonly disconnects: Counter;
   private readonly deps: GrpcServerDeps;
   private readonly metrics: Metrics;
@@ -104,7 +115,15 @@ export class GrpcServer {
 
   /** @param path `/package.Service/Method`. */
   registerUnary(path: string, handler: UnaryHandler): void {
-    const wrapped = this.options.wrapper?.unary(handler) ?? handler;
+    const guarded: UnaryHandler = (call, request) => {
+      try {
+        handler(call, request);
+      } catch (error) {
+        if (!this.expectsErrors()) throw error;
+        call.fail(GrpcStatus.unavailable, messageOf(error));
+      }
+    };
+    const wrapped = this.options.wrapper?.unary(guarded) ?? guarded;
     this.routes.add(new Route(this.metrics, path, 'unary', wrapped, null, this.options));
   }
 
