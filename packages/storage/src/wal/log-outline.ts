@@ -33,6 +33,14 @@ export class LogEnd {
     return index > this.lastIndex ? undefined : this.runs.findLast((run) => run.index <= index);
   }
 
+  /** @internal */
+  isBehind({ hardState: other, lastIndex }: LogEnd): boolean {
+    const { term = 0, commit = 0 } = this.hardState ?? {};
+    if (other !== undefined && (other.term > term || other.commit > commit)) return true;
+    // Only the leader of a later term makes a log shorter.
+    return lastIndex > this.lastIndex && (other?.term ?? term) === term;
+  }
+
   /** Tells whether the log has all that followed this entry, including the last term and vote. */
   continues(index: number): boolean {
     return this.hardState !== undefined && (this.firstIndex ?? Infinity) <= index + 1 && index <= this.lastIndex;
@@ -64,14 +72,21 @@ export async function outlineLog(deps: ReadDeps, directory: string, options: Out
   const crc = await scanWal(deps, directory, (event) => outliner.add(event));
   const { beforeTear, metadata, snapshots, samples, hasSyncMarks, hasConflict } = outliner;
   if (hasConflict) throw walError('wal/metadata-conflict', 'wal: conflicting metadata found');
+  const end = beforeTear ?? outliner.end;
+  // A misplaced block repeats old records, and may have overwritten the true end.
+  const { parts } = outliner;
+  if (parts.slice(0, beforeTear && parts.indexOf(beforeTear)).some((part) => end.isBehind(part)))
+    end.hardState = undefined;
   const isEndUncertain = beforeTear !== undefined && outliner.end.firstIndex !== undefined && !hasSyncMarks;
-  return { end: beforeTear ?? outliner.end, metadata, snapshots, samples, isEndUncertain, crc };
+  return { end, metadata, snapshots, samples, isEndUncertain, crc };
 }
 
 class Outliner {
   end = new LogEnd();
   /** The log ends here, unless a later record shows that the gap after it is damage. */
   beforeTear: LogEnd | undefined;
+  /** The parts before the gaps. */
+  readonly parts: LogEnd[] = [];
   metadata: WalMetadata | undefined;
   hasConflict = false;
   hasSyncMarks = false;
@@ -113,6 +128,7 @@ class Outliner {
         const { end } = this;
         const last = this.beforeTear ?? end;
         this.beforeTear = event.mayBeTorn && last.lastIndex >= this.options.durableIndex ? last : undefined;
+        this.parts.push(end);
         this.received = undefined;
         this.end = new LogEnd();
         this.end.errors = [...end.errors, event.error].slice(0, errorsMax);
