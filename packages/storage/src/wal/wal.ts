@@ -217,7 +217,11 @@ export class Wal {
       const end = await collect(files, deps.clock, content);
       const tail = files.at(-1) as DiskFile;
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof') {
-        if (files[end.fileIndex] === tail && (await hasLaterWrite(tail, end.position, deps.clock)))
+        // A segment gets its name after its first records are durable.
+        if (
+          files[end.fileIndex] === tail &&
+          (end.position === 0 || (await hasLaterWrite(tail, end.position, deps.clock)))
+        )
           throw lostRecordsError(tail.path, end.position);
         options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
       }
