@@ -211,9 +211,10 @@ export class Snapshotter {
   }
 
   private async purge(): Promise<void> {
-    const { snapshots, wal, logger } = this.deps;
+    const { snapshots, wal, policy, logger } = this.deps;
+    const { snapshotsMax, walsMax } = this.options;
     try {
-      const names = [...(await snapshots.purge(this.options.snapshotsMax)), ...(await wal.purge(this.options.walsMax))];
+      const names = [...(await snapshots.purge(snapshotsMax)), ...(await wal.purge(walsMax, policy.logNeededFrom?.()))];
       if (names.length > 0) logger.info('purged', { files: names });
     } catch (error) {
       logger.warn('failed to purge files', { error: String(error) });

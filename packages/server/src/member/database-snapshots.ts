@@ -83,7 +83,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   }
 
   logNeededFrom(): number | undefined {
-    return this.deps.state.backend.protection?.keptIndex || undefined;
+    return this.deps.state.backend.protection?.keptIndex;
   }
 
   async save(): Promise<Uint8Array> {

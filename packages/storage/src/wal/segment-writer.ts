@@ -154,12 +154,13 @@ export class SegmentWriter {
    * another process, or impossible to remove: a restart reads all segments, and they must have no gap.
    * @returns the names of the removed segments.
    */
-  async purge(countMax: number): Promise<string[]> {
+  async purge(countMax: number, neededFrom: number): Promise<string[]> {
     const { directory } = this.options;
     const names = (await this.disk.list(directory)).filter((name) => parseSegmentName(name) !== undefined);
     const removed: string[] = [];
     while (names.length > countMax) {
       const name = names.shift() as string;
+      if ((parseSegmentName(names[0] as string) as SegmentName).index > neededFrom) break;
       if (this.segments.some((segment) => segment.name === name) || (await this.isLocked(name))) break;
       const path = `${directory}/${name}`;
       try {

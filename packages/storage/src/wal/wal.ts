@@ -414,11 +414,12 @@ export class Wal {
 
   /**
    * Removes the oldest released segments until `countMax` segments are left; 0 keeps all.
+   * @param neededFrom this entry and all later ones stay, also in segments before those that were opened
    * @returns the names of the removed segments.
    */
-  purge(countMax: number): Promise<string[]> {
+  purge(countMax: number, neededFrom = Number.POSITIVE_INFINITY): Promise<string[]> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
-    return countMax === 0 ? Promise.resolve([]) : this.writer.purge(countMax);
+    return countMax === 0 ? Promise.resolve([]) : this.writer.purge(countMax, neededFrom);
   }
 
   /** Writes the remaining records and closes the log. After a failure it only closes the files. */
