@@ -16,6 +16,7 @@ import {
   readInstanceRecord,
   rewriteWal,
   SnapshotStore,
+  syncWal,
   zeroSnapshot,
 } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -90,6 +91,8 @@ export async function healDirectory(
   const record = await readInstanceRecord(disk, layout);
   const metadata = files.log.metadata ?? (record && { nodeId: record.memberId, clusterId: record.clusterId });
   if (metadata === undefined) return 'the log names no member';
+  // A power loss must not leave the new database ahead of the log.
+  await syncWal(deps, layout.wal);
   if (plan.bases.length > 0) await healDatabase(deps, config, layout, { files, bases: plan.bases, timeMs });
   if (plan.rewritesLog) {
     const snapshot = await saveSnapshot(deps, layout, files);

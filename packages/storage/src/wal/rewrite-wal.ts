@@ -5,7 +5,7 @@ import { encodeWalMetadata, encodeWalSnapshot } from './raft-codec.ts';
 import { RecordEncoder, RecordType, slabChunks } from './record-encoder.ts';
 import { segmentName } from './segment-name.ts';
 import type { HardState, WalDeps, WalMetadata, WalSnapshot } from './types.ts';
-import { listSegments } from './wal-content.ts';
+import { closeAll, listSegments, openSegments } from './wal-content.ts';
 
 export interface RewriteOptions {
   readonly outline: LogOutline;
@@ -42,6 +42,14 @@ export async function rewriteWal(
     // A log must not have a hole between its segments.
     await disk.syncDirectory(directory);
   }
+}
+
+/** Makes the end of a log durable, which a killed process may have left in the cache of the system. */
+export async function syncWal(deps: Pick<WalDeps, 'disk' | 'logger'>, directory: string): Promise<void> {
+  const last = (await listSegments(deps, directory)).slice(-1);
+  const files = await openSegments(deps.disk, directory, last, { write: true });
+  await Promise.all(files.map((file) => file.datasync())).finally(() => closeAll(files));
+  await deps.disk.syncDirectory(directory);
 }
 
 async function writeRecords(
