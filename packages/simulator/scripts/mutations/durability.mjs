@@ -178,7 +178,8 @@ export const durability = [
   {
     name: 'concurrent defragmentations',
     why: 'Both defragmentations replace the database file. Commits between the two replacements go to a file that is then deleted.',
-    seeds: 100,
+    seeds: 1,
+    test: 'storage/dist/backend/backend.test.js',
     edits: [
       edit(
         'backend/defragmenter.js',

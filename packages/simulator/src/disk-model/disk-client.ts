@@ -1,13 +1,15 @@
-import { etcdserverpb, type Method, services } from '@quorate/api';
+import { etcdserverpb, type Method, mvccpb, services } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes, nextBelow } from '@quorate/base';
 import { between, chance, pick } from '@quorate/simulated-io';
+import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { SnapshotSaver } from '../restore/snapshot-saver.ts';
 import type { DiskCluster } from './disk-cluster.ts';
 
 const keyCount = 16;
-const { KV, Maintenance } = services;
+const all = Uint8Array.of(0);
+const { KV, Maintenance, Watch } = services;
 
 /** Writes, reads and maintains a cluster, and checks each response. */
 export class DiskClient {
@@ -74,7 +76,6 @@ export class DiskClient {
     const { random, keys } = disks;
     const revision = isNewest ? 0 : nextBelow(random, keys.revision + 1);
     const serializable = !isNewest || disks.afterSilentLoss !== undefined;
-    const all = Uint8Array.of(0);
     const request = etcdserverpb.RangeRequest.create({ key: all, rangeEnd: all, revision, serializable });
     const response = await this.call(node, KV.methods.Range, request);
     if (response?.header === undefined) return false;
@@ -104,6 +105,36 @@ export class DiskClient {
   async defragment(node: SimulatedNode): Promise<void> {
     if (await this.call(node, Maintenance.methods.Defragment, etcdserverpb.DefragmentRequest.create({})))
       this.disks.count('defragmentations');
+  }
+
+  async hash(node: SimulatedNode): Promise<void> {
+    await this.call(node, Maintenance.methods.HashKV, etcdserverpb.HashKVRequest.create({}));
+  }
+
+  /** Reads the last changes. */
+  async watch(node: SimulatedNode): Promise<void> {
+    const { disks } = this;
+    const message = ({ events }: etcdserverpb.WatchResponse) => {
+      for (const { type, kv = mvccpb.KeyValue.create({}) } of events) {
+        const value = disks.keys.at(latin1FromBytes(kv.key), Number(kv.modRevision))?.value ?? '';
+        disks.check(
+          'values',
+          value === latin1FromBytes(kv.value),
+          `${node.name} has sent a wrong event of type ${type}`,
+        );
+      }
+    };
+    const stream = new ClientStream(disks.cluster.network, 'client', node, Watch.methods.Watch, { message, end() {} });
+    const startRevision = Math.max(1, this.acknowledgedRevision - 20);
+    const createRequest = etcdserverpb.WatchCreateRequest.create({
+      key: all,
+      rangeEnd: all,
+      startRevision,
+      prevKv: true,
+    });
+    stream.send(etcdserverpb.WatchRequest.create({ createRequest }));
+    await disks.cluster.scheduler.delay(50);
+    stream.cancel();
   }
 
   private key(): Uint8Array {

@@ -4,11 +4,13 @@ import { decodeEntry, decodeHardState, decodeWalSnapshot, type HardState } from 
 
 const types = { entry: 2, state: 3, checksum: 4, snapshot: 5 } as const;
 
+/** The stored bytes of a file that no longer exists. */
+export const missingBytes = new Uint8Array(0);
+
 /** A record as the member has written it. */
 interface WrittenRecord {
   readonly type: number;
   readonly data: Uint8Array;
-  /** The stored bytes differ, or damaged bytes stand right before the record. */
   readonly isHit: boolean;
 }
 
@@ -43,13 +45,15 @@ export function findLogHits(segments: readonly InspectedFile[]): LogHits {
     hasGarbage = !equalBytes(file.stored.subarray(end), file.written.subarray(end, file.stored.length));
   }
   const lastHit = records.findLastIndex(({ isHit }) => isHit);
+  const last = segments.at(-1)?.stored ?? missingBytes;
+  const isLastEmpty = last !== missingBytes && last.every((byte) => byte === 0);
   const after = records.slice(lastHit + 1);
   return {
     isHit: lastHit >= 0,
     written: partOf(records),
     // The checksum of a record depends on the record before it.
     rest: partOf(lastHit < 0 ? records : after.slice(1)),
-    looksTorn: lastHit >= 0 && !after.slice(0, -1).some(({ type }) => type === types.checksum),
+    looksTorn: lastHit >= 0 && !isLastEmpty && !after.slice(0, -1).some(({ type }) => type === types.checksum),
     hasGarbage,
   };
 }

@@ -161,6 +161,8 @@ class DiskModel {
     const use = pick(random, [
       () => client.read(reader),
       () => client.defragment(reader),
+      () => client.watch(reader),
+      () => client.hash(reader),
       () => client.saver.save(reader, 0),
       () => {},
       () => {},
@@ -254,7 +256,8 @@ class DiskModel {
       return false;
     }
     // Without the autopilot, a member whose log the leader finds too short stays down.
-    const expected = disks.hasAutopilot ? nodes : usable.filter((node) => !starts.of(node).mayBeStale);
+    const isReplaced = (node: SimulatedNode) => disks.hasAutopilot && !starts.of(node).hasLostInstance;
+    const expected = nodes.filter((node) => isReplaced(node) || !(hasGivenUp(node) || starts.of(node).mayBeStale));
     if (!disks.hasAutopilot) for (const node of nodes.filter(hasGivenUp)) disks.cluster.stopNode(node);
     await this.whenServing(expected);
     await this.repeat('takes no write', () => this.client.put(pick(disks.random, expected)));

@@ -6,7 +6,8 @@ import type { DownCause, SimulatedNode } from '../cluster/simulated-node.ts';
 import { newestMeta } from './database-hits.ts';
 import { checkpointAgeMs, type DiskCluster } from './disk-cluster.ts';
 import { filesOf } from './disk-faults.ts';
-import { databaseIn, type Files, judgeFiles, type RecentImage, type Verdict } from './verdict.ts';
+import { missingBytes } from './log-hits.ts';
+import { databaseIn, type Files, filesEndingWith, judgeFiles, type RecentImage, type Verdict } from './verdict.ts';
 
 /** What the simulator knows about the disk of one node. */
 class DiskState {
@@ -21,6 +22,8 @@ class DiskState {
   /** The member has refused its files, or the leader has found its log too short. */
   hasGivenUp = false;
   mayBeStale = false;
+  /** The autopilot does not replace files whose instance id is unknown. */
+  hasLostInstance = false;
   /** The scrubber has had the time to find the damage in the log. */
   isScrubbed = false;
   memberId: bigint | undefined;
@@ -129,6 +132,9 @@ export class StartChecks implements NodeObserver {
       images: [],
     });
     state.healed.clear();
+    state.hasLostInstance ||= filesEndingWith(files, '.instance').some(
+      ({ stored, written }) => !equalBytes(stored, written),
+    );
     this.disks.cluster.trace.add(node.name, `${verdict.mustOpen ? 'must open' : 'may fail'}: ${verdict.reason}`);
   }
 
@@ -216,6 +222,7 @@ export class StartChecks implements NodeObserver {
 
 /** A file that the power cut has removed counts as empty. */
 function afterCut(before: Files, now: Files): Files {
-  const empty = new Uint8Array(0);
-  return new Map([...before].map(([path, { written }]) => [path, { written, stored: now.get(path)?.stored ?? empty }]));
+  return new Map(
+    [...before].map(([path, { written }]) => [path, { written, stored: now.get(path)?.stored ?? missingBytes }]),
+  );
 }
