@@ -24,6 +24,8 @@ export interface InstanceRecord {
 }
 
 export const instancePath = ({ member }: DataDirectoryLayout): string => `${member}/${instanceFileName}`;
+/** Without its id, an intact directory may count as one of another history. So the file has a spare. */
+const sparePath = (layout: DataDirectoryLayout): string => `${instancePath(layout)}.spare`;
 const copyPath = ({ wal }: DataDirectoryLayout): string => `${wal}/${instanceFileName}`;
 
 /** Tells whether the log may lie on another volume than the database. */
@@ -64,9 +66,16 @@ function writeFile(disk: Disk, path: string, record: InstanceRecord): Promise<vo
 
 const checksumOf = (text: string): number => crc32c(0, utf8ToBytes(text));
 
-/** Returns undefined if the file is missing or invalid. Both prove nothing about the directory. */
-export function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
-  return readFile(disk, instancePath(layout));
+/** Returns undefined if the file is missing, or invalid like its spare. Both prove nothing about the directory. */
+export async function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
+  // An operator or a recovery may have removed the file on purpose.
+  if (!(await disk.exists(instancePath(layout)))) return undefined;
+  return (await readFile(disk, instancePath(layout))) ?? readFile(disk, sparePath(layout));
+}
+
+async function writeWithSpare(disk: Disk, layout: DataDirectoryLayout, record: InstanceRecord): Promise<void> {
+  await writeFile(disk, sparePath(layout), record);
+  await writeFile(disk, instancePath(layout), record);
 }
 
 export async function readInstanceId(disk: Disk, layout: DataDirectoryLayout): Promise<string | undefined> {
@@ -78,7 +87,7 @@ export async function writeInstanceRecord(
   layout: DataDirectoryLayout,
   record: InstanceRecord,
 ): Promise<void> {
-  await writeFile(disk, instancePath(layout), record);
+  await writeWithSpare(disk, layout, record);
   if (record.pairId && hasSeparateLog(layout)) await writeFile(disk, copyPath(layout), record);
 }
 
@@ -90,9 +99,9 @@ export async function pairWithLog(
   pairId: string,
 ): Promise<InstanceRecord> {
   const paired = { ...record, pairId };
-  await writeFile(disk, instancePath(layout), { ...record, pairId: '' });
+  await writeWithSpare(disk, layout, { ...record, pairId: '' });
   await writeFile(disk, copyPath(layout), paired);
-  await writeFile(disk, instancePath(layout), paired);
+  await writeWithSpare(disk, layout, paired);
   return paired;
 }
 
@@ -105,7 +114,7 @@ export async function unpairLog(
   const unpaired = { ...record, pairId: undefined };
   await disk.removeAll(copyPath(layout));
   await disk.syncDirectory(layout.wal);
-  await writeFile(disk, instancePath(layout), unpaired);
+  await writeWithSpare(disk, layout, unpaired);
   return unpaired;
 }
 
@@ -131,7 +140,7 @@ export async function checkLogPair(
   if (belongs && copy !== undefined) {
     if (isReadOnly) return;
     await touchDirectory(disk, layout.member, 'member');
-    return writeFile(disk, instancePath(layout), copy);
+    return writeWithSpare(disk, layout, copy);
   }
   const paths = [instancePath(layout), copyPath(layout)];
   const [from, to] = copy === undefined ? paths : paths.reverse();
