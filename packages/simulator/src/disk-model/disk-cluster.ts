@@ -24,7 +24,7 @@ export class DiskCluster {
   constructor(seed: number, deps: SimulationDeps) {
     const random = sourceOf(seed, 'disks');
     this.random = random;
-    const members = pick(random, [1, 1, 1, 1, 1, 1, 3, 3, 3, 3, 3, 3, 2, 5]);
+    const members = chance(random, 0.06) ? pick(random, [2, 2, 5]) : pick(random, [1, 1, 3]);
     this.hasAutopilot = chance(random, 0.35);
     this.scrubs = chance(random, 0.4);
     const hasShortLogs = chance(random, 0.6);

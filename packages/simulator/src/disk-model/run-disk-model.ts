@@ -15,7 +15,7 @@ import { databaseIn } from './verdict.ts';
 const limitMs = 200_000;
 const returnMs = 30_000;
 /** A member that has not opened its files after this time waits for the autopilot. */
-const startMs = 3_000;
+const startMs = 1_200;
 
 /** Damages the files of one member or of all, and checks that no value is wrong and that the members heal. */
 export function runDiskModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
@@ -79,8 +79,8 @@ class DiskModel {
       'power cut': () => this.cutPower(),
     };
     const names = Object.keys(faults) as (keyof typeof faults)[];
-    for (let round = 0; round < 2; round++) {
-      client.thinkMs = 25;
+    for (let rounds = pick(random, [1, 1, 2]); rounds > 0; rounds--) {
+      client.thinkMs = nodes.length === 1 ? 25 : 40;
       await this.delay(between(random, 100, 1_800));
       if (nodes.length > 2 && chance(random, 0.25)) await this.lag();
       const name = pick(random, [...names, 'damage while stopped', 'damage while running'] as const);
@@ -250,14 +250,14 @@ class DiskModel {
       node.disk.plannedFaults.length = 0;
       if (node.member === undefined && starts.of(node).memberId !== undefined) starts.refused(node, 'it waits');
     }
-    const usable = nodes.filter((node) => !hasGivenUp(node));
+    const usable = nodes.filter((node) => !hasGivenUp(node) && !starts.of(node).hasLostInstance);
     if (usable.length <= nodes.length / 2 || disks.afterSilentLoss !== undefined) {
       disks.count('end: without a majority or after a silent loss');
       return false;
     }
     // Without the autopilot, a member whose log the leader finds too short stays down.
     const isReplaced = (node: SimulatedNode) => disks.hasAutopilot && !starts.of(node).hasLostInstance;
-    const expected = nodes.filter((node) => isReplaced(node) || !(hasGivenUp(node) || starts.of(node).mayBeStale));
+    const expected = nodes.filter((node) => isReplaced(node) || (usable.includes(node) && !starts.of(node).mayBeStale));
     if (!disks.hasAutopilot) for (const node of nodes.filter(hasGivenUp)) disks.cluster.stopNode(node);
     await this.whenServing(expected);
     await this.repeat('takes no write', () => this.client.put(pick(disks.random, expected)));

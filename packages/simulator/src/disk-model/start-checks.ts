@@ -22,7 +22,7 @@ class DiskState {
   /** The member has refused its files, or the leader has found its log too short. */
   hasGivenUp = false;
   mayBeStale = false;
-  /** The autopilot does not replace files whose instance id is unknown. */
+  /** A member that has lost both files with its instance id may count as one of another history. */
   hasLostInstance = false;
   /** The scrubber has had the time to find the damage in the log. */
   isScrubbed = false;
@@ -132,9 +132,9 @@ export class StartChecks implements NodeObserver {
       images: [],
     });
     state.healed.clear();
-    state.hasLostInstance ||= filesEndingWith(files, '.instance').some(
-      ({ stored, written }) => !equalBytes(stored, written),
-    );
+    state.hasLostInstance ||= ['.instance', '.spare']
+      .flatMap((suffix) => filesEndingWith(files, suffix))
+      .every(({ stored, written }) => !equalBytes(stored, written));
     this.disks.cluster.trace.add(node.name, `${verdict.mustOpen ? 'must open' : 'may fail'}: ${verdict.reason}`);
   }
 
