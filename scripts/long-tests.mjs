@@ -32,6 +32,7 @@ const longTests = [
   'simulator/checkers/check-history',
   'simulator/crash-points',
   'simulator/determinism',
+  'simulator/disk-model/',
   'simulator/faults/disk-corruption',
   'simulator/faults/quota',
   'simulator/limits/',

@@ -8,6 +8,7 @@ import { backupModel } from './mutations/backup-model.mjs';
 import { client } from './mutations/client.mjs';
 import { clientModel } from './mutations/client-model.mjs';
 import { consensus } from './mutations/consensus.mjs';
+import { disks } from './mutations/disks.mjs';
 import { durability } from './mutations/durability.mjs';
 import { histories } from './mutations/histories.mjs';
 import { leases } from './mutations/leases.mjs';
@@ -46,4 +47,5 @@ export const mutations = [
   ...limits,
   ...backupModel,
   ...slowMembers,
+  ...disks,
 ];

@@ -90,7 +90,8 @@ export const snapshots = [
   {
     name: 'snapshot is installed during a defragmentation',
     why: 'The defragmentation then replaces the new database with a copy of the old database.',
-    seeds: 2000,
+    seeds: 1,
+    test: 'server/dist/membership/bootstrap/replace-database.test.js',
     edits: [edit('bootstrap/open-database.js', 'await old?.retire();', ''), ...withoutCopyChecks],
   },
   {

@@ -82,7 +82,7 @@ class DiskModel {
     for (let rounds = pick(random, [1, 1, 2]); rounds > 0; rounds--) {
       client.thinkMs = nodes.length === 1 ? 25 : 40;
       await this.delay(between(random, 100, 1_800));
-      if (nodes.length > 2 && chance(random, 0.25)) await this.lag();
+      if (nodes.length > 2 && chance(random, 0.45)) await (chance(random, 0.5) ? this.lag() : this.isolateLeader());
       const name = pick(random, [...names, 'damage while stopped', 'damage while running'] as const);
       cluster.trace.add('nemesis', name);
       disks.count(`round: ${name}`);
@@ -115,6 +115,17 @@ class DiskModel {
     await this.delay(700);
     await this.whenServing([node]);
     await this.delay(between(random, 0, 300));
+  }
+
+  /** Gives the leader entries that the next leader replaces, before or after the next fault. */
+  private async isolateLeader(): Promise<void> {
+    const { cluster, random } = this.disks;
+    const leader = cluster.leader();
+    if (leader === undefined) return;
+    const others = this.nodes.filter((node) => node !== leader);
+    cluster.network.cutBetween([leader], others, 'drop', cluster.scheduler.nowMs + 1_200);
+    void this.client.put(leader);
+    await this.delay(pick(random, [100, 1_600]));
   }
 
   /** The disk is honest. */

@@ -1,0 +1,217 @@
+// Bugs of the checksums and the healing, which the model test of bad disks or a unit test detects.
+import { edit } from './edit.mjs';
+
+const healing = 'healing/heal-directory.js';
+const logTest = 'storage/dist/wal/damaged-end.test.js';
+const filesTest = 'simulator/dist/disk-model/mixed-files.test.js';
+const plan = 'healing/plan-healing.js';
+
+/** @type {import('./edit.mjs').Mutation[]} */
+export const disks = [
+  {
+    name: 'page is not checked',
+    why: 'A read returns a damaged value.',
+    edits: [edit('dist/pager.js', 'this.verify(id, target);', '')],
+  },
+  {
+    name: 'page of a scan is not checked',
+    why: 'A start or a defragmentation takes over a damaged value.',
+    edits: [edit('dist/read-ahead-pages.js', 'pager.verify(id, bytes);', '')],
+  },
+  {
+    name: 'page of a snapshot is not checked',
+    why: 'A saved snapshot has a damaged page.',
+    edits: [edit('dist/image.js', 'this.verify?.(position / pageSize, slots);', '')],
+  },
+  {
+    name: 'copy of a defragmentation has no stamp',
+    why: 'Damage to the copy gets new checksums.',
+    edits: [edit('dist/compact.js', 'stamp && new PageChecksums(pageSize, 0)', 'undefined')],
+  },
+  {
+    name: 'digest is not checked',
+    why: 'Without the checksum file, a damaged page gets a new checksum.',
+    edits: [edit('dist/load-checksums.js', 'stamp !== undefined && stamp.digest !== digest', 'false')],
+  },
+  {
+    name: 'damaged checksum record is used',
+    why: 'A damaged checksum file names wrong pages or a wrong last entry.',
+    edits: [
+      edit('dist/checksum-records.js', 'readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)', 'false'),
+      edit('dist/load-checksums.js', 'checksums.digest !== own.meta.stamp.digest', 'false'),
+    ],
+  },
+  {
+    name: 'pages of a checkpoint are reused',
+    why: 'After damage to a new page, no older commit is intact.',
+    edits: [edit('dist/free-pages.js', 'if (!this.isKept(id))', 'if (true)')],
+  },
+  {
+    name: 'damaged read ends the process',
+    why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
+    edits: [edit('member/member.js', 'this.reports?.hasDamage === true', 'false')],
+  },
+  {
+    name: 'writes have no sync marks',
+    why: 'A zeroed block in the log looks like its end, and the member drops the later entries.',
+    edits: [edit('bootstrap/open-storage.js', 'marksSyncs: true', 'marksSyncs: false')],
+  },
+  {
+    name: 'start ignores later writes',
+    why: 'The member cuts its log off at a zeroed block.',
+    edits: [edit('wal/wal.js', '(await hasLaterWrite(tail, end.position, deps.clock))', 'false')],
+  },
+  {
+    name: 'empty last segment is accepted',
+    why: 'The member starts without the entries of that segment.',
+    test: logTest,
+    edits: [edit('wal/wal.js', 'end.position === 0 ||', '')],
+  },
+  {
+    name: 'sync mark does not disprove a torn end',
+    why: 'A healing drops acknowledged entries after a zeroed block.',
+    edits: [edit('wal/log-outline.js', 'this.beforeTear = undefined;', '')],
+  },
+  {
+    name: 'misplaced records end the log',
+    why: 'A healing takes a copy of old records for the end, and drops acknowledged entries.',
+    test: logTest,
+    edits: [edit('wal/log-outline.js', 'end.isBehind(part)', 'false')],
+  },
+  {
+    name: 'start ignores the mark of the checksum file',
+    why: 'The member starts with a short log, although a lost commit shows later entries.',
+    test: filesTest,
+    edits: [edit('bootstrap/open-storage.js', 'backend.protection?.durableIndex ?? 0', '0')],
+  },
+  {
+    name: 'healing ignores the marks',
+    why: 'The member goes back to an older checkpoint, although its log has lost entries that the database had.',
+    test: filesTest,
+    edits: [edit(plan, ' || end.lastIndex < durableIndex', '')],
+  },
+  {
+    name: 'foreign commit counts as recorded',
+    why: 'The member takes the pages that etcd has written for damage.',
+    test: filesTest,
+    edits: [edit('dist/checksum-records.js', 'meta.hasBrokenStamp === true', 'meta.stamp === undefined')],
+  },
+  {
+    name: 'meta page does not wait for the checksum record',
+    why: 'After a crash the checksum file lacks the last commit, and the member forgets its checkpoints.',
+    test: filesTest,
+    edits: [edit('dist/database.js', '.finally(() => saved)', '')],
+  },
+  {
+    name: 'marks are not compared with the log',
+    why: 'A healing replaces the database of another history with the content of the log.',
+    test: filesTest,
+    edits: [edit(plan, 'checksum === commit.meta.stamp?.mark.checksum', 'true')],
+  },
+  {
+    name: 'last record is not compared with the log',
+    why: 'A healing replaces an intact database of etcd that has another history.',
+    test: filesTest,
+    edits: [edit('healing/rebuild-database.js', 'entry.index === witness?.index', 'false')],
+  },
+  {
+    name: 'purge after a restart ignores the checkpoint',
+    why: 'A start does not open the segments before its snapshot, so the purge removes those of the checkpoint.',
+    test: logTest,
+    edits: [edit('wal/segment-writer.js', '.index > neededFrom', '.index > Infinity')],
+  },
+  {
+    name: 'restored log counts as complete',
+    why: 'The rebuilt database lacks the restored keys.',
+    edits: [edit(plan, ' && !isRestored', '')],
+  },
+  {
+    name: 'hard state survives a gap',
+    why: 'The member may have lost a later vote.',
+    test: logTest,
+    edits: [
+      edit(
+        'wal/log-outline.js',
+        'this.end = new LogEnd();',
+        'this.end = Object.assign(new LogEnd(), { hardState: end.hardState });',
+      ),
+    ],
+  },
+  {
+    name: 'replaced entries are replayed',
+    why: 'A healing applies entries that a later leader has overwritten.',
+    test: logTest,
+    edits: [edit('wal/log-outline.js', '!isFinal || ', '')],
+  },
+  {
+    name: 'uncommitted entries are replayed',
+    why: 'A healing applies entries that a later leader may overwrite.',
+    edits: [
+      edit('healing/rebuild-database.js', 'Math.min(end.lastIndex, end.hardState?.commit ?? 0)', 'end.lastIndex'),
+    ],
+  },
+  {
+    name: 'log of a checkpoint is purged',
+    why: 'The older checkpoint is intact, but the entries after it are gone.',
+    edits: [edit('member/database-snapshots.js', 'this.deps.state.backend.protection?.keptIndex', 'undefined')],
+  },
+  {
+    name: 'scrubber does not write a page again',
+    why: 'The damage stays on the disk until the good copy is gone.',
+    edits: [edit('dist/scrub-pages.js', '// A sync here', 'return true; //')],
+  },
+  {
+    name: 'scrubber reads the cache',
+    why: 'The scrubber misses damage on the device.',
+    edits: [edit('dist/scrub-pages.js', '(file.readUncached ?? file.read)', 'file.read')],
+  },
+  {
+    name: 'scrubber keeps a damaged log',
+    why: 'The next start needs the damaged entries.',
+    edits: [edit('healing/scrubber.js', 'await this.untilStopped(leaveLogBehind());', '')],
+  },
+  {
+    name: 'log is not synced before a healing',
+    why: 'After a kill and a power loss, the healed database is ahead of the log.',
+    test: filesTest,
+    edits: [edit(healing, 'await syncWal(deps, layout.wal);', '')],
+  },
+  {
+    name: 'damaged database is not kept',
+    why: 'The healed database replaces the only copy of the damaged one.',
+    edits: [
+      edit(
+        healing,
+        'await setDatabaseAside(deps, layout, timeMs);\n        await disk.rename(path',
+        'await disk.rename(path',
+      ),
+    ],
+  },
+  {
+    name: 'checksums do not follow the damaged database',
+    why: 'After a crash between the two renames, the next healing finds no checkpoint.',
+    edits: [edit(healing, 'if (hasChecksums)', 'if (false)')],
+  },
+  {
+    name: 'old segments are renamed first',
+    why: 'A crash in the middle of a healing leaves no log.',
+    edits: [
+      edit(
+        'wal/rewrite-wal.js',
+        'await disk.rename(file.path,',
+        'for (const { name } of old) await disk.rename(directory + "/" + name, brokenPathOf(directory + "/" + name, options.timeMs));\n    await disk.syncDirectory(directory);\n    await disk.rename(file.path,',
+      ),
+      edit('wal/rewrite-wal.js', 'for (const { name } of old) {', 'for (const { name } of []) {'),
+    ],
+  },
+  {
+    name: 'new segment is not synced',
+    why: 'A power loss after a healing leaves an empty log.',
+    edits: [edit('wal/rewrite-wal.js', 'await file.sync();', '')],
+  },
+  {
+    name: 'instance file has no spare',
+    why: 'One flipped bit keeps an intact member out of its cluster.',
+    edits: [edit('datadir/instance-file.js', ' ?? readFile(disk, sparePath(layout))', '')],
+  },
+].map((mutation) => ({ seeds: 1000, model: 'disks', ...mutation, name: `disks: ${mutation.name}` }));
