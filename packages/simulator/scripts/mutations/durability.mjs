@@ -179,7 +179,7 @@ export const durability = [
     name: 'concurrent defragmentations',
     why: 'Both defragmentations replace the database file. Commits between the two replacements go to a file that is then deleted.',
     seeds: 1,
-    test: 'storage/dist/backend/backend.test.js',
+    test: 'server/dist/membership/bootstrap/replace-database.test.js',
     edits: [
       edit(
         'backend/defragmenter.js',

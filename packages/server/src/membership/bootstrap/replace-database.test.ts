@@ -6,7 +6,8 @@ import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { openDatabase, replaceDatabase } from './open-database.ts';
 
-test('a running defragmentation does not replace the database of a snapshot', async () => {
+/** Returns a disk on which a defragmentation waits at the end of its copy. */
+function newSlowDisk() {
   const [copying, mayContinue] = [new Deferred(), new Deferred()];
   const disk = new MemoryDisk({
     settle: (operation, path) => {
@@ -17,7 +18,28 @@ test('a running defragmentation does not replace the database of a snapshot', as
   });
   const clock = new NodeClock();
   const deps = { disk, clock, logger: silentLogger, metrics: noMetrics, random: new SeededRandom(1), onFatal() {} };
-  const config = makeConfig(parseArguments([]));
+  const waitSomeTurns = async () => {
+    for (let turns = 0; turns < 10; turns++) await nextTurn(clock);
+  };
+  return { deps, config: makeConfig(parseArguments([])), copying, mayContinue, waitSomeTurns };
+}
+
+test('a second defragmentation begins its copy only after the first one has ended', async () => {
+  const { deps, config, copying, mayContinue, waitSomeTurns } = newSlowDisk();
+  const backend = await openDatabase(deps, config, '/db');
+  const first = backend.defragment();
+  await copying.promise;
+  const created = deps.disk.operations('create');
+  const second = backend.defragment();
+  await waitSomeTurns();
+  assert.equal(deps.disk.operations('create'), created);
+  mayContinue.resolve();
+  await Promise.all([first, second]);
+  await backend.close();
+});
+
+test('a running defragmentation does not replace the database of a snapshot', async () => {
+  const { deps, config, copying, mayContinue, waitSomeTurns } = newSlowDisk();
   const received = await openDatabase(deps, config, '/received');
   received.setConsistentIndex(7, 2);
   await received.close();
@@ -25,7 +47,7 @@ test('a running defragmentation does not replace the database of a snapshot', as
   const defragmented = old.defragment().catch(() => undefined);
   await copying.promise;
   const replaced = replaceDatabase(deps, config, old, '/received', '/db');
-  for (let turns = 0; turns < 10; turns++) await nextTurn(clock);
+  await waitSomeTurns();
   mayContinue.resolve();
   await defragmented;
   await (await replaced).close();
