@@ -13,10 +13,6 @@ export class DamageReports {
     this.fail = fail;
   }
 
-  get hasDamage(): boolean {
-    return this.damage !== undefined;
-  }
-
   /**
    * The read is about to throw this error, and its callers may be in any state. So the member fails in a later turn.
    */

@@ -63,7 +63,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private readonly parts: MemberParts;
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
-  private reports: DamageReports | undefined;
 
   private constructor(
     deps: PartDeps,
@@ -151,7 +150,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
         await openInstance(partDeps, storage, state.store.currentRevision),
       );
       member = new Member(partDeps, config, storage, state, instance);
-      member.reports = reports;
       return member;
     } catch (error) {
       if (findDamage(error) !== undefined) storage.backend.abandon();
@@ -233,8 +231,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   /** Registers all services on a gRPC server. */
   serveOn(server: GrpcServer): void {
     this.server = server;
-    // A read of a damaged page throws. The member then starts again, so the process must not end.
-    server.expectsErrors = () => this.reports?.hasDamage === true;
     registerServices(server, { member: this, serving: this.serving, ...this.parts.services });
   }
 

@@ -1,13 +1,4 @@
-import {
-  type Clock,
-  type Counter,
-  type Logger,
-  type Metrics,
-  messageOf,
-  noMetrics,
-  type Timer,
-  TurnQueue,
-} from '@quorate/base';
+import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer, TurnQueue } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -44,8 +35,6 @@ export class GrpcServer {
   /** Code that serves clients by local calls counts its memory here too. */
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
-  /** A unary call fails if its handler throws while this returns true. Otherwise nothing catches the error. */
-  expectsErrors: () => boolean = () => false;
   private readonly disconnects: Counter;
   private readonly deps: GrpcServerDeps;
   private readonly metrics: Metrics;
@@ -115,15 +104,7 @@ export class GrpcServer {
 
   /** @param path `/package.Service/Method`. */
   registerUnary(path: string, handler: UnaryHandler): void {
-    const guarded: UnaryHandler = (call, request) => {
-      try {
-        handler(call, request);
-      } catch (error) {
-        if (!this.expectsErrors()) throw error;
-        call.fail(GrpcStatus.unavailable, messageOf(error));
-      }
-    };
-    const wrapped = this.options.wrapper?.unary(guarded) ?? guarded;
+    const wrapped = this.options.wrapper?.unary(handler) ?? handler;
     this.routes.add(new Route(this.metrics, path, 'unary', wrapped, null, this.options));
   }
 
