@@ -49,7 +49,7 @@ export const disks = [
   {
     name: 'damaged read ends the process',
     why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
-    edits: [edit('member/member.js', 'this.reports?.hasDamage === true', 'false')],
+    edits: [edit('services/damaged-pages.js', "!hasCode(error, 'bbolt/corrupt')", 'true')],
   },
   {
     name: 'writes have no sync marks',
@@ -119,6 +119,12 @@ export const disks = [
     why: 'A start does not open the segments before its snapshot, so the purge removes those of the checkpoint.',
     test: logTest,
     edits: [edit('wal/segment-writer.js', '.index > neededFrom', '.index > Infinity')],
+  },
+  {
+    name: 'hard state is read as an entry',
+    why: 'One flipped bit replaces a committed entry with an empty one.',
+    test: logTest,
+    edits: [edit('wal/record-reader.js', '&& isHardState(view)', '&& false')],
   },
   {
     name: 'restored log counts as complete',

@@ -66,6 +66,16 @@ test('a log does not open if its last segment is empty', async () => {
   await assert.rejects(Wal.open(deps, options), { code: 'wal/corrupt' });
 });
 
+test('a log does not open if a flipped bit has turned a hard state into an entry', async () => {
+  const { disk, deps, options, wal } = await newLog();
+  wal.append(undefined, [entryOf(21)]);
+  const position = wal.offset;
+  wal.append({ term: 2, vote: 0n, commit: 21 }, []);
+  await wal.close();
+  disk.rot(firstPath, position + 9, 1);
+  await assert.rejects(Wal.open(deps, options), { code: 'wal/corrupt' });
+});
+
 test('a purge keeps a needed segment that is no longer open', async () => {
   const { deps, wal } = await newLog(1024);
   await wal.release(20);

@@ -197,6 +197,8 @@ export class RecordReader {
     }
     if (view.type === RecordType.state && isEntry(view))
       return this.failure('wal/corrupt', 'wal: a hard state has the content of an entry');
+    if (view.type === RecordType.entry && isHardState(view))
+      return this.failure('wal/corrupt', 'wal: an entry has the content of a hard state');
     this.crc = crc;
     return 'record';
   }
@@ -277,6 +279,17 @@ export class RecordReader {
     const position = this.base + this.next;
     return walError(code, `${message}: in file '${file}' at position: ${position}`, { data: { file, position } });
   }
+}
+
+/** A hard state of term 1 or 2 without a vote decodes as a membership change of term 0. */
+function isHardState({ bytes, start, end }: RecordView): boolean {
+  return (
+    end - start > 4 &&
+    bytes[start + 1] !== 0 &&
+    bytes[start] === 0x08 &&
+    bytes[start + 2] === 0x10 &&
+    bytes[start + 3] === 0
+  );
 }
 
 /** No checksum covers the type of a record, and one flipped bit turns an entry into a hard state that decodes. */
