@@ -36,6 +36,7 @@ export const disks = [
   {
     name: 'damaged checksum record is used',
     why: 'A damaged checksum file names wrong pages or a wrong last entry.',
+    test: 'bbolt/dist/checksums.test.js',
     edits: [
       edit('dist/checksum-records.js', 'readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)', 'false'),
       edit('dist/load-checksums.js', 'checksums.digest !== own.meta.stamp.digest', 'false'),
@@ -54,6 +55,7 @@ export const disks = [
   {
     name: 'writes have no sync marks',
     why: 'A zeroed block in the log looks like its end, and the member drops the later entries.',
+    test: filesTest,
     edits: [edit('bootstrap/open-storage.js', 'marksSyncs: true', 'marksSyncs: false')],
   },
   {
@@ -152,6 +154,7 @@ export const disks = [
   {
     name: 'uncommitted entries are replayed',
     why: 'A healing applies entries that a later leader may overwrite.',
+    test: filesTest,
     edits: [
       edit('healing/rebuild-database.js', 'Math.min(end.lastIndex, end.hardState?.commit ?? 0)', 'end.lastIndex'),
     ],

@@ -12,6 +12,7 @@ import { makeSimulationDeps } from '../node/simulation-deps.ts';
 import { defaultScenario } from '../scenario-file.ts';
 import { newestMeta, pageBytes, usedPages } from './database-hits.ts';
 import { filesOf } from './disk-faults.ts';
+import { findLogHits } from './log-hits.ts';
 import { databaseIn, type Files, filesEndingWith } from './verdict.ts';
 
 class SingleMember {
@@ -132,6 +133,23 @@ memberTest('a member with a short log does not go back to an older checkpoint', 
   await member.putBack(older, '.wal');
   member.damageRootPage();
   assert.equal(await member.start(), false);
+});
+
+memberTest('a member does not take zeros before later writes for the end of its log', [], async (member) => {
+  const older = await member.write('old', 3);
+  const [path = '', file] = [...(await member.write('new', 9))].find(([each]) => each.endsWith('.wal')) ?? [];
+  for (const suffix of ['/db', '/db.checksums']) await member.putBack(older, suffix);
+  const position = latin1FromBytes(file?.stored ?? new Uint8Array(0)).indexOf('new');
+  member.node.disk.disk.damage(path, position - 100, new Uint8Array(200));
+  assert.equal(await member.start(), false);
+});
+
+memberTest('a healing leaves the entries after the commit index to raft', [], async (member) => {
+  const { state, lastIndex } = findLogHits(filesEndingWith(await member.write('value', 3), '.wal')).written;
+  assert.ok(state !== undefined && state.commit < lastIndex);
+  member.damageRootPage();
+  assert.ok(await member.start());
+  assert.ok(member.lines.some((line) => line.includes(`"to-index":${state.commit},`)));
 });
 
 memberTest('the checksum file has a commit before the meta page has it', [], async (member) => {

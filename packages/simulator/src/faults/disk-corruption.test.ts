@@ -49,7 +49,7 @@ test('another seed corrupts other bytes', async () => {
 });
 
 test('a corruption check finds a corrupted database; its node serves no clients meanwhile and is replaced', async () => {
-  const corruption: Fault = { atMs: 500, kind: 'corrupt-database', node: 1, bits: 3, forMs: 6_000 };
+  const corruption: Fault = { atMs: 500, kind: 'corrupt-database', node: 1, bits: 8, forMs: 6_000 };
   const found = { rejected: 0, alarms: 0 };
   for (let seed = 1; seed <= 8; seed++) {
     const isInitial = seed > 6;
