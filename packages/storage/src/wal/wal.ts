@@ -217,7 +217,11 @@ export class Wal {
       const end = await collect(files, deps.clock, content);
       const tail = files.at(-1) as DiskFile;
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof') {
-        if (files[end.fileIndex] === tail && (await hasLaterWrite(tail, end.position, deps.clock)))
+        // A segment gets its name after its first records are durable.
+        if (
+          files[end.fileIndex] === tail &&
+          (end.position === 0 || (await hasLaterWrite(tail, end.position, deps.clock)))
+        )
           throw lostRecordsError(tail.path, end.position);
         options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
       }
@@ -410,11 +414,12 @@ export class Wal {
 
   /**
    * Removes the oldest released segments until `countMax` segments are left; 0 keeps all.
+   * @param neededFrom this entry and all later ones stay, also in segments before those that were opened
    * @returns the names of the removed segments.
    */
-  purge(countMax: number): Promise<string[]> {
+  purge(countMax: number, neededFrom = Number.POSITIVE_INFINITY): Promise<string[]> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
-    return countMax === 0 ? Promise.resolve([]) : this.writer.purge(countMax);
+    return countMax === 0 ? Promise.resolve([]) : this.writer.purge(countMax, neededFrom);
   }
 
   /** Writes the remaining records and closes the log. After a failure it only closes the files. */
