@@ -227,8 +227,13 @@ export class MemberRecovery {
     if (options.outputPath !== undefined && options.isDryRun !== true) {
       // No member starts on a directory that has only this name.
       const root = `${options.outputPath}/${restoreDirectoryName}`;
+      const { outputPath } = options;
+      const isNew = !(await disk.exists(outputPath));
       await disk.removeAll(root);
-      return this.held.add(layoutOf(root), () => disk.removeAll(root));
+      return this.held.add(layoutOf(root), async () => {
+        await disk.removeAll(root);
+        if (isNew && (await namesIn(disk, outputPath)).length === 0) await disk.removeAll(outputPath);
+      });
     }
     const scratch = this.mayChange && this.directory !== undefined ? undefined : await deps.makeScratch?.();
     const directory = scratch ?? layout.member;
@@ -348,12 +353,13 @@ export class MemberRecovery {
     const lacksChecksum = !(await verifySnapshotDigest(reading, path).catch((error: unknown) => {
       if (!hasCode(error, 'restore/checksum') && !hasCode(error, 'restore/truncated')) throw error;
       damage = { kind: 'unusable', place: 'database', text: messageOf(error) };
-      this.hasWrongDigest = hasCode(error, 'restore/checksum');
     }));
     const parent = parentOf(deps.disk, path);
     const ownParent = await this.ownPath(parent);
     const layout = { ...layoutOf(path), database: ownParent === parent ? path : ownParent + path.slice(parent.length) };
     const found = await readSavedSnapshot(deps, path);
+    // Damage that has a known place explains the wrong digest.
+    this.hasWrongDigest = damage !== undefined && found.damage === undefined;
     const contents = { ...found, damage: found.damage ?? damage };
     const modifiedMs = await deps.modifiedMs?.(layout);
     return { copy: { layout, state: { kind: 'complete' }, contents, modifiedMs }, lacksChecksum };

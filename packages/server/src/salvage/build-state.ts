@@ -207,10 +207,13 @@ class ReplayCheck {
 
   finish(): void {
     const { matches, mismatches } = this;
-    const isGuess = this.route.rewind !== undefined;
+    const { rewind } = this.route;
     // Without a checksum, a single record of a leaf may be the wrong one.
-    if (isGuess ? matches <= 4 * mismatches || this.doubts.hasAny : mismatches > Math.max(1, matches))
-      throw wrongRoute();
+    const isConfirmed =
+      rewind === undefined
+        ? mismatches <= Math.max(1, matches)
+        : matches + Number(rewind.isFirstWrite) > 4 * mismatches && !this.doubts.hasAny;
+    if (!isConfirmed) throw wrongRoute();
   }
 
   private compare(): void {

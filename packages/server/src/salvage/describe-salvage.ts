@@ -48,15 +48,16 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     ...facts.notes,
     endTexts[end](revision),
     lost.length > 0 &&
-      `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing.`,
-    lost.length > 0 && `The log names ${counts.missing === 0 ? 'none' : counts.missing} of the keys that may be missing. The names of any others are unknown.`,
+      `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing, even if the report does not name them.`,
+    counts.missing > 0 && `The log has puts of ${keys(counts.missing)} that may be missing.`,
     counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
     counts.unchecked > 0 &&
       `${keys(counts.unchecked)} may have a damaged value: a checksum or another copy shows damage, but not its place.`,
     skippedRequests > 0 &&
       `The salvage skips ${counted(skippedRequests, 'request')} of the log, whose effect depends on lost data.`,
     counts['lost-write'] > 0 && `${keys(counts['lost-write'])} may lack a write that the log has.`,
-    state.doubts.hasInexactKeys && 'Keys that were written from the log may have other versions and revisions than before.',
+    state.doubts.hasInexactKeys &&
+      'Keys that were written from the log may have other versions and revisions than before.',
     damagedBuckets.has(BucketId.lease) && 'Leases may be lost.',
     counts.newLeases > 0 &&
       `Keys need ${counted(counts.newLeases, 'lost lease')}. They expire unless a client keeps the lease alive within ${lostLeaseSeconds} s after the start.`,

@@ -10,6 +10,8 @@ import { EntryChain, requestOf, type SalvagedLog } from './salvaged-log.ts';
 export interface Rewind {
   readonly index: number;
   readonly revision: number;
+  /** No log has an earlier write, so the guess skips none. */
+  readonly isFirstWrite: boolean;
   /** These leases are revoked on the way, so the checkpoint may lack them. */
   readonly revokedLeases: readonly bigint[];
 }
@@ -40,12 +42,14 @@ export async function findRewind(
   }
   if (candidates.size === 0) return undefined;
   const revocations: { readonly index: number; readonly id: bigint }[] = [];
-  let lastRuleChange = 0;
+  let [lastRuleChange, firstWrite] = [0, Infinity];
   for (const log of logs) {
     await log.visitAll(deps, (entry) => {
       const [request, { index }] = [requestOf(entry), entry];
       if (request === undefined) return;
-      for (const put of writesOf(request).puts) candidates.get(fingerprintOf(put))?.indexes.add(index);
+      const { puts, deletes } = writesOf(request);
+      if (puts.length + deletes.length > 0) firstWrite = Math.min(firstWrite, index);
+      for (const put of puts) candidates.get(fingerprintOf(put))?.indexes.add(index);
       if (index > lastIndex) return;
       if (request.leaseRevoke !== undefined) revocations.push({ index, id: request.leaseRevoke.id });
       if (changesAuth(request) || request.alarm?.action) lastRuleChange = Math.max(lastRuleChange, index);
@@ -56,7 +60,8 @@ export async function findRewind(
     // The replay has the users and the alarms of the checkpoint, which decide whether a request fails.
     if (revision === 0 || indexes.size !== 1 || index < lastRuleChange) continue;
     if (new EntryChain(logs, index).lastIndex < lastIndex) continue;
-    return { index, revision, revokedLeases: revocations.filter((one) => one.index > index).map(({ id }) => id) };
+    const revokedLeases = revocations.filter((one) => one.index > index).map(({ id }) => id);
+    return { index, revision, isFirstWrite: index === firstWrite, revokedLeases };
   }
   return undefined;
 }
