@@ -53,12 +53,12 @@ function copyRows(copy: Copy, nowMs: number): Row[] {
     rows.push(['data of', `${member} of cluster ${memberIdText(ids.clusterId)}`]);
     rows.push(['history', describeInstance(instance)]);
   }
-  if (database !== undefined) rows.push(['keys', `${database.liveKeys} at revision ${Math.max(1, database.revision)}`]);
-  if (last !== undefined) {
-    const later = last.index - (database?.appliedIndex ?? 0);
-    const lacking = later > 0 ? `; the database lacks ${counted(later, 'entry', 'entries')}` : '';
-    rows.push(['log', `ends with entry ${last.index} of term ${last.term}${lacking}`]);
+  if (database !== undefined) {
+    const later = (last?.index ?? 0) - database.appliedIndex;
+    const rest = later > 0 ? `, and the writes in ${counted(later, 'later entry', 'later entries')} of the log` : '';
+    rows.push(['keys', `${database.liveKeys} at revision ${Math.max(1, database.revision)}${rest}`]);
   }
+  if (last !== undefined) rows.push(['log', `ends with entry ${last.index} of term ${last.term}`]);
   if (copy.modifiedMs !== undefined) rows.push(['written', `${ageText(nowMs - copy.modifiedMs)} ago`]);
   return rows;
 }

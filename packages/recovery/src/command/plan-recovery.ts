@@ -72,7 +72,11 @@ function planWithoutChoice(findings: Findings): Verdict {
     );
   }
   const isRemoved = owner === undefined && contents.members.length > 0;
-  if ((damageOf(own) !== undefined || isRemoved || contents.mayLackEntries) && others.length > 0) {
+  if (
+    (damageOf(own) !== undefined || isRemoved || contents.mayLackEntries) &&
+    others.length > 0 &&
+    !findings.wantsSalvage
+  ) {
     return refused(
       'This member cannot start with its files, and no cluster with a majority responds. Start or recover the other members first. ' +
         `Only if none has the data, add ${keepFlag(layout.root)} to use what is left here. ${backupText}`,

@@ -26,6 +26,7 @@ import {
 import {
   DataDirectory,
   type DataDirectoryLayout,
+  inspectDatabase,
   layoutOf,
   restoreDirectoryName,
   type SnapshotFileDeps,
@@ -263,7 +264,9 @@ export class MemberRecovery {
     for (const { path, walPath, isFile } of combined) {
       const other = isFile === true ? undefined : await findCopy(disk, this.layout, path, walPath);
       // The files of a member that runs would change during the salvage.
-      if (other !== undefined) await readContents(deps, other);
+      await inspectDatabase(deps, other?.database ?? path, undefined, 0).catch((error: unknown) => {
+        if (hasCode(error, 'bbolt/timeout')) throw error;
+      });
       inputs.push(other === undefined ? { kind: 'snapshot', path } : { kind: 'directory', layout: other });
     }
     const staged = await this.makeStaging();

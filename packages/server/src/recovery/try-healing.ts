@@ -1,4 +1,4 @@
-import { CodedError, findDamage, silentLogger } from '@quorate/base';
+import { hasCode, silentLogger } from '@quorate/base';
 import { type Contents, readContents } from '@quorate/recovery';
 import { type DataDirectoryLayout, readInstanceRecord, touchDirectory } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -45,9 +45,8 @@ export async function tryHealing(
   }
 }
 
-/** A start gives up after any failure of a healing. A full disk, however, says nothing about the files. */
+/** A start gives up after any failure of a healing. */
 function ignoreFailure(error: unknown): undefined {
-  const isOfDisk = error instanceof CodedError && ['disk/no-space', 'io/stopped'].includes(error.code);
-  if (isOfDisk && findDamage(error) === undefined) throw error;
+  if (hasCode(error, 'io/stopped')) throw error;
   return undefined;
 }
