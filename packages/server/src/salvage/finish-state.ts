@@ -15,8 +15,8 @@ import { type Backend, BucketId } from '@quorate/storage';
 import type { LogReplay } from '../healing/log-replay.ts';
 import { type BuiltState, putLease } from './build-state.ts';
 import type { Doubts, KeyDoubt } from './doubts.ts';
-import type { SourceDeps, Sources } from './read-sources.ts';
 import type { History } from './history.ts';
+import type { SourceDeps, Sources } from './read-sources.ts';
 import { fingerprintOf, lastPutsOf, writesOf } from './requests.ts';
 import { EntryChain, type Request, requestOf } from './salvaged-log.ts';
 
@@ -96,7 +96,15 @@ export async function settleKeys(
 ): Promise<KeyCounts> {
   const { backend } = store;
   await store.compact(store.currentRevision).physical;
-  const counts: KeyCounts = { live: 0, outdated: 0, unchecked: 0, 'lost-write': 0, missing: 0, newLeases: 0, lastRecord: 0 };
+  const counts: KeyCounts = {
+    live: 0,
+    outdated: 0,
+    unchecked: 0,
+    'lost-write': 0,
+    missing: 0,
+    newLeases: 0,
+    lastRecord: 0,
+  };
   const fields = new KeyValueFields();
   for (let next: readonly [number, number] | undefined = [0, 0]; next !== undefined; await nextTurn(clock)) {
     const [lines, changes]: [Uint8Array[], (() => void)[]] = [[], []];
