@@ -177,6 +177,7 @@ export const disks = [
   {
     name: 'scrubber keeps a damaged log',
     why: 'The next start needs the damaged entries.',
+    test: filesTest,
     edits: [edit('healing/scrubber.js', 'await this.untilStopped(leaveLogBehind());', '')],
   },
   {
@@ -199,11 +200,13 @@ export const disks = [
   {
     name: 'checksums do not follow the damaged database',
     why: 'After a crash between the two renames, the next healing finds no checkpoint.',
+    test: filesTest,
     edits: [edit(healing, 'if (hasChecksums)', 'if (false)')],
   },
   {
     name: 'old segments are renamed first',
     why: 'A crash in the middle of a healing leaves no log.',
+    test: filesTest,
     edits: [
       edit(
         'wal/rewrite-wal.js',
@@ -216,11 +219,13 @@ export const disks = [
   {
     name: 'new segment is not synced',
     why: 'A power loss after a healing leaves an empty log.',
+    test: filesTest,
     edits: [edit('wal/rewrite-wal.js', 'await file.sync();', '')],
   },
   {
     name: 'instance file has no spare',
     why: 'One flipped bit keeps an intact member out of its cluster.',
+    test: 'storage/dist/datadir/instance-spare.test.js',
     edits: [edit('datadir/instance-file.js', ' ?? readFile(disk, sparePath(layout))', '')],
   },
 ].map((mutation) => ({ seeds: 1000, model: 'disks', ...mutation, name: `disks: ${mutation.name}` }));

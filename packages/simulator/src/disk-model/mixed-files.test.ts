@@ -37,13 +37,17 @@ class SingleMember {
     return node.isServing;
   }
 
+  async put(value: string, count: number): Promise<void> {
+    const request = etcdserverpb.PutRequest.create({ key: latin1ToBytes('key'), value: latin1ToBytes(value) });
+    const rpc = new RpcClient('client', this.cluster.network);
+    for (let i = 0; i < count; i++) await rpc.call(this.node, services.KV.methods.Put, request, { timeoutMs: 5_000 });
+  }
+
   /** Starts the member, writes a key several times, commits the database, and kills the member. */
   async write(value: string, count: number): Promise<Files> {
     const { cluster, node } = this;
     assert.ok(await this.start());
-    const request = etcdserverpb.PutRequest.create({ key: latin1ToBytes('key'), value: latin1ToBytes(value) });
-    const rpc = new RpcClient('client', cluster.network);
-    for (let i = 0; i < count; i++) await rpc.call(node, services.KV.methods.Put, request, { timeoutMs: 5_000 });
+    await this.put(value, count);
     await node.member?.store.backend.commit();
     cluster.stopNode(node);
     node.recover('process');
@@ -150,6 +154,47 @@ memberTest('a healing leaves the entries after the commit index to raft', [], as
   member.damageRootPage();
   assert.ok(await member.start());
   assert.ok(member.lines.some((line) => line.includes(`"to-index":${state.commit},`)));
+});
+
+memberTest(
+  'a member heals its database and its log after a crash at any rename or sync of a directory',
+  snapshots,
+  async (member) => {
+    const { node, cluster } = member;
+    for (const [operation, mode] of [
+      ['rename', 'process'],
+      ['sync-directory', 'synced'],
+    ] as const) {
+      for (let skip = 0, hasCrashed = true; hasCrashed; skip++) {
+        node.wipe();
+        const [segment = ''] = [...(await member.write('value', 12)).keys()].filter((path) => path.endsWith('.wal'));
+        for (const position of [16, pageBytes + 16]) node.disk.disk.rot(databaseOf(node), position, 1);
+        node.disk.disk.rot(segment, 120, 1);
+        node.disk.plannedFaults.push({ operation, skip, fault: 'crash' });
+        hasCrashed = !(await member.start());
+        assert.equal(node.failureCode, undefined);
+        node.disk.plannedFaults.length = 0;
+        cluster.stopNode(node);
+        node.recover(mode);
+        assert.ok(await member.start(), `after a crash at ${operation} ${skip}`);
+        assert.equal(node.member?.revision(), 13);
+        cluster.stopNode(node);
+      }
+    }
+  },
+);
+
+memberTest('the scrubber saves entries that only the memory has', ['--scrub-interval=1s', '--backend-batch-interval=1h'], async (member) => {
+  const { node, cluster } = member;
+  assert.ok(await member.start());
+  await member.put('value', 3);
+  const [path = '', file] = [...filesOf(node)].find(([each]) => each.endsWith('.wal')) ?? [];
+  node.disk.disk.rot(path, latin1FromBytes(file?.stored ?? new Uint8Array(0)).indexOf('value'), 1);
+  await cluster.scheduler.delay(2_000);
+  cluster.stopNode(node);
+  node.recover('synced');
+  assert.ok(await member.start());
+  assert.equal(node.member?.revision(), 4);
 });
 
 memberTest('the checksum file has a commit before the meta page has it', [], async (member) => {
