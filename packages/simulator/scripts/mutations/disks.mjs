@@ -61,7 +61,7 @@ export const disks = [
   {
     name: 'start ignores later writes',
     why: 'The member cuts its log off at a zeroed block.',
-    test: filesTest,
+    test: 'storage/dist/wal/log-outline.test.js',
     edits: [edit('wal/wal.js', '(await hasLaterWrite(tail, end.position, deps.clock))', 'false')],
   },
   {
