@@ -175,10 +175,7 @@ async function loseMajority(site: Site, setup: Setup): Promise<void> {
   await first.put('key', 'last');
   await killAll([first, third]);
   putAway(third, '.lost');
-  assert.match(
-    await first.recover('--dry-run'),
-    /keys +(1 at revision 2|0 .* later entries).*Writes that only m2 and m3 have are lost/s,
-  );
+  assert.match(await first.recover('--dry-run'), /keys +1 at revision 3\b.*Writes that only m2 and m3 have are lost/s);
   await recoverAndStart(first);
   assert.equal(await first.get('key'), 'last');
   // The directory of m2 proves that the new cluster continues its history, and m3 has nothing to lose.

@@ -45,7 +45,7 @@ function stateText(copy: Copy): string {
 }
 
 function copyRows(copy: Copy, nowMs: number): Row[] {
-  const { ids, instance, members, database, last } = copy.contents;
+  const { ids, instance, members, database, newest, last } = copy.contents;
   const rows: Row[] = [['state', stateText(copy)]];
   if (ids !== undefined) {
     const name = members.find(({ id }) => id === ids.memberId)?.name;
@@ -53,12 +53,16 @@ function copyRows(copy: Copy, nowMs: number): Row[] {
     rows.push(['data of', `${member} of cluster ${memberIdText(ids.clusterId)}`]);
     rows.push(['history', describeInstance(instance)]);
   }
-  if (database !== undefined) {
-    const later = (last?.index ?? 0) - database.appliedIndex;
-    const rest = later > 0 ? `, and the writes in ${counted(later, 'later entry', 'later entries')} of the log` : '';
-    rows.push(['keys', `${database.liveKeys} at revision ${Math.max(1, database.revision)}${rest}`]);
+  if (database !== undefined)
+    rows.push([
+      'keys',
+      `${newest?.count ?? database.liveKeys} at revision ${Math.max(1, (newest ?? database).revision)}`,
+    ]);
+  if (last !== undefined) {
+    const later = last.index - (database?.appliedIndex ?? 0);
+    const lacking = later > 0 ? `; the database lacks ${counted(later, 'entry', 'entries')}` : '';
+    rows.push(['log', `ends with entry ${last.index} of term ${last.term}${lacking}`]);
   }
-  if (last !== undefined) rows.push(['log', `ends with entry ${last.index} of term ${last.term}`]);
   if (copy.modifiedMs !== undefined) rows.push(['written', `${ageText(nowMs - copy.modifiedMs)} ago`]);
   return rows;
 }

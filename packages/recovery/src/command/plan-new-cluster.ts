@@ -1,5 +1,6 @@
 import { listed, shellWord } from '@quorate/text-formats';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
+import { revisionOf } from '../directory/read-contents.ts';
 import {
   areMajority,
   type Copy,
@@ -75,7 +76,7 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     ...(isMoved && { peerUrls: advertisedUrls }),
   } as const;
   const files = rebuilds ? `a database that is rebuilt from the log in ${layout.wal}` : `the data in ${layout.root}`;
-  const isBehind = choice !== undefined && highestRevision(findings) > (contents.database?.revision ?? Infinity);
+  const isBehind = choice !== undefined && highestRevision(findings) > (revisionOf(contents) ?? Infinity);
   const losses = [
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
     ...(isBehind ? ['The revision goes back, so restart the clients that keep watches, such as Kubernetes.'] : []),
@@ -110,14 +111,14 @@ function findObstacle(findings: Findings, copy: Copy, related: readonly RunningM
 
 /** Logs compare as in an election. etcd tells only its revision. */
 function isNewer({ last, revision }: RunningMember, { contents }: Copy): boolean {
-  if (last === undefined || contents.last === undefined) return (revision ?? 0) > (contents.database?.revision ?? 0);
+  if (last === undefined || contents.last === undefined) return (revision ?? 0) > (revisionOf(contents) ?? 0);
   return (last.term - contents.last.term || last.index - contents.last.index) > 0;
 }
 
 const highestRevision = ({ own, compared, others, earlierRevision }: Findings): number =>
   Math.max(
     earlierRevision,
-    ...[own, ...compared].map(({ contents }) => contents.database?.revision ?? 0),
+    ...[own, ...compared].map(({ contents }) => revisionOf(contents) ?? 0),
     ...withData(others).map(({ revision }) => revision ?? 0),
   );
 

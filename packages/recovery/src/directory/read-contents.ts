@@ -24,11 +24,20 @@ import { RepairJournal } from './repair-journal.ts';
 import { namesIn } from './set-aside.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
 
+/** The keys after the entries that the database lacks. */
+export interface NewestKeys {
+  readonly count: number;
+  readonly revision: number;
+  /** The state after the entries that are known to be committed. */
+  readonly committed: Pick<DatabaseOverview, 'revision' | 'compactRevision' | 'hashOfRecords'>;
+}
+
 /** What the files of a member contain, as far as they can be read. */
 export interface Contents {
   readonly ids?: { readonly clusterId: bigint; readonly memberId: bigint } | undefined;
   readonly instance: Instance;
   readonly database?: DatabaseOverview | undefined;
+  readonly newest?: NewestKeys | undefined;
   /** The last entry of an intact log. */
   readonly last?: { readonly index: number; readonly term: number } | undefined;
   readonly committedIndex: number;
@@ -46,6 +55,9 @@ export interface Contents {
   /** No member can start with these files. */
   readonly damage?: Damage | undefined;
 }
+
+/** Returns the revision of the files, with the entries that the database lacks. */
+export const revisionOf = ({ newest, database }: Contents): number | undefined => (newest ?? database)?.revision;
 
 /**
  * Reads and checks all that a start would read. It changes nothing.

@@ -65,7 +65,7 @@ export async function askMembers(
     const hasMajority = report?.hasCaughtUp ?? (await confirm().catch(() => false));
     const hash = report === undefined ? await askHash(0) : undefined;
     const revision = report?.revision ?? hash?.revision;
-    const isBehind = hasMajority && (revision ?? Infinity) < (files.contents.database?.revision ?? 0);
+    const isBehind = hasMajority && (revision ?? Infinity) < (committedKeysOf(files)?.revision ?? 0);
     const objection =
       objectionTo(files, peer, report) ??
       (isBehind ? 'it has fewer revisions than this directory' : undefined) ??
@@ -86,6 +86,8 @@ export async function askMembers(
   };
   return Promise.all((await survey({ peerClient, client, skippedUrls: [], timeoutMs }, urls)).map(describe));
 }
+
+const committedKeysOf = ({ contents }: Copy) => contents.newest?.committed ?? contents.database;
 
 const instanceOf = ({ state, contents }: Copy): Instance =>
   state.kind === 'restored' ? { origin: 'restored', revision: contents.database?.revision ?? 1 } : contents.instance;
@@ -113,7 +115,8 @@ async function objectionToEtcd(
   current: PeerHash | undefined,
   askHash: (revision: number) => Promise<PeerHash | undefined>,
 ): Promise<string | undefined> {
-  const { ids, members, database } = files.contents;
+  const { ids, members } = files.contents;
+  const database = committedKeysOf(files);
   const isListed = peer.members.some(({ id }) => id === ids?.memberId);
   if (isListed && hasServedIn(members, files) && !hasServedIn(peer.members, files))
     return 'this member has never served in that history';

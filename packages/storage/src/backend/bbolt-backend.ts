@@ -57,6 +57,8 @@ export interface BackendOptions
    * proved readable.
    */
   readonly replacement?: string;
+  /** The backend keeps all writes in memory, and never commits them. */
+  readonly readOnly?: boolean;
   /** {@link openBackend} calls it before it changes a file. It throws to reject the database. */
   readonly checkContent?: (content: BackendView) => void;
   /**
@@ -90,9 +92,9 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
     if (options.checkContent !== undefined) readCommitted(database, options.checkContent);
     if (options.checksums === true) await readPlainBuckets(database, new Slice(deps.clock));
     if (replacement !== undefined) await replaceFile(deps.disk, replacement, path);
-    await removeCompactCopy(deps.disk, path);
     const backend = new BboltBackend(deps, path, options, database);
-    await backend.createBuckets();
+    if (options.readOnly === true) backend.holdBatch();
+    else await removeCompactCopy(deps.disk, path).then(() => backend.createBuckets());
     return backend;
   } catch (error) {
     // The first error is the cause.

@@ -52,7 +52,7 @@ export async function openDatabase(
   deps: DatabaseDeps,
   config: MemberConfig,
   path: string,
-  file: Pick<BackendOptions, 'mustExist' | 'replacement' | 'checkContent'> = {},
+  file: Pick<BackendOptions, 'mustExist' | 'replacement' | 'checkContent' | 'readOnly'> = {},
 ): Promise<Backend> {
   const sinceMs = deps.clock.nowMs();
   deps.onStartStep?.('opening the database');

@@ -1,0 +1,52 @@
+import { CleanupStack, noMetrics, silentLogger } from '@quorate/base';
+import type { Contents, NewestKeys } from '@quorate/recovery';
+import { hashKeys } from '@quorate/state-machine';
+import { type DataDirectoryLayout, type Entry, salvageEntries } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { LogReplay } from '../healing/log-replay.ts';
+import type { RebuildDeps } from '../healing/rebuild-database.ts';
+import { openDatabase } from '../membership/bootstrap/open-database.ts';
+
+/**
+ * Applies the entries after the last checkpoint in memory. After a crash, the database alone lacks the last seconds.
+ * @returns undefined if the database has all writes, or if the files are damaged
+ */
+export async function readNewestKeys(
+  deps: RebuildDeps,
+  config: MemberConfig,
+  layout: DataDirectoryLayout,
+  { database, damage, last, committedIndex }: Contents,
+): Promise<NewestKeys | undefined> {
+  if (database === undefined || damage !== undefined || (last?.index ?? 0) <= database.appliedIndex) return undefined;
+  const { disk, clock, random } = deps;
+  const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
+  const opened = new CleanupStack();
+  try {
+    const backend = opened.add(await openDatabase(quiet, config, layout.database, { readOnly: true }));
+    const replay = opened.add(await LogReplay.open(deps, config, backend), (one) => {
+      // A compaction waits for a commit, which never comes.
+      backend.abandon();
+      return one.close();
+    });
+    const { store } = replay;
+    const { entries } = await salvageEntries(quiet, layout.wal, database.appliedIndex);
+    const apply = (part: readonly Entry[]) => {
+      for (const entry of part) replay.apply(entry);
+      return store.currentRevision;
+    };
+    const committedRevision = apply(entries.filter(({ index }) => index <= committedIndex));
+    const hash = store.compactRevision > 0 ? undefined : await hashKeys(store, 0);
+    const committed = {
+      revision: committedRevision,
+      compactRevision: Math.max(0, store.compactRevision),
+      ...(typeof hash === 'object' && { hashOfRecords: hash.hash }),
+    };
+    const revision = apply(entries.filter(({ index }) => index > committedIndex));
+    return { count: store.keyCount, revision, committed };
+  } catch {
+    // A start reports an entry that cannot be applied.
+    return undefined;
+  } finally {
+    await opened.close();
+  }
+}
