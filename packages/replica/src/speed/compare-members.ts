@@ -41,6 +41,10 @@ export function speedsOf(reports: readonly SpeedReport[], voters: readonly bigin
 const isClearlySlower = (ms: number, otherMs: number, electionMs: number): boolean =>
   ms >= 2 * otherMs && ms - otherMs >= marginShare * electionMs;
 
+/** Tells whether a delay has changed by so much that it may soon matter for a comparison. */
+export const hasChanged = (ms: number, beforeMs: number, electionMs: number): boolean =>
+  Math.abs(ms - beforeMs) >= (marginShare * electionMs) / 2;
+
 const totalMs = ({ delaysMs }: MemberSpeed): number => causes.reduce((sum, cause) => sum + delaysMs[cause], 0);
 
 /** Returns the causes for which a member is clearly slower than at least half of the other members. */

@@ -10,6 +10,11 @@ export class Lasting<Key> {
     this.lastingMs = lastingElections * electionMs;
   }
 
+  /** Tells whether the last round had any finding, lasting or not. */
+  get hasFindings(): boolean {
+    return this.sinceMs.size > 0;
+  }
+
   /** Takes the findings of one round, and returns those that last. */
   update(findings: readonly Key[], nowMs: number): Key[] {
     this.sinceMs = new Map(findings.map((key) => [key, this.sinceMs.get(key) ?? nowMs]));

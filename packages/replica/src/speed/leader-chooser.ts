@@ -44,6 +44,11 @@ export class LeaderChooser {
     this.better = new Lasting(electionMs);
   }
 
+  /** Tells whether the last round has found a better leader, even if the transfer is not due yet. */
+  get hasChoice(): boolean {
+    return this.better.hasFindings;
+  }
+
   lastTransfer(nowMs: number): TransferRecord | undefined {
     return this.last && { term: this.last.term, count: this.last.count, agoMs: nowMs - this.last.atMs };
   }

@@ -1,7 +1,7 @@
-import { type Clock, type Logger, type Metrics, PeriodicTask } from '@quorate/base';
+import { type Clock, type Gauge, type Logger, type Metrics, PeriodicTask } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Replica } from '../loop/replica.ts';
-import { causes, type MemberSpeed, slowCauses, speedsOf } from './compare-members.ts';
+import { type Cause, causes, hasChanged, type MemberSpeed, slowCauses, speedsOf } from './compare-members.ts';
 import { Lasting } from './lasting.ts';
 import { LeaderChooser, type LeaderChooserDeps } from './leader-chooser.ts';
 import { decodeReport, encodeReport, type SpeedReport } from './speed-report.ts';
@@ -32,6 +32,20 @@ interface Peer {
 
 /** The shortest of this number of round trips counts, because the others may include the wait for an event loop. */
 const roundTripsMax = 4;
+/**
+ * A step takes half an election timeout. Rounds are this number of steps apart, because their requests cost an idle
+ * member much of its processor time. A member that chooses the leader runs a round in each step while figures change.
+ */
+const stepsPerRound = 4;
+/** After a finding, this number of steps have a round, because a finding can be missing in a single round. */
+const stepsAfterFinding = 6;
+
+/** The metrics of one delay of one member. */
+interface DelayGauges {
+  readonly cause: Cause;
+  readonly delay: Gauge;
+  readonly slow: Gauge;
+}
 
 /**
  * Asks the other members for their speed, and measures the round trips of these requests. The results go to metrics and
@@ -46,8 +60,11 @@ export class SpeedMonitor {
   private readonly peers = new Map<bigint, Peer>();
   /** The members whose lack of a report is logged. */
   private readonly unmeasured = new Set<bigint>();
-  private shownIds: readonly bigint[] = [];
+  private readonly gauges = new Map<bigint, readonly DelayGauges[]>();
   private shownSlow: readonly string[] = [];
+  private skippedSteps = 0;
+  /** The number of next steps that must have a round. */
+  private urgentSteps = 1;
 
   constructor(deps: SpeedMonitorDeps, options: SpeedMonitorOptions) {
     const { electionMs } = options;
@@ -55,8 +72,10 @@ export class SpeedMonitor {
     this.options = options;
     this.chooser = new LeaderChooser(deps, electionMs);
     this.slow = new Lasting(electionMs);
-    const pauseMs = deps.transfer === undefined ? 2 * electionMs : electionMs / 2;
-    this.task = new PeriodicTask(deps.clock, pauseMs, () => this.round(), 'approximate');
+    this.task =
+      deps.transfer === undefined
+        ? new PeriodicTask(deps.clock, (stepsPerRound * electionMs) / 2, () => this.round(), 'approximate')
+        : new PeriodicTask(deps.clock, electionMs / 2, () => this.step(), 'approximate');
   }
 
   start(): void {
@@ -71,6 +90,14 @@ export class SpeedMonitor {
   /** Returns the response to the request of another member. */
   describe(): string {
     return encodeReport(this.ownReport());
+  }
+
+  private step(): void {
+    if (this.urgentSteps > 0) this.urgentSteps--;
+    else if (++this.skippedSteps < stepsPerRound) return;
+    this.skippedSteps = 0;
+    this.round();
+    if (this.slow.hasFindings || this.chooser.hasChoice) this.urgentSteps = stepsAfterFinding;
   }
 
   private round(): void {
@@ -95,6 +122,7 @@ export class SpeedMonitor {
     if (peer.isAsking) return;
     peer.isAsking = true;
     const sinceMs = clock.nowMs();
+    const before = { ...peer };
     try {
       const url = urls[peer.failures % urls.length] as string;
       const text = await peerClient.speed?.(url, this.options.electionMs, this.deps.memberId);
@@ -108,6 +136,23 @@ export class SpeedMonitor {
       peer.report = undefined;
     }
     peer.isAsking = false;
+    if (!this.isSteady(peer, before)) this.urgentSteps ||= 1;
+  }
+
+  /** Tells whether the latest response of a member confirms the earlier responses. */
+  private isSteady({ roundTripsMs, report }: Peer, before: Peer): boolean {
+    const isSame = (ms: number | undefined, beforeMs: number | undefined) =>
+      ms !== undefined && beforeMs !== undefined && !hasChanged(ms, beforeMs, this.options.electionMs);
+    if (roundTripsMs.length < roundTripsMax || !isSame(roundTripsMs.at(-1), Math.min(...before.roundTripsMs)))
+      return false;
+    const previous = before.report;
+    if (report === undefined || previous === undefined) return report === previous;
+    return (
+      isSame(report.diskMs, previous.diskMs) &&
+      isSame(report.loopMs, previous.loopMs) &&
+      report.roundTripsMs.size === previous.roundTripsMs.size &&
+      [...report.roundTripsMs].every(([id, ms]) => isSame(ms, previous.roundTripsMs.get(id)))
+    );
   }
 
   private logUnmeasured(id: bigint): void {
@@ -138,24 +183,38 @@ export class SpeedMonitor {
   }
 
   private show(speeds: readonly MemberSpeed[]): void {
-    const { clock, logger, metrics, nameOf } = this.deps;
+    const { clock, logger, nameOf } = this.deps;
     const { electionMs } = this.options;
     const findings = speeds.flatMap((one) => slowCauses(one, speeds, electionMs).map((cause) => `${one.id} ${cause}`));
     const slow = this.slow.update(findings, clock.nowMs());
-    const ids = speeds.map(({ id }) => id);
-    for (const id of new Set([...this.shownIds, ...ids])) {
-      for (const cause of causes) {
-        const labels = { member: nameOf(id), cause };
-        const ms = speeds.find((speed) => speed.id === id)?.delaysMs[cause] ?? 0;
-        const key = `${id} ${cause}`;
-        metrics.gauge('quorate_member_delay_seconds', delayHelp, labels).set(Number.isFinite(ms) ? ms / 1000 : 0);
-        metrics.gauge('quorate_member_slow', slowHelp, labels).set(Number(slow.includes(key)));
-        if (slow.includes(key) && !this.shownSlow.includes(key))
-          logger.warn('a member is much slower than the others', { ...labels, delay: `${ms.toFixed(1)}ms` });
+    for (const { id } of speeds) if (!this.gauges.has(id)) this.gauges.set(id, this.makeGauges(id));
+    for (const [id, gauges] of this.gauges) {
+      const speed = speeds.find((one) => one.id === id);
+      if (speed === undefined) this.gauges.delete(id);
+      for (const gauge of gauges) {
+        const { cause } = gauge;
+        const ms = speed?.delaysMs[cause] ?? 0;
+        const isSlow = slow.length > 0 && slow.includes(`${id} ${cause}`);
+        gauge.delay.set(Number.isFinite(ms) ? ms / 1000 : 0);
+        gauge.slow.set(Number(isSlow));
+        if (isSlow && !this.shownSlow.includes(`${id} ${cause}`))
+          logger.warn('a member is much slower than the others', {
+            member: nameOf(id),
+            cause,
+            delay: `${ms.toFixed(1)}ms`,
+          });
       }
     }
-    this.shownIds = ids;
     this.shownSlow = slow;
+  }
+
+  private makeGauges(id: bigint): DelayGauges[] {
+    const { metrics, nameOf } = this.deps;
+    return causes.map((cause) => {
+      const labels = { member: nameOf(id), cause };
+      const delay = metrics.gauge('quorate_member_delay_seconds', delayHelp, labels);
+      return { cause, delay, slow: metrics.gauge('quorate_member_slow', slowHelp, labels) };
+    });
   }
 }
 
