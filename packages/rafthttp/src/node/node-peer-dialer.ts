@@ -21,7 +21,7 @@ export type NodePeerDialerOptions = PeerConnectOptions;
 export class NodePeerDialer implements PeerDialer {
   private readonly options: NodePeerDialerOptions;
   private readonly pool: RequestPool;
-  /** Open a new connection for each request. */
+  /** Open a new connection for each upload. */
   private readonly agents: { readonly http: Agent; readonly https: SecureAgent };
 
   constructor(options: NodePeerDialerOptions) {
@@ -41,15 +41,7 @@ export class NodePeerDialer implements PeerDialer {
   }
 
   request(request: PeerRequest, fresh = false): PeerExchange {
-    if (!fresh) return this.pool.request(request);
-    let sent: ClientRequest | undefined;
-    const reply = new Promise<PeerResponse>((resolve, reject) => {
-      sent = this.open(request);
-      sent.on('response', (response) => readResponse(response).then(resolve, reject));
-      sent.on('error', (error) => reject(unreachable(error)));
-      sent.end(request.body);
-    });
-    return { reply, cancel: () => sent?.destroy(cancelled()) };
+    return this.pool.request(request, fresh);
   }
 
   openStream(request: PeerRequest, events: PeerStreamEvents): { cancel(): void } {

@@ -26,7 +26,10 @@ async function startServer(respond: (socket: Socket, path: string) => void) {
     () => void server.close(),
   );
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { sockets, get: (path: string) => pool.request({ method: 'GET', url, path, headers: {} }) };
+  return {
+    sockets,
+    get: (path: string, fresh = false) => pool.request({ method: 'GET', url, path, headers: {} }, fresh),
+  };
 }
 
 const responseTo = (path: string, headers = '') =>
@@ -42,6 +45,16 @@ test('a connection is used again, but not by two requests at the same time', asy
   assert.equal(sockets.length, 1);
   assert.deepEqual(await Promise.all([get('/a'), get('/b'), get('/c')].map(bodyOf)), ['/a', '/b', '/c']);
   assert.equal(sockets.length, 3);
+});
+
+test('a fresh request opens its own connection, and closes it after the response', async () => {
+  const { sockets, get } = await startServer((socket, path) => socket.write(responseTo(path)));
+  await get('/a').reply;
+  assert.equal(await bodyOf(get('/b', true)), '/b');
+  const fresh = sockets[1] as Socket;
+  if (!fresh.closed) await once(fresh, 'close');
+  assert.equal(await bodyOf(get('/c')), '/c');
+  assert.equal(sockets.length, 2);
 });
 
 test('a connection that the server wants to close is not used again', async () => {

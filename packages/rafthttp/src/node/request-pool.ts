@@ -33,12 +33,13 @@ export class RequestPool {
     for (const connection of this.connections) connection.fail(cancelled());
   }
 
-  request(request: PeerRequest): PeerExchange {
+  /** @param fresh sends the request on a new connection, which is closed after the response */
+  request(request: PeerRequest, fresh = false): PeerExchange {
     let cancel = (): void => {};
     const reply = new Promise<PeerResponse>((resolve, reject) => {
       const target = peerTarget(request.url);
       const send = (idle: PooledConnection | undefined): void => {
-        const connection = idle ?? this.open(request.url, target);
+        const connection = idle ?? this.open(request.url, target, fresh);
         const exchange: Exchange = {
           resolve,
           reject: (error, isStale) => {
@@ -51,16 +52,17 @@ export class RequestPool {
         cancel = () => connection.cancel(exchange);
         connection.send(requestHead(target, request), request.body, exchange);
       };
-      send(this.idle.get(request.url)?.pop());
+      send(fresh ? undefined : this.idle.get(request.url)?.pop());
     });
     return { reply, cancel: () => cancel() };
   }
 
-  private open(url: string, target: PeerTarget): PooledConnection {
-    const connection = new PooledConnection(target, this.options, {
+  private open(url: string, target: PeerTarget, fresh: boolean): PooledConnection {
+    const connection: PooledConnection = new PooledConnection(target, this.options, {
       idle: () => {
         const idle = this.idle.get(url);
-        if (idle === undefined) this.idle.set(url, [connection]);
+        if (fresh) connection.fail(cancelled());
+        else if (idle === undefined) this.idle.set(url, [connection]);
         else idle.push(connection);
       },
       closed: () => {
