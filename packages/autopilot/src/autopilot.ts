@@ -61,8 +61,8 @@ export class Autopilot {
     const space = new SpaceKeeper(this.deps, this.options);
     if (history !== undefined) {
       history.sample();
-      this.every(electionMs / 4, () => history.sample());
-      this.every(electionMs / 10, () => space.compact(history));
+      this.every(electionMs, () => history.sample());
+      this.every(electionMs / 10, () => (space.mayCompact(history) ? space.compact(history) : undefined));
     }
     this.every(5 * electionMs, () => this.warnWithoutLeader());
     this.every(5 * electionMs, () => this.compareIfStuck());
@@ -86,7 +86,7 @@ export class Autopilot {
     const { comparison } = this;
     this.comparesRegularly = true;
     const compare = () => comparison.runIfDue();
-    void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
+    void Promise.resolve(this.guarded(compare)).then(() => this.every(this.options.electionMs, compare));
     const promotion = new Promise<void>((resolve) => {
       const onRefused = () => {
         this.staysLearner = true;
@@ -182,14 +182,19 @@ export class Autopilot {
     task.start();
   }
 
-  /** A step also fails when the member stops, or when a snapshot replaces the database that it uses. */
-  private async guarded(step: () => Promise<void> | void): Promise<void> {
+  /** Runs a step and handles its failure. A synchronous step costs no promise. */
+  private guarded(step: () => Promise<void> | void): Promise<void> | void {
     const { member, onFatal } = this.deps;
     const store = member.store();
-    try {
-      await step();
-    } catch (error) {
+    // A step also fails when the member stops, or when a snapshot replaces the database that it uses.
+    const fail = (error: unknown): void => {
       if (!this.isStopped && store === member.store()) onFatal(error);
+    };
+    try {
+      const running = step();
+      if (running instanceof Promise) return running.catch(fail);
+    } catch (error) {
+      fail(error);
     }
   }
 }

@@ -25,7 +25,7 @@ export interface Compaction {
 
 export const retentionMs = 3_600_000;
 /** Below this share of the quota all history stays for the retention. */
-const calmShare = 0.7;
+export const calmShare = 0.7;
 /** A database needs this share of the quota for the next writes. */
 export const freeShare = 0.02;
 

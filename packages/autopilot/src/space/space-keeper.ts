@@ -4,7 +4,7 @@ import type { MvccStore, Quota } from '@quorate/state-machine';
 import { isWorthShrinking } from '@quorate/storage';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract.ts';
-import { type Compaction, decideCompaction, freeShare, isFull } from './decide-compaction.ts';
+import { type Compaction, calmShare, decideCompaction, freeShare, isFull } from './decide-compaction.ts';
 import type { HistorySize } from './history-size.ts';
 
 export interface SpaceKeeperDeps extends AutopilotDeps {
@@ -25,6 +25,7 @@ export class SpaceKeeper {
   private readonly deps: SpaceKeeperDeps;
   private readonly options: AutopilotOptions;
   private compactedMs = Number.NEGATIVE_INFINITY;
+  private decidedMs = Number.NEGATIVE_INFINITY;
   /** The time since which an early compaction is due. */
   private dueSinceMs: number | undefined;
   /** The compacted revision and the time of the last attempt to shrink the file. */
@@ -37,11 +38,27 @@ export class SpaceKeeper {
     this.options = options;
   }
 
+  /**
+   * Tells whether {@link compact} may have work. Far below the quota, only the age of the history counts, and a
+   * decision in each election timeout is enough.
+   */
+  mayCompact(history: HistorySize): boolean {
+    const { clock, member, quota } = this.deps;
+    const { compactRevision, backend } = member.store();
+    return (
+      compactRevision !== history.settledRevision ||
+      backend.sizeInUse() >= calmShare * quota.bytes ||
+      this.dueSinceMs !== undefined ||
+      clock.nowMs() - this.decidedMs >= this.options.electionMs
+    );
+  }
+
   async compact(history: HistorySize): Promise<void> {
     const { clock, member, quota, log, isStopped } = this.deps;
     if (member.store().compactRevision !== history.settledRevision) return this.settle(history);
     let compaction = this.decide(history);
     const nowMs = clock.nowMs();
+    this.decidedMs = nowMs;
     this.dueSinceMs = compaction?.isEarly === true ? (this.dueSinceMs ?? nowMs) : undefined;
     if (this.dueSinceMs !== undefined && !member.raft.isLeader) {
       // A follower steps in only if the leader does not: that has another size, another quota or no autopilot.

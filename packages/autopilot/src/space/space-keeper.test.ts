@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '@quorate/base/testing';
+import type { MvccStore } from '@quorate/state-machine';
+import type { AutopilotOptions } from '../contract.ts';
+import { HistorySize } from './history-size.ts';
+import { SpaceKeeper, type SpaceKeeperDeps } from './space-keeper.ts';
+
+test('the keeper decides once in an election timeout, but in each step near the quota and after a compaction', async () => {
+  const clock = new ManualClock();
+  let inUseBytes = 699;
+  const store = {
+    currentRevision: 5,
+    compactRevision: 0,
+    clientCompactions: 0,
+    liveId: () => 0,
+    superseded: { bytes: 0 },
+    backend: { sizeInUse: () => inUseBytes },
+  };
+  const history = new HistorySize(clock, () => store as unknown as MvccStore);
+  history.settle(0, 0);
+  const deps = { clock, member: { store: () => store, alarmedIds: () => [] }, quota: { bytes: 1_000 } };
+  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
+  await keeper.compact(history);
+  clock.advance(999);
+  assert.equal(keeper.mayCompact(history), false);
+  clock.advance(1);
+  assert.equal(keeper.mayCompact(history), true);
+
+  await keeper.compact(history);
+  inUseBytes = 700;
+  assert.equal(keeper.mayCompact(history), true);
+  inUseBytes = 699;
+  assert.equal(keeper.mayCompact(history), false);
+  store.compactRevision = 3;
+  assert.equal(keeper.mayCompact(history), true);
+});
