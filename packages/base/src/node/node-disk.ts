@@ -157,6 +157,8 @@ class NodeFile implements DiskFile {
   private readonly base: string;
   private lock: NodeLock | undefined;
   private direct: Promise<DirectReader | undefined> | undefined;
+  /** The device and the inode of an open file never change, so they are read only once. */
+  private identity: fs.BigIntStats | undefined;
   private closed = false;
 
   constructor(name: string, fd: number, locks: Locks, options: FileOptions) {
@@ -290,7 +292,8 @@ class NodeFile implements DiskFile {
 
   async isAt(name: string): Promise<boolean> {
     confirmLock(this.lock);
-    const own = fs.fstatSync(this.fd, { bigint: true });
+    this.identity ??= fs.fstatSync(this.fd, { bigint: true });
+    const own = this.identity;
     // path.resolve() would cancel a symbolic link against a following `..`.
     const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);
     // On Windows the two calls do not always report the same device.

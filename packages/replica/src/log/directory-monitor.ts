@@ -68,8 +68,13 @@ export class DirectoryMonitor {
 
   private async findLostFile(): Promise<string | undefined> {
     const { directory, wal, isDatabaseLost } = this.deps;
-    if (await isDatabaseLost?.()) return directory.layout.database;
-    if (await directory.isLockLost()) return directory.layout.lock;
-    return wal.findLostSegment();
+    // Checks that run together wake an idle member less often.
+    const [lacksDatabase, lacksLock, segment] = await Promise.all([
+      isDatabaseLost?.(),
+      directory.isLockLost(),
+      wal.findLostSegment(),
+    ]);
+    if (lacksDatabase) return directory.layout.database;
+    return lacksLock ? directory.layout.lock : segment;
   }
 }

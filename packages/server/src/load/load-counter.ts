@@ -191,6 +191,7 @@ function latencyOf(counts: Float64Array): Latency | undefined {
 }
 
 function quantileOf(bounds: readonly number[], counts: Float64Array, quantile: number): number | undefined {
+  if (!counts.some((count) => count > 0)) return undefined;
   const buckets = new Map<number, number>();
   let sum = 0;
   for (const [bucket, count] of counts.entries()) {
