@@ -26,6 +26,7 @@ import {
 import {
   DataDirectory,
   type DataDirectoryLayout,
+  inspectDatabase,
   layoutOf,
   restoreDirectoryName,
   type SnapshotFileDeps,
@@ -42,6 +43,7 @@ import type { SalvageInput } from '../salvage/read-sources.ts';
 import { salvage } from '../salvage/salvage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
 import { beginCluster } from './begin-cluster.ts';
+import { readNewestKeys } from './read-newest-keys.ts';
 import { tryHealing } from './try-healing.ts';
 
 /** The dependencies of a `MemberRecovery`. */
@@ -227,8 +229,13 @@ export class MemberRecovery {
     if (options.outputPath !== undefined && options.isDryRun !== true) {
       // No member starts on a directory that has only this name.
       const root = `${options.outputPath}/${restoreDirectoryName}`;
+      const { outputPath } = options;
+      const isNew = !(await disk.exists(outputPath));
       await disk.removeAll(root);
-      return this.held.add(layoutOf(root), () => disk.removeAll(root));
+      return this.held.add(layoutOf(root), async () => {
+        await disk.removeAll(root);
+        if (isNew && (await namesIn(disk, outputPath)).length === 0) await disk.removeAll(outputPath);
+      });
     }
     const scratch = this.mayChange && this.directory !== undefined ? undefined : await deps.makeScratch?.();
     const directory = scratch ?? layout.member;
@@ -258,7 +265,9 @@ export class MemberRecovery {
     for (const { path, walPath, isFile } of combined) {
       const other = isFile === true ? undefined : await findCopy(disk, this.layout, path, walPath);
       // The files of a member that runs would change during the salvage.
-      if (other !== undefined) await readContents(deps, other);
+      await inspectDatabase(deps, other?.database ?? path, undefined, 0).catch((error: unknown) => {
+        if (hasCode(error, 'bbolt/timeout')) throw error;
+      });
       inputs.push(other === undefined ? { kind: 'snapshot', path } : { kind: 'directory', layout: other });
     }
     const staged = await this.makeStaging();
@@ -338,7 +347,8 @@ export class MemberRecovery {
   private async read(layout: DataDirectoryLayout): Promise<Copy> {
     const { deps } = this;
     const [state, contents] = [await this.inspect(layout), await readContents(deps, layout)];
-    return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
+    const newest = await readNewestKeys(deps, this.config, layout, contents);
+    return { layout, state, contents: { ...contents, newest }, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 
   private async readSnapshot(path: string): Promise<{ copy: Copy; lacksChecksum: boolean }> {
@@ -348,12 +358,13 @@ export class MemberRecovery {
     const lacksChecksum = !(await verifySnapshotDigest(reading, path).catch((error: unknown) => {
       if (!hasCode(error, 'restore/checksum') && !hasCode(error, 'restore/truncated')) throw error;
       damage = { kind: 'unusable', place: 'database', text: messageOf(error) };
-      this.hasWrongDigest = hasCode(error, 'restore/checksum');
     }));
     const parent = parentOf(deps.disk, path);
     const ownParent = await this.ownPath(parent);
     const layout = { ...layoutOf(path), database: ownParent === parent ? path : ownParent + path.slice(parent.length) };
     const found = await readSavedSnapshot(deps, path);
+    // Damage that has a known place explains the wrong digest.
+    this.hasWrongDigest = damage !== undefined && found.damage === undefined;
     const contents = { ...found, damage: found.damage ?? damage };
     const modifiedMs = await deps.modifiedMs?.(layout);
     return { copy: { layout, state: { kind: 'complete' }, contents, modifiedMs }, lacksChecksum };
