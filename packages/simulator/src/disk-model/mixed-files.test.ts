@@ -184,18 +184,22 @@ memberTest(
   },
 );
 
-memberTest('the scrubber saves entries that only the memory has', ['--scrub-interval=1s', '--backend-batch-interval=1h'], async (member) => {
-  const { node, cluster } = member;
-  assert.ok(await member.start());
-  await member.put('value', 3);
-  const [path = '', file] = [...filesOf(node)].find(([each]) => each.endsWith('.wal')) ?? [];
-  node.disk.disk.rot(path, latin1FromBytes(file?.stored ?? new Uint8Array(0)).indexOf('value'), 1);
-  await cluster.scheduler.delay(2_000);
-  cluster.stopNode(node);
-  node.recover('synced');
-  assert.ok(await member.start());
-  assert.equal(node.member?.revision(), 4);
-});
+memberTest(
+  'the scrubber saves entries that only the memory has',
+  ['--scrub-interval=1s', '--backend-batch-interval=1h'],
+  async (member) => {
+    const { node, cluster } = member;
+    assert.ok(await member.start());
+    await member.put('value', 3);
+    const [path = '', file] = [...filesOf(node)].find(([each]) => each.endsWith('.wal')) ?? [];
+    node.disk.disk.rot(path, latin1FromBytes(file?.stored ?? new Uint8Array(0)).indexOf('value'), 1);
+    await cluster.scheduler.delay(2_000);
+    cluster.stopNode(node);
+    node.recover('synced');
+    assert.ok(await member.start());
+    assert.equal(node.member?.revision(), 4);
+  },
+);
 
 memberTest('the checksum file has a commit before the meta page has it', [], async (member) => {
   Object.assign(member.node.disk, { slowPathSuffix: '.checksums', slowdown: 1_000 });
