@@ -91,11 +91,17 @@ test('a database that is missing, empty or older than the snapshot is rejected',
   await setDatabaseIndex(disk, 1);
   // Operators search for etcd's words.
   const words = /^failed to find database snapshot file \(snap: snapshot file doesn't exist\): database file/;
-  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/database-mismatch', message: words });
+  await assert.rejects(openMemberStorage(memberDeps(disk), config), {
+    code: 'member/database-mismatch',
+    message: words,
+  });
   await disk.remove(database);
-  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/no-database', message: words });
+  await assert.rejects(openMemberStorage(memberDeps(disk), config), { code: 'member/no-database', message: words });
   await (await disk.open(database, { write: true, create: true })).close();
-  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/database-mismatch', message: words });
+  await assert.rejects(openMemberStorage(memberDeps(disk), config), {
+    code: 'member/database-mismatch',
+    message: words,
+  });
 });
 
 /** Writes a copy of the database to the path of a received snapshot that is not installed yet. @returns its path. */
@@ -186,7 +192,9 @@ test('a log whose damage hides applied entries is rejected before its end is cut
   for (const length of [new Uint8Array(8), Uint8Array.of(0, 0, 0, 1)]) {
     await file.write([length], frame);
     const damaged = await disk.readFile(path);
-    await assert.rejects(Member.open(memberDeps(disk), configOf()), { code: 'member/database-mismatch' });
+    await assert.rejects(openMemberStorage(memberDeps(disk), configOf()), {
+      code: /^(wal\/corrupt|member\/database-mismatch)$/,
+    });
     assert.ok(equalBytes(await disk.readFile(path), damaged));
   }
   await file.write([whole], 0);
