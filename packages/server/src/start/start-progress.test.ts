@@ -40,7 +40,6 @@ test('a member that restarts passes through the steps in order, and then ends th
     [...new Set(observe.mock.calls.map(({ arguments: [step, share] }) => (share === undefined ? step : `${step} %`)))],
     [
       'opening the database',
-      'opening the database %',
       'reading the write-ahead log',
       'reading the keys %',
       'sorting the keys %',

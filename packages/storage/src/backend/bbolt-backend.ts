@@ -93,8 +93,12 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
     if (options.checksums === true) await readPlainBuckets(database, new Slice(deps.clock));
     if (replacement !== undefined) await replaceFile(deps.disk, replacement, path);
     const backend = new BboltBackend(deps, path, options, database);
-    if (options.readOnly === true) backend.holdBatch();
-    else await removeCompactCopy(deps.disk, path).then(() => backend.createBuckets());
+    if (options.readOnly === true) {
+      backend.holdBatch();
+      return backend;
+    }
+    await removeCompactCopy(deps.disk, path);
+    await backend.createBuckets();
     return backend;
   } catch (error) {
     // The first error is the cause.
