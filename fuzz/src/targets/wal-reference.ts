@@ -133,6 +133,27 @@ function hasGoodCrc(bytes: Uint8Array, frame: Frame, before: number): boolean {
   }
 }
 
+/**
+ * No checksum covers the type. An entry begins with its type of 0 to 2 and its term, and a hard state with its term.
+ */
+function hasWrongType({ type, data }: walpb.Record): boolean {
+  const first = data[0] === 0x08 ? (data[1] ?? 0) : 0;
+  if (type === 2) return data.length > 4 && first !== 0 && data[2] === 0x10 && data[3] === 0;
+  if (type !== 3 || first > 2) return false;
+  if (data.length > 22) return true;
+  rejectUnusualFields(data, 0);
+  const { term, vote } = raftpb.HardState.decode(data);
+  return term === 0 && vote !== 0n;
+}
+
+/** Tells whether the last segment is empty, or has more than zeros after its frames. An opening may refuse that. */
+export function mayHideRecords(files: readonly LogFile[]): boolean {
+  const { bytes } = segmentsOf(files).at(-1) as LogFile;
+  let end = 0;
+  for (let frame = frameAt(bytes, 0); frame !== undefined; frame = frameAt(bytes, end)) end = frame.next;
+  return end === 0 || bytes.subarray(end).some((byte) => byte !== 0);
+}
+
 /** @returns the running checksum after the record */
 function applyRecord(record: walpb.Record, before: number, content: ReferenceContent): number {
   if (record.type === 4) {
@@ -140,6 +161,7 @@ function applyRecord(record: walpb.Record, before: number, content: ReferenceCon
     return record.crc;
   }
   if (simpleCrc32c(before, record.data) !== record.crc) throw new ReadError('wal/crc-mismatch');
+  if (hasWrongType(record)) throw new ReadError('wal/corrupt');
   if (record.type !== 1) rejectUnusualFields(record.data, record.type === 5 ? 3 : 0);
   switch (record.type) {
     case 1:

@@ -28,7 +28,14 @@ import { joinParts, splitParts } from '../engine/parts.ts';
 import { etcdFiles } from '../engine/regressions.ts';
 import { codeOf, type Target, verify } from '../engine/target.ts';
 import { simpleCrc32c } from './simple-crc32c.ts';
-import { frameAt, type LogFile, type ReferenceContent, readReference, segmentPattern } from './wal-reference.ts';
+import {
+  frameAt,
+  type LogFile,
+  mayHideRecords,
+  type ReferenceContent,
+  readReference,
+  segmentPattern,
+} from './wal-reference.ts';
 
 const directory = '/wal';
 const segmentBytes = 2048;
@@ -227,7 +234,7 @@ export const walTarget: Target = {
       const isSame = outcome === expected.error || (outcome === 'wal/snapshot-not-found' && !expected.hasSnapshot);
       verify(isSame, `rejected as ${outcome}, the reference: ${expected.error}`);
     }
-    await checkOpening(deps, expected);
+    await checkOpening(deps, files, expected);
     return outcome;
   },
 };
@@ -247,13 +254,16 @@ function compareContent(found: WalContent, expected: ReferenceContent): void {
 }
 
 /** Opens the log for writing, which repairs a torn write. It must have the same content and accept another entry. */
-async function checkOpening(deps: WalDeps, expected: ReferenceContent): Promise<void> {
+async function checkOpening(deps: WalDeps, files: readonly LogFile[], expected: ReferenceContent): Promise<void> {
   let opened: Awaited<ReturnType<typeof Wal.open>>;
   try {
     opened = await Wal.open(deps, { directory, segmentBytes, preallocation: 'sparse' });
   } catch (error) {
     const code = codeOf(error, isWalError);
-    verify(expected.error !== undefined, `cannot be opened: ${code}`);
+    verify(
+      expected.error !== undefined || (code === 'wal/corrupt' && mayHideRecords(files)),
+      `cannot be opened: ${code}`,
+    );
     return;
   }
   const { wal, content } = opened;

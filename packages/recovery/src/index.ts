@@ -12,7 +12,7 @@ export { planRecovery } from './command/plan-recovery.ts';
 export { noChecksumsText, salvageWork } from './command/plan-salvage.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
-export { checkDatabase, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
+export { checkDatabase, checkMark, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
 export {
   type DatabaseOverview,
   describeDatabase,

@@ -1,4 +1,5 @@
 import { CodedError } from '@quorate/base';
+import type { CommitMark } from '@quorate/bbolt';
 
 /** etcd's message when no database matches the log. Operators search for it. */
 const noSnapshotDatabase = "failed to find database snapshot file (snap: snapshot file doesn't exist)";
@@ -38,3 +39,17 @@ export const staleLogError = (finding: string): CodedError =>
     `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image.`,
     { damage: { kind: 'different' } },
   );
+
+/**
+ * Checks that the log has the last request of the database. Clusters with the same flags have the same ids and indexes.
+ * @param checksum that of the log's entry at the index of the mark, if the log still has this entry
+ * @throws CodedError member/database-mismatch
+ */
+export function checkMark(path: string, mark: CommitMark, checksum: number | undefined): void {
+  if (checksum === undefined || checksum === mark.checksum) return;
+  throw new CodedError(
+    'member/database-mismatch',
+    `database file (${path} index ${mark.index}) was not written from this write-ahead log: is it that of another cluster?`,
+    { damage: inDatabase },
+  );
+}

@@ -1,6 +1,6 @@
 import { DecodeError, type MemberInfo } from '@quorate/api';
 import { CodedError, type Damage, findDamage, hasCode, messageOf } from '@quorate/base';
-import { Database } from '@quorate/bbolt';
+import { type CommitMark, Database } from '@quorate/bbolt';
 import { ConfChangeType, decodeConfChange, type Entry } from '@quorate/raft';
 import { LogStatusFile } from '@quorate/replica/core';
 import { decodeMember } from '@quorate/state-machine';
@@ -10,13 +10,14 @@ import {
   databaseName,
   hasMemberData,
   type Instance,
+  type LogOutline,
   type OutlineOptions,
   outlineLog,
   readCommitted,
   readInstanceRecord,
   unknownInstance,
 } from '@quorate/storage';
-import { checkDatabase, noDatabaseError } from './damage-errors.ts';
+import { checkDatabase, checkMark, noDatabaseError } from './damage-errors.ts';
 import { type DatabaseOverview, describeDatabase } from './database-overview.ts';
 import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
@@ -82,7 +83,8 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const fromIndex = await newestSnapshotIndex(deps, layout);
   const log = hasLog ? await describeLog(deps, layout.wal, fromIndex) : undefined;
   const durableIndex = Math.max(appliedIndex, database?.durableIndex ?? 0);
-  const intactLog = log && (await attempt(() => checkLog(deps, layout, log, { fromIndex, durableIndex })));
+  const sampled = new Set(database && [database.mark.index]);
+  const intactLog = log && (await attempt(() => checkLog(deps, layout, log, { fromIndex, durableIndex, sampled })));
   const [unreadable] = disk.failures.keys();
   if (unreadable !== undefined) damages.unshift(unreadableDamage(unreadable, layout.database));
   const snapshotIndex = Math.max(0, ...(log?.snapshots ?? []).map(({ index }) => index));
@@ -94,6 +96,8 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
       if (!hasDatabase && (snapshotIndex > 0 || (log?.entries?.first ?? 1) > 1)) throw noDatabaseError(layout.database);
       checkDatabase(layout.database, appliedIndex, snapshotIndex, log?.last.index ?? 0);
       checkDatabase(layout.database, durableIndex, 0, log?.last.index ?? 0);
+      if (database !== undefined && database.mark.index > snapshotIndex)
+        checkMark(layout.database, database.mark, intactLog?.samples.get(database.mark.index));
     });
   }
   const record = await readInstanceRecord(disk, layout);
@@ -177,7 +181,7 @@ function damageIn(error: unknown): Damage {
 async function readDatabase(
   deps: InspectionDeps,
   path: string,
-): Promise<(DatabaseOverview & { readonly durableIndex: number }) | undefined> {
+): Promise<(DatabaseOverview & { readonly durableIndex: number; readonly mark: CommitMark }) | undefined> {
   const file = await deps.disk.open(path);
   const isEmpty = file.size() === 0;
   await file.close();
@@ -189,7 +193,7 @@ async function readDatabase(
     if (problem !== undefined)
       throw new CodedError('bbolt/corrupt', problem, { damage: { kind: 'unusable', place: 'database' } });
     const overview = await describeDatabase(database, deps.clock, { countsLiveKeys: true });
-    return { ...overview, durableIndex: database.marks.newestSaved.index };
+    return { ...overview, durableIndex: database.marks.newestSaved.index, mark: database.marks.last };
   } finally {
     await database.close();
   }
@@ -201,12 +205,13 @@ async function checkLog(
   { wal }: DataDirectoryLayout,
   log: LogOverview,
   options: OutlineOptions,
-): Promise<LogOverview> {
+): Promise<LogOverview & Pick<LogOutline, 'samples'>> {
   if (log.error !== undefined && !hasCode(log.error, 'wal/unexpected-eof')) throw log.error;
-  const [hole] = (await outlineLog(deps, wal, options)).end.errors;
+  const { end, samples } = await outlineLog(deps, wal, options);
+  const [hole] = end.errors;
   if (hole !== undefined)
     throw new CodedError('wal/corrupt', hole.message, { damage: { kind: 'unusable', place: 'log' } });
-  if (log.metadata !== undefined) return log;
+  if (log.metadata !== undefined) return { ...log, samples };
   throw new CodedError('wal/corrupt', 'the log names no member', { damage: { kind: 'unusable', place: 'log' } });
 }
 

@@ -17,6 +17,8 @@ import { parseWriteLimits, type WriteLimitConfig } from './write-limits-config.t
 
 /** @internal */
 export const snapshotCountDefault = 10_000;
+/** @internal */
+export const batchIntervalMsDefault = 15_000;
 
 /** Configures the HTTP services, and who may use them. */
 export interface HttpSettings {
@@ -337,7 +339,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     quotaBytes: read.number('quota-backend-bytes'),
     writeLimits: readWriteLimits(read),
     memoryLimitBytes: readMemoryLimit(read),
-    backendBatchIntervalMs: read.durationMs('backend-batch-interval', 15_000),
+    backendBatchIntervalMs: read.durationMs('backend-batch-interval', batchIntervalMsDefault),
     backendBatchLimit: read.number('backend-batch-limit', 100_000),
     scrubIntervalMs: read.durationMs('scrub-interval'),
     continuesAfterDamage: read.bool('continue-after-damage'),

@@ -47,9 +47,9 @@ export async function examineFiles(deps: InspectionDeps, layout: DataDirectoryLa
     : brokenPathOf(layout.database, (await listHealings(disk, layout)).at(-1) ?? 0);
   const found = (await disk.exists(databasePath)) ? await findCommits(deps, databasePath) : [];
   const commits = hasDatabase ? found : found.map((commit) => ({ ...commit, isCurrent: false }));
-  const database = hasDatabase ? await readState(deps, databasePath).catch(ignoreDamage) : undefined;
   const sampled = new Set(commits.map(({ meta }) => meta.stamp?.mark.index ?? 0));
   const current = commits.find(({ isCurrent }) => isCurrent);
+  const database = hasDatabase ? await readState(deps, databasePath, current).catch(ignoreDamage) : undefined;
   // A damaged page may have any index. The marks are reliable, but a database of etcd has none.
   const isIndexUsed = current?.isIntact === true || current?.meta.stamp === undefined;
   const durableIndex = [...sampled].reduce((a, b) => Math.max(a, b), isIndexUsed ? (database?.index ?? 0) : 0);
@@ -67,8 +67,9 @@ export function ignoreDamage(error: unknown): undefined {
   return undefined;
 }
 
-async function readState(deps: InspectionDeps, path: string): Promise<DatabaseState> {
-  const database = await Database.open(deps, path, { readOnly: true, checksums: false, lockTimeoutMs: 0 });
+async function readState(deps: InspectionDeps, path: string, current: FoundCommit | undefined): Promise<DatabaseState> {
+  const checksums = current?.isRecorded === true;
+  const database = await Database.open(deps, path, { readOnly: true, checksums, lockTimeoutMs: 0 });
   const transaction = database.beginRead();
   try {
     const content = new CommittedReader(transaction);
@@ -88,7 +89,9 @@ async function readState(deps: InspectionDeps, path: string): Promise<DatabaseSt
     } catch (error) {
       ignoreDamage(error);
     }
-    return { index, lastRecord };
+    // Such a commit has a damaged page, and nothing shows which one.
+    const isDoubtful = !checksums && current?.meta.stamp !== undefined && !current.isIntact;
+    return { index, lastRecord: isDoubtful ? undefined : lastRecord };
   } finally {
     transaction.close();
     await database.close();

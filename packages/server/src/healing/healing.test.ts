@@ -119,6 +119,24 @@ test('a member replays the log on an older copy of its database, but not on the 
   await other.expectRefusal(/not written from this log/);
 });
 
+test('a member refuses the database of another history, although its index fits the log', async () => {
+  const [machine, other] = [await new Machine().write(10), new Machine()];
+  await other.write(15);
+  const file = await other.disk.open(layout.database, { write: true });
+  await file.write([await machine.disk.readFile(layout.database)], 0);
+  await file.close();
+  await other.expectRefusal(/not written from this log/);
+});
+
+test('a change of the members is in the database long before the next checkpoint', { timeout: 10_000 }, async () => {
+  const machine = await new Machine().write(1);
+  const member = await machine.start();
+  const { backend } = member.store;
+  await until(() => backend.pendingBytes() === 0);
+  assert.equal(backend.protection?.mark.index, backend.consistentIndex);
+  await member.stop();
+});
+
 test('damage in entries that the database has does not stop a member, and a damaged end of the log does', async () => {
   const machine = await new Machine().write(70);
   await machine.flip('log', 60);

@@ -28,10 +28,19 @@ export class LogReplay {
   readonly store: MvccStore;
   readonly cluster: Cluster;
   readonly leases: Lessor;
+  /** The indexes of the entries that an old etcd may have applied differently. */
+  readonly divergentIndexes: readonly number[];
   private readonly applier: Applier;
   private confState: ConfState;
 
-  private constructor(store: MvccStore, cluster: Cluster, leases: Lessor, applier: Applier) {
+  private constructor(
+    store: MvccStore,
+    cluster: Cluster,
+    leases: Lessor,
+    applier: Applier,
+    divergent: readonly number[],
+  ) {
+    this.divergentIndexes = divergent;
     this.leases = leases;
     this.store = store;
     this.cluster = cluster;
@@ -58,6 +67,7 @@ export class LogReplay {
         cluster.setClusterVersion(version);
       },
     };
+    const divergent: number[] = [];
     const applier = new Applier(
       {
         ...quiet,
@@ -69,11 +79,12 @@ export class LogReplay {
         // A write above the quota is applied too, and the log has the alarms.
         quota: new Quota(() => 0, -1),
         clusterVersion: () => cluster.version,
+        onDivergence: (_, index) => void divergent.push(index),
         isAwaited: () => false,
       },
       backend.consistentIndex,
     );
-    return new LogReplay(store, cluster, leases, applier);
+    return new LogReplay(store, cluster, leases, applier, divergent);
   }
 
   /** Applies the entry after the last one. */

@@ -1,12 +1,9 @@
 import type { FoundCommit } from '@quorate/bbolt';
 import { bootstrapTerm } from '@quorate/recovery';
-import type { DamagedFiles, DatabaseState } from './examine-files.ts';
+import type { DamagedFiles } from './examine-files.ts';
 
 /** A state from which a replay of the log leads to the right database. */
-export type Base =
-  | { readonly kind: 'checkpoint'; readonly commit: FoundCommit }
-  /** With `witness`, only the same record at its index shows that the log has the history of the old database. */
-  | { readonly kind: 'empty'; readonly witness: DatabaseState | undefined };
+export type Base = { readonly kind: 'checkpoint'; readonly commit: FoundCommit } | { readonly kind: 'empty' };
 
 export type HealingPlan =
   | { readonly kind: 'impossible'; readonly reason: string }
@@ -45,9 +42,7 @@ export function planHealing(files: DamagedFiles, place: 'log' | 'database'): Hea
   const bases: Base[] = commit === undefined ? [] : [{ kind: 'checkpoint', commit }];
   // A restored cluster begins with keys that are not in its log.
   const isRestored = log.snapshots.some(({ term }) => term <= bootstrapTerm);
-  const isOlder = current?.isIntact === true && !isCurrentUsable;
-  if (end.continues(0) && !isRestored)
-    bases.push({ kind: 'empty', witness: isOlder && !isProven ? database : undefined });
+  if (end.continues(0) && !isRestored) bases.push({ kind: 'empty' });
   if (bases.length > 0) return { kind: 'heal', bases, rewritesLog };
   return impossible('no checkpoint of the database is intact, and the log does not have all entries');
 }

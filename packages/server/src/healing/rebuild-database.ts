@@ -69,21 +69,32 @@ async function replayLog(
     replay.cluster.version?.startsWith('3.4.')
   )
     throw unusable('etcd 3.4 has written the checkpoint');
-  const witness = base.kind === 'empty' ? base.witness : undefined;
-  const toIndex = Math.max(fromIndex, Math.min(end.lastIndex, end.hardState?.commit ?? 0));
+  const witness = files.database?.lastRecord && files.database;
+  const toIndex = Math.max(
+    fromIndex,
+    Math.min(end.lastIndex, Math.max(end.hardState?.commit ?? 0, witness?.index ?? 0)),
+  );
   const apply = (entry: Entry) => {
     replay.apply(entry);
     if (entry.index === witness?.index) checkWitness(backend, witness);
   };
   await visitLogEnd(deps, walDirectory, end, { afterIndex: fromIndex, lastIndex: toIndex }, apply, replay.pause);
+  const [divergent] = replay.divergentIndexes;
+  // Only Quorate has applied the entries after a mark, unless the last commit is another program's.
+  const isOwn =
+    base.kind === 'checkpoint' &&
+    base.commit.meta.stamp?.mark.index !== 0 &&
+    files.commits.every(({ meta }) => meta.stamp);
+  if (divergent !== undefined && !isOwn) throw unusable(`an old etcd may have applied entry ${divergent} differently`);
   return { fromIndex, toIndex };
 }
 
+/** A replay of another history, or one that drops a write, has another record at this revision. */
 function checkWitness(backend: Backend, { lastRecord }: DatabaseState): void {
   if (lastRecord === undefined) return;
   const value = backend.getRevision(lastRecord.main, lastRecord.sub, lastRecord.isTombstone);
   if (value === undefined || !equalBytes(value, lastRecord.value))
-    throw unusable('the database was not written from this log');
+    throw unusable('the log does not lead to the last record of the database');
 }
 
 const unusable = (reason: string): CodedError =>

@@ -1,4 +1,4 @@
-import type { KeepOptions, ScrubStep } from '@quorate/bbolt';
+import type { CommitMark, KeepOptions, ScrubStep } from '@quorate/bbolt';
 import type { PlainBucketId } from './bucket-id.ts';
 
 /**
@@ -218,6 +218,8 @@ export interface Protection {
    * The log had made this entry durable before the opening. The index is above that of a file that has lost commits.
    */
   readonly durableIndex: number;
+  /** The last request that the file contains. */
+  readonly mark: CommitMark;
   /** @see Database.scrub */
   scrub(fromId?: number): Promise<ScrubStep>;
 }
@@ -228,6 +230,8 @@ export interface BatchOptions {
   readonly batchIntervalMs?: number;
   /** Number of operations that makes the backend commit a batch at once. The default is 10000, as in etcd. */
   readonly batchLimit?: number;
+  /** A change of users, roles, alarms or members waits no longer than this for its commit. */
+  readonly urgentIntervalMs?: number | undefined;
   /** Size of a batch that makes the backend commit it at once. It is at most a fourth of `pendingBytesMax`. */
   readonly batchBytesMax?: number;
   /** Limits the pending bytes, see {@link Backend.whenBelow}. The default is 64 MiB. */

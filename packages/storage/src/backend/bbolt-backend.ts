@@ -132,6 +132,7 @@ class BboltBackend implements Backend {
   private currentDone: Deferred | undefined;
   private frozenDone: Deferred | undefined;
   private timer: Timer | undefined;
+  private timerDueMs = 0;
   /** It is true when the current batch must be committed as soon as possible. */
   private isCommitDue = false;
   private isRunning = false;
@@ -191,13 +192,13 @@ class BboltBackend implements Backend {
     assert((bucket as BucketId) !== BucketId.key, 'bucket key is written by revision');
     assert(key.length > 0 && key.length <= keyBytesMax, 'a key is empty or too long');
     this.writable().put(bucket, latin1FromBytes(key), value);
-    this.scheduleCommit();
+    this.schedulePlainCommit(bucket);
   }
 
   delete(bucket: PlainBucketId, key: Uint8Array): void {
     assert((bucket as BucketId) !== BucketId.key, 'bucket key is written by revision');
     this.writable().delete(bucket, latin1FromBytes(key));
-    this.scheduleCommit();
+    this.schedulePlainCommit(bucket);
   }
 
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
@@ -316,15 +317,28 @@ class BboltBackend implements Backend {
     return this.frozen?.consistentIndex ?? this.committedIndex;
   }
 
+  private schedulePlainCommit(bucket: PlainBucketId): void {
+    this.scheduleCommit();
+    const { urgentIntervalMs } = this.options;
+    if (urgentIntervalMs !== undefined && bucket !== BucketId.lease && bucket !== BucketId.meta)
+      this.commitWithin(urgentIntervalMs);
+  }
+
+  private commitWithin(delayMs: number): void {
+    const dueMs = this.clock.nowMs() + delayMs;
+    if (this.timer !== undefined && this.timerDueMs <= dueMs) return;
+    this.timer?.cancel();
+    this.timerDueMs = dueMs;
+    this.timer = this.clock.setTimer(delayMs, () => {
+      this.timer = undefined;
+      this.isCommitDue = true;
+      this.startCommit();
+    });
+  }
+
   private scheduleCommit(): void {
     const { operations, bytes } = this.current;
-    if (operations === 1) {
-      this.timer ??= this.clock.setTimer(this.batchIntervalMs, () => {
-        this.timer = undefined;
-        this.isCommitDue = true;
-        this.startCommit();
-      });
-    }
+    if (operations === 1) this.commitWithin(this.batchIntervalMs);
     if (this.isCommitDue || (operations < this.batchLimit && bytes < this.batchBytesMax)) return;
     this.commitSoon();
   }

@@ -28,6 +28,10 @@ export class FileProtection implements Protection {
     return this.deps.database().marks.oldest.index;
   }
 
+  get mark(): CommitMark {
+    return this.deps.database().marks.last;
+  }
+
   get durableIndex(): number {
     return this.deps.database().marks.newestSaved.index;
   }

@@ -217,13 +217,13 @@ export class Wal {
       const end = await collect(files, deps.clock, content);
       const tail = files.at(-1) as DiskFile;
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof') {
+        options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
         // A segment gets its name after its first records are durable.
         if (
           files[end.fileIndex] === tail &&
           (end.position === 0 || (await hasLaterWrite(tail, end.position, deps.clock)))
         )
           throw lostRecordsError(tail.path, end.position);
-        options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
       }
       if (end.error !== undefined) throw end.error;
       if (!content.snapshotFound) deps.logger.warn('WAL has no record of the snapshot', { index: snapshot.index });

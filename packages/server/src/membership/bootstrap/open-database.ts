@@ -1,7 +1,7 @@
 import type { Metrics } from '@quorate/base';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
-import type { MemberConfig } from '../../config/config.ts';
+import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps, PartDeps } from '../../member/member-deps.ts';
 
@@ -11,6 +11,7 @@ export type DatabaseDeps = Pick<
 > &
   Pick<PartDeps, 'onDamage'> & { readonly metrics: Metrics };
 
+const urgentIntervalMs = 100;
 const checkpointAgeMsDefault = 60_000;
 const keptBytesMax = 64 * 1024 * 1024;
 /** The sync of a larger checkpoint delays the syncs of the log. */
@@ -62,6 +63,8 @@ export async function openDatabase(
     cacheBytesMax: (deps.caches ?? memory).pageCacheBytes,
     pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
+    // A salvage must know whether authentication is on and who the members are, even if the log is lost.
+    urgentIntervalMs: config.backendBatchIntervalMs === batchIntervalMsDefault ? urgentIntervalMs : undefined,
     batchLimit: config.backendBatchLimit,
     batchBytesMax: withinQuota(config, batchBytesMax),
     checksums: true,

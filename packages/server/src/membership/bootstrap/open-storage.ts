@@ -1,7 +1,7 @@
 import { restartCode } from '@quorate/autopilot';
-import { CleanupStack, CodedError, hasCode } from '@quorate/base';
+import { CleanupStack, CodedError, crc32c, hasCode } from '@quorate/base';
 import { type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
-import { checkDatabase, noDatabaseError, withAdvice } from '@quorate/recovery';
+import { checkDatabase, checkMark, noDatabaseError, withAdvice } from '@quorate/recovery';
 import {
   findSnapshots,
   type LogStatus,
@@ -187,8 +187,12 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
       });
     }
     checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
+    if (backend.protection === undefined) return;
+    const { durableIndex, mark } = backend.protection;
     // The disk may have lost the last commits together with the end of the log.
-    checkDatabase(layout.database, backend.protection?.durableIndex ?? 0, 0, lastIndex);
+    checkDatabase(layout.database, durableIndex, 0, lastIndex);
+    const marked = entries.findLast(({ index }) => index === mark.index);
+    checkMark(layout.database, mark, marked && crc32c(0, marked.data));
   };
   // The member that wrote the log may have had more memory.
   const readWindow = {
