@@ -250,6 +250,17 @@ test('a scrub writes a page again that only the device has lost', async () => {
   assert.deepEqual((await database.scrub()).rewrittenIds, []);
 });
 
+test('an image takes a damaged page from the cache, and writes it again', async () => {
+  const store = await new Store().fill(1);
+  const database = await store.open({ cacheBytesMax: 1e6 });
+  const whole = await readImage(database);
+  roundsIn(database);
+  await store.flip('value-50-1');
+  store.disk.rot('/db', (await store.positionOf('value-7-1')) + 10_000, 1);
+  assert.deepEqual(await readImage(database), whole);
+  assert.deepEqual((await database.check()).errors, []);
+});
+
 test('a power failure after a kill finds the pages of the last durable commit', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const store = new Store();

@@ -23,7 +23,7 @@ import { Page, PageFlag } from './page.ts';
 import { PageBuffers } from './page-buffers.ts';
 import type { Pager } from './pager.ts';
 import { ReadTransaction } from './read-transaction.ts';
-import { type ScrubStep, scrubPages } from './scrub-pages.ts';
+import { mendSlots, type ScrubStep, scrubPages } from './scrub-pages.ts';
 import { ShrinkPass, type ShrinkSteps, shrinkSlackBytesDefault } from './shrink.ts';
 import { Slice } from './slice.ts';
 import { Spill } from './spill.ts';
@@ -208,7 +208,12 @@ export class Database {
     // Closing may truncate a replaced file, with pages of the image.
     const hasShrunk = () => this.shrinkCount > shrinkCount && !pager.isClosed;
     const used = pager.checksums?.used.copy();
-    return new DatabaseImage(pager.file, this.beginRead(), hasShrunk, (id, slots) => pager.verify(id, slots, used));
+    return new DatabaseImage(
+      pager.file,
+      this.beginRead(),
+      hasShrunk,
+      used && ((id, slots) => mendSlots(pager, id, slots, used)),
+    );
   }
 
   /**

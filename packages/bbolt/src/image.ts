@@ -16,18 +16,18 @@ export class DatabaseImage {
   readonly transaction: ReadTransaction;
   private readonly file: DiskFile;
   private readonly hasShrunk: () => boolean;
-  private readonly verify: ((id: number, slots: Uint8Array) => void) | undefined;
+  private readonly verify: ((id: number, slots: Uint8Array) => Promise<void>) | undefined;
   private isClosed = false;
 
   /**
    * @param hasShrunk tells whether a later commit has lowered the high-water mark.
-   * @param verify throws if one of the slots from `id` on is in use and damaged
+   * @param verify mends the slots from `id` on that are in use, or throws
    */
   constructor(
     file: DiskFile,
     transaction: ReadTransaction,
     hasShrunk = () => false,
-    verify?: (id: number, slots: Uint8Array) => void,
+    verify?: (id: number, slots: Uint8Array) => Promise<void>,
   ) {
     this.verify = verify;
     this.file = file;
@@ -53,7 +53,7 @@ export class DatabaseImage {
       this.checkOpen();
       // Shrinking cuts off only pages that no open transaction reaches.
       slots.fill(0, count);
-      this.verify?.(position / pageSize, slots);
+      await this.verify?.(position / pageSize, slots);
       if (count < slots.length && !this.hasShrunk())
         throw bboltError('bbolt/corrupt', 'the file ends before its last page');
       for (let at = 0; at < slots.length; at += chunkBytes) yield slots.subarray(at, at + chunkBytes);

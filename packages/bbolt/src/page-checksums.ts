@@ -69,10 +69,10 @@ export class PageChecksums {
     return start + this.pageSize <= bytes.length && pageChecksum(bytes, start, this.pageSize) === this.sums[id];
   }
 
-  /** Returns the error for the first slot in `bytes` that is damaged. With `among`, only those slots count. */
-  findDamage(id: number, bytes: Uint8Array, among?: PageSet): Error | undefined {
+  /** Returns the error for the first slot in `bytes` that is damaged. */
+  findDamage(id: number, bytes: Uint8Array): Error | undefined {
     for (let at = 0, slot = id; at < bytes.length; at += this.pageSize, slot++) {
-      if (among?.has(slot) !== false && !this.matches(slot, bytes, at)) return wrongChecksum(slot);
+      if (!this.matches(slot, bytes, at)) return wrongChecksum(slot);
     }
     return undefined;
   }

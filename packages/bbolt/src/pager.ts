@@ -4,7 +4,6 @@ import { bboltError } from './errors.ts';
 import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
 import { PageCache } from './page-cache.ts';
 import type { PageChecksums } from './page-checksums.ts';
-import type { PageSet } from './page-set.ts';
 import type { Pages } from './tree.ts';
 
 /** Reads pages from the file through the cache. */
@@ -56,13 +55,9 @@ export class Pager implements Pages {
     return Math.floor(this.file.readSync(target, id * this.pageSize) / this.pageSize);
   }
 
-  /**
-   * Checks whole slots that were read from the file.
-   * @param among only these slots count
-   * @throws CodedError bbolt/corrupt
-   */
-  verify(id: number, bytes: Uint8Array, among?: PageSet): void {
-    const error = this.checksums?.findDamage(id, bytes, among);
+  /** Checks whole slots that were read from the file. @throws CodedError bbolt/corrupt */
+  verify(id: number, bytes: Uint8Array): void {
+    const error = this.checksums?.findDamage(id, bytes);
     if (error !== undefined) throw this.damaged(error);
   }
 

@@ -1,8 +1,11 @@
 import { allocateUnsafe, hasCode } from '@quorate/base';
 import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
+import type { PageSet } from './page-set.ts';
 import type { Pager } from './pager.ts';
 
 const stepBytes = 1024 * 1024;
+/** The largest request of a member fits into this many slots. */
+const searchedSlotsMax = 4096;
 
 /** The result of one step of a scrub. */
 export interface ScrubStep {
@@ -35,20 +38,42 @@ export async function scrubPages(
     if (checksums.matches(id, bytes, (id - firstId) * pageSize)) continue;
     // One bad sector fails the whole read.
     if (checksums.matches(id, await readDevice(pager, id, 1))) continue;
-    if (!(await rewrite(pager, checksums, id))) throw pager.damaged(wrongChecksum(id));
+    await rewrite(pager, checksums, id);
     rewrittenIds.push(id);
   }
   return { nextId: stepEndId < endId ? stepEndId : undefined, readBytes: bytes.length, rewrittenIds };
 }
 
-async function rewrite(pager: Pager, checksums: PageChecksums, id: number): Promise<boolean> {
+/**
+ * Checks slots that were read for an image. It takes a damaged slot from the memory if that has a good copy, because a
+ * restart would lose that copy.
+ * @throws CodedError bbolt/corrupt
+ */
+export async function mendSlots(pager: Pager, firstId: number, slots: Uint8Array, used: PageSet): Promise<void> {
+  const { checksums, pageSize } = pager;
+  for (let [id, at] = [firstId, 0]; checksums !== undefined && at < slots.length; id++, at += pageSize) {
+    if (used.has(id) && !checksums.matches(id, slots, at)) slots.set(await rewrite(pager, checksums, id), at);
+  }
+}
+
+/** Writes a slot again from a copy in memory. @returns the copy @throws CodedError bbolt/corrupt */
+async function rewrite(pager: Pager, checksums: PageChecksums, id: number): Promise<Uint8Array> {
   const { file, pageSize } = pager;
   const inSystemCache = await readOrNothing(pageSize, (target) => file.read(target, id * pageSize));
-  const copy = [inSystemCache, pager.cache.get(id)?.bytes].find((bytes) => bytes && checksums.matches(id, bytes));
-  if (copy === undefined) return false;
+  const copy = [inSystemCache, cachedSlot(pager, id)].find((bytes) => bytes && checksums.matches(id, bytes));
   // A sync here could take the error of a running commit. The direct read makes the system write the page.
-  await file.write([copy.subarray(0, pageSize)], id * pageSize);
-  return checksums.matches(id, await readDevice(pager, id, 1));
+  if (copy !== undefined) await file.write([copy], id * pageSize);
+  if (copy !== undefined && checksums.matches(id, await readDevice(pager, id, 1))) return copy;
+  throw pager.damaged(wrongChecksum(id));
+}
+
+/** The slot may be in the middle of a long page. */
+function cachedSlot({ cache, pageSize }: Pager, id: number): Uint8Array | undefined {
+  for (let first = id; first >= Math.max(0, id - searchedSlotsMax); first--) {
+    const bytes = cache.get(first)?.bytes;
+    if (bytes !== undefined) return bytes.subarray((id - first) * pageSize, (id - first + 1) * pageSize);
+  }
+  return undefined;
 }
 
 function readDevice({ file, pageSize }: Pager, id: number, slots: number): Promise<Uint8Array> {

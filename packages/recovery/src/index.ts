@@ -10,7 +10,7 @@ export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
 export { noChecksumsText, salvageWork } from './command/plan-salvage.ts';
-export type { Plan, Verdict } from './command/verdict.ts';
+export { keepFlag, type Plan, type Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkDatabase, checkMark, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
 export {

@@ -197,6 +197,9 @@ class ReplayCheck {
     const isSkipped = isRepeated && write === undefined;
     const isAdmitted = !isSkipped && (!doubts.hasAny || request === undefined || doubts.admit(request, replay));
     replay.apply(isAdmitted ? entry : { ...entry, type: EntryType.Normal, data: emptyBytes });
+    // An old etcd may have accepted a request that this replay has refused.
+    const divergent = replay.divergentIndexes.at(-1) === entry.index ? requestOf(entry) : undefined;
+    if (divergent !== undefined) doubts.noteLost(divergent, replay);
     if (!doubts.hasAny) this.compare();
     if (rewind === undefined || entry.index !== index) return;
     // Without checksums, the last leaf of the checkpoint may be an old one.

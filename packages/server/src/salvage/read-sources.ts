@@ -1,6 +1,6 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, Slice } from '@quorate/bbolt';
-import { type InspectionDeps, namesIn, type TolerantDisk } from '@quorate/recovery';
+import { type InspectionDeps, keepFlag, namesIn, type TolerantDisk } from '@quorate/recovery';
 import { type DataDirectoryLayout, readInstanceRecord } from '@quorate/storage';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
@@ -112,10 +112,16 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
   }
   const { layout } = input;
   const log = await SalvagedLog.read(deps, layout.wal);
-  const isForeign = log !== undefined && checkpoints.some((one) => agreementOf(one, log) === false);
-  if (isForeign) notes.push(`The log in ${layout.wal} is not used, because the database was not written from it.`);
+  if (log !== undefined && checkpoints.some((one) => agreementOf(one, log) === false)) {
+    const problem =
+      `${path} was not written from the log in ${layout.wal}. Put the right database back, or move this one away to rebuild it from the log. ` +
+      `To continue with this database alone, add ${keepFlag(path)}.`;
+    throw new CodedError('salvage/other-history', problem);
+  }
+  if (log === undefined)
+    notes.push(`${layout.wal} has no log. If the log is elsewhere, name the directory as DATA-DIR+WAL-DIR.`);
   const instanceId = (await readInstanceRecord(disk, layout))?.instance.id;
-  return { name: layout.root, sources, checkpoints, logs: log === undefined || isForeign ? [] : [log], instanceId };
+  return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instanceId };
 }
 
 /** Tells whether a log has the last request of a checkpoint. It is undefined if unknown. */

@@ -128,6 +128,21 @@ test('two damaged directories of one history give all keys together', async () =
   assert.equal((await machine.read()).values.cold?.length, 5000);
 });
 
+test('a database beside the log of another history is refused', async () => {
+  const [machine, other] = [new Machine(), new Machine()];
+  await other.run((client) => client.put([['other', '1']]));
+  await machine.run((client) =>
+    client.put([
+      ['a', '1'],
+      ['b', '1'],
+    ]),
+  );
+  await machine.write(databasePath, await other.disk.readFile(databasePath));
+  assert.match(await machine.recover(), /was not written from the log.*move this one away/);
+  await machine.disk.remove(databasePath);
+  assert.deepEqual((await machine.read()).values, { a: '1', b: '1' });
+});
+
 test('a directory with the same ids and another history is refused', async () => {
   const [machine, other] = [await plain.clone(), await plain.clone()];
   await machine.run((client) => client.put([['fork', 'one']]));

@@ -21,7 +21,7 @@ export const disks = [
   {
     name: 'page of a snapshot is not checked',
     why: 'A saved snapshot has a damaged page.',
-    edits: [edit('dist/image.js', 'this.verify?.(position / pageSize, slots);', '')],
+    edits: [edit('dist/image.js', 'await this.verify?.(position / pageSize, slots);', '')],
   },
   {
     name: 'copy of a defragmentation has no stamp',
@@ -85,7 +85,13 @@ export const disks = [
     name: 'start ignores the mark of the checksum file',
     why: 'The member starts with a short log, although a lost commit shows later entries.',
     test: filesTest,
-    edits: [edit('bootstrap/open-storage.js', 'backend.protection?.durableIndex ?? 0', '0')],
+    edits: [edit('bootstrap/open-storage.js', 'layout.database, durableIndex,', 'layout.database, 0,')],
+  },
+  {
+    name: 'start does not compare the mark with the log',
+    why: 'The member applies its log to the database of another cluster.',
+    test: 'server/dist/healing/healing.test.js',
+    edits: [edit('bootstrap/open-storage.js', 'marked && crc32c(0, marked.data)', 'undefined')],
   },
   {
     name: 'healing ignores the marks',
@@ -156,9 +162,7 @@ export const disks = [
     name: 'uncommitted entries are replayed',
     why: 'A healing applies entries that a later leader may overwrite.',
     test: filesTest,
-    edits: [
-      edit('healing/rebuild-database.js', 'Math.min(end.lastIndex, end.hardState?.commit ?? 0)', 'end.lastIndex'),
-    ],
+    edits: [edit('healing/rebuild-database.js', 'end.hardState?.commit ?? 0', 'end.lastIndex')],
   },
   {
     name: 'log of a checkpoint is purged',
@@ -168,7 +172,7 @@ export const disks = [
   {
     name: 'scrubber does not write a page again',
     why: 'The damage stays on the disk until the good copy is gone.',
-    edits: [edit('dist/scrub-pages.js', '// A sync here', 'return true; //')],
+    edits: [edit('dist/scrub-pages.js', '// A sync here', 'return copy; //')],
   },
   {
     name: 'scrubber reads the cache',

@@ -1,4 +1,5 @@
-import type { Metrics } from '@quorate/base';
+import { hasCode, type Metrics } from '@quorate/base';
+import { findCommits } from '@quorate/bbolt';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.ts';
@@ -46,6 +47,25 @@ export async function replaceDatabase(
   const backend = await openDatabase(deps, config, path, { ...checks, replacement: received });
   await old?.markReplaced?.();
   return backend;
+}
+
+/** A first start makes fewer commits than this before it creates its log, in etcd too. */
+const firstTxidsMax = 8;
+
+/** Removes the database of a first start that a power cut has torn. The directory has no log. */
+export async function removeTornDatabase(deps: DatabaseDeps, path: string): Promise<void> {
+  if (!(await deps.disk.exists(path))) return;
+  const commits = await findCommits(deps, path).catch((error: unknown) => {
+    // The opening waits for the lock.
+    if (!hasCode(error, 'bbolt/timeout')) throw error;
+    return [];
+  });
+  const isNew =
+    commits.length > 0 &&
+    commits.every(({ meta, isRecorded }) => meta.txid < firstTxidsMax && !isRecorded && !meta.stamp?.mark.index);
+  if (!isNew || commits.some(({ isCurrent, isIntact }) => isCurrent && isIntact)) return;
+  deps.logger.warn('removing the torn database of an interrupted first start', { path });
+  await deps.disk.remove(path);
 }
 
 /** Opens a database file with this member's settings. */

@@ -83,6 +83,16 @@ test('a database that is ahead of the log, or has no log, is rejected', async ()
   await assert.rejects(Member.open(memberDeps(other), configOf()), { code: 'member/database-mismatch' });
 });
 
+test('a first start replaces the torn database of an earlier first start', async () => {
+  const disk = new MemoryDisk();
+  await disk.makeDirectory('/data/member/snap');
+  await (await openBackend({ disk, clock }, database, { onFatal: assert.ifError })).close();
+  const file = await disk.open(database, { write: true });
+  await file.truncate(8192);
+  await file.close();
+  assert.equal((await startOnce(disk)).revision(), 1);
+});
+
 test('a database that is missing, empty or older than the snapshot is rejected', async () => {
   const disk = new MemoryDisk();
   const config = configOf('--snapshot-count=1');

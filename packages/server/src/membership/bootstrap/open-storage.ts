@@ -43,7 +43,7 @@ import { type ForceOptions, forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { checkDatabaseVersion, checkLogVersion } from './newer-data.ts';
-import { type DatabaseDeps, openDatabase, replaceDatabase } from './open-database.ts';
+import { type DatabaseDeps, openDatabase, removeTornDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, isNeededForMembership, restoreMembership } from './start-point.ts';
@@ -136,6 +136,7 @@ async function createStorage(
   if (first === undefined) throw new CodedError(restartCode, `another program has emptied ${layout.root}: start again`);
   if (config.forceNewCluster)
     deps.logger.warn('--force-new-cluster finds no data, so the cluster starts empty', { 'data-dir': layout.root });
+  await removeTornDatabase(deps, layout.database);
   const backend = opened.add(await openDatabase(deps, config, layout.database, notNewer));
   // A database with entries belongs to another log, so the configured WAL directory is wrong.
   checkDatabase(layout.database, backend.consistentIndex, 0, 0);
