@@ -19,7 +19,11 @@ const flags = [
   ),
   flag('replace', 'bool', 'lets the member rejoin its cluster although its files seem usable'),
   flag('salvage', 'bool', 'salvages the files although they seem usable; the next three flags imply it'),
-  flag('combine', 'strings', 'directories of other members, or saved snapshots, that may have what is damaged here'),
+  flag(
+    'combine',
+    'strings',
+    'directories of other members, or saved snapshots, that may have what is damaged here. DATA-DIR+WAL-DIR names a separate log',
+  ),
   flag(
     'backup',
     'string',

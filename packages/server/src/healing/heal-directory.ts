@@ -1,5 +1,5 @@
 import { DecodeError } from '@quorate/api';
-import { CodedError, findDamage, messageOf, noMetrics } from '@quorate/base';
+import { CodedError, findDamage, hasCode, messageOf, noMetrics } from '@quorate/base';
 import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
 import { Cluster, encodeV2Store } from '@quorate/state-machine';
 import {
@@ -59,13 +59,22 @@ export async function openHealed<Opened>(
       const wait = { clock, timeoutMs: Number.POSITIVE_INFINITY };
       const directory = await DataDirectory.open({ disk, logger }, layout, { wait });
       const reason = await healDirectory(deps, config, layout, place)
-        .catch(messageOf)
+        .catch(reasonOf)
         .finally(() => directory.close());
       if (reason === undefined) continue;
       logger.warn('cannot heal the files', { reason });
       throw error;
     }
   }
+}
+
+/** A full disk says nothing about the files, so neither a repair nor a recovery is the way out. */
+function reasonOf(error: unknown): string {
+  const full = [error, (error as Error | undefined)?.cause].find((one) => hasCode(one, 'disk/no-space'));
+  if (full === undefined) return messageOf(error);
+  const text =
+    'the disk has no room for healing the damaged files. Free space for a copy of the database, and start again';
+  throw new CodedError('disk/no-space', text, { cause: full });
 }
 
 /**

@@ -141,6 +141,7 @@ class RunBuilder {
   /** @param detached intact leaves of the commit whose branches are lost */
   finish(detached: readonly number[]): Pick<Checkpoint, 'runs' | 'revision'> {
     const { source, runs } = this;
+    if (this.isStale()) return { runs: [], revision: undefined };
     const leaves = detached.flatMap((id) => source.leaf(id) ?? []).sort((a, b) => Number(a.from - b.from));
     for (const hole of leaves.length === 0 ? [] : this.holes) {
       const within = leaves.filter(({ from }) => hole.from <= from && from < hole.to);
@@ -152,6 +153,15 @@ class RunBuilder {
     const revision = this.isOpen ? Math.max(mainOf(this.last), this.scheduled) : undefined;
     if (revision !== undefined) (runs.at(-1) as (typeof runs)[number]).to = after(revision);
     return { runs: runs.filter(({ from, to }) => from < to), revision };
+  }
+
+  /**
+   * An old page in the place of a branch gives a tree that ends before the compaction, although records follow that.
+   */
+  private isStale(): boolean {
+    if (this.isChecked || !this.isOpen || mainOf(this.last) >= this.scheduled) return false;
+    for (const { to, isWhole } of this.source.all()) if (isWhole && to > after(this.scheduled)) return true;
+    return false;
   }
 
   private fits(leaf: Leaf, bounds: Span): boolean {

@@ -301,8 +301,9 @@ async function databaseAt(
   }
   if (existing !== undefined) return existing;
   // A log that has all entries can fill a new database.
-  if (index === 0) return opened.add(await openDatabase(deps, config, path));
-  throw noDatabaseError(path);
+  if (index > 0) throw noDatabaseError(path);
+  deps.logger.warn('the database is missing; rebuilding it from the log', { path });
+  return opened.add(await openDatabase(deps, config, path));
 }
 
 /**
