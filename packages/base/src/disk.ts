@@ -1,8 +1,14 @@
+import { hasCode } from './errors.ts';
+
 /**
  * The codes of the errors that a {@link Disk} throws as `CodedError`. Every other failure keeps the system's code, for
  * example `io/EIO`.
  */
 export type DiskErrorCode = 'disk/not-found' | 'disk/exists' | 'disk/no-space' | 'disk/locked' | `io/${string}`;
+
+/** Tells whether the device has failed. File systems with checksums of their own use these codes too. */
+export const isUnreadable = (error: unknown): boolean =>
+  ['io/EIO', 'io/EBADMSG', 'io/EILSEQ'].some((code) => hasCode(error, code));
 
 export interface OpenOptions {
   /** Opens the file for reading and writing; otherwise it is read-only. */

@@ -1,4 +1,4 @@
-import { allocateUnsafe } from './bytes.ts';
+import { allocateUnsafe, equalBytes } from './bytes.ts';
 import { nextBelow, type Random } from './random.ts';
 
 const pageSizeBytes = 4096;
@@ -96,7 +96,7 @@ export interface InspectedFile {
 
 /** A change that is not synced yet. */
 type Change =
-  | { readonly kind: 'write'; readonly data: Uint8Array; readonly position: number }
+  | { readonly kind: 'write'; readonly data: Uint8Array; readonly position: number; readonly isRepair: boolean }
   | { readonly kind: 'truncate'; readonly size: number };
 
 /**
@@ -143,8 +143,11 @@ export class MemoryContent {
   write(data: Uint8Array, position: number): void {
     if (data.length === 0) return;
     this.current.write(data, position, this.durable);
+    const before = this.written && allocateUnsafe(data.length);
+    const isRepair =
+      before !== undefined && this.written?.read(before, position) === data.length && equalBytes(before, data);
     this.written?.write(data, position, noPages);
-    this.changes.push({ kind: 'write', data, position });
+    this.changes.push({ kind: 'write', data, position, isRepair });
   }
 
   /** Damages a byte in a way that neither a sync nor a crash can undo. */
@@ -223,9 +226,10 @@ export class MemoryContent {
     this.current = this.durable.share();
   }
 
-  /** The loss of an unsynced change is no damage. */
+  /** The loss of an unsynced change is no damage, unless the change has repaired damage. */
   private forgetUnsynced(written: Pages): void {
     for (const change of this.changes) {
+      if (change.kind === 'write' && change.isRepair) continue;
       const position = change.kind === 'write' ? change.position : change.size;
       const bytes = allocateUnsafe(change.kind === 'write' ? change.data.length : this.durable.size);
       written.write(bytes.subarray(0, this.durable.read(bytes, position)), position, noPages);

@@ -164,6 +164,14 @@ export class Database {
     return this.checked?.isSaved !== false;
   }
 
+  /** Makes a commit that keeps no older commit. Call it in place of {@link saveChecksums}. */
+  async dropKeptCommits(path: string): Promise<void> {
+    this.saveChecksums(path, { ageMs: 0, bytesMax: 0 });
+    const transaction = this.beginWrite();
+    this.checked?.writeBegins(true);
+    await transaction.commit();
+  }
+
   /**
    * Checks about 1 MiB of the device from page `fromId` on. A damaged page is written again if the memory has a good
    * copy. Writes may continue.

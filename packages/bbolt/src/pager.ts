@@ -1,4 +1,4 @@
-import { type DiskFile, readUint16LE, readUint32LE } from '@quorate/base';
+import { type DiskFile, isUnreadable, readUint16LE, readUint32LE } from '@quorate/base';
 import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
 import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
@@ -52,7 +52,7 @@ export class Pager implements Pages {
   /** Reads the pages from `id` on into `target`, without checking them. @returns the number of whole pages */
   readPages(id: number, target: Uint8Array): number {
     if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
-    return Math.floor(this.file.readSync(target, id * this.pageSize) / this.pageSize);
+    return Math.floor((this.read(target, id * this.pageSize) ?? 0) / this.pageSize);
   }
 
   /** Checks whole slots that were read from the file. @throws CodedError bbolt/corrupt */
@@ -88,11 +88,22 @@ export class Pager implements Pages {
     return page;
   }
 
+  /** @returns undefined if the device cannot read the bytes */
+  private read(target: Uint8Array, position: number): number | undefined {
+    try {
+      return this.file.readSync(target, position);
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      return undefined;
+    }
+  }
+
   private fill(id: number, target: Uint8Array): void {
     const position = id * this.pageSize;
     for (let filled = 0; filled < target.length; ) {
       const remaining = filled === 0 ? target : target.subarray(filled);
-      const count = this.file.readSync(remaining, position + filled);
+      const count = this.read(remaining, position + filled);
+      if (count === undefined) throw this.damaged(corruptPage(id, 'the device cannot read it'));
       if (count === 0) throw this.damaged(corruptPage(id, 'the file ends before it'));
       filled += count;
     }

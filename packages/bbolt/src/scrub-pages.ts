@@ -1,4 +1,4 @@
-import { allocateUnsafe, hasCode } from '@quorate/base';
+import { allocateUnsafe, isUnreadable } from '@quorate/base';
 import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
 import type { PageSet } from './page-set.ts';
 import type { Pager } from './pager.ts';
@@ -88,7 +88,7 @@ export async function readOrNothing(size: number, read: (target: Uint8Array) => 
   try {
     return bytes.subarray(0, size === 0 ? 0 : await read(bytes));
   } catch (error) {
-    if (!hasCode(error, 'io/EIO')) throw error;
+    if (!isUnreadable(error)) throw error;
     return bytes.subarray(0, 0);
   }
 }

@@ -34,4 +34,4 @@ export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
 export { removeStagings, type Salvaged, salvageReportPath, stagingIn } from './directory/salvage-files.ts';
 export { findCopy, layoutOfCopy, listCopies, namesIn, removeFiles, unusedTime } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
-export { isUnreadable, TolerantDisk } from './directory/tolerant-disk.ts';
+export { TolerantDisk } from './directory/tolerant-disk.ts';

@@ -28,11 +28,12 @@ export function describeFindings(findings: Findings, nowMs: number): string[] {
   );
   const asideRows = earlierCopies.map((path): Row => ['set aside', path]);
   const otherRows = others.map((one): Row => [nameAt(findings, one.url), describeOther(findings, one)]);
+  const nobody = findings.outputPath === undefined ? 'No other member is known.' : 'No other member was asked.';
   return [
     `This member, ${name}, in ${own.layout.root}:`,
     ...rowLines([...copyRows(own, nowMs), ...asideRows]),
     ...more.flatMap((copy) => [`${copy.layout.root}:`, ...rowLines(copyRows(copy, nowMs))]),
-    ...(others.length === 0 ? ['No other member is known.'] : ['Other members:', ...rowLines(otherRows)]),
+    ...(others.length === 0 ? [nobody] : ['Other members:', ...rowLines(otherRows)]),
   ];
 }
 

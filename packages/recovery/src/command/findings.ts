@@ -48,6 +48,7 @@ interface Listener {
   readonly kind: 'waiting' | 'unclear' | 'gone' | 'unreachable';
   readonly url: string;
   readonly problem: string;
+  readonly hasDamagedFiles?: boolean;
 }
 
 export type OtherMember = RunningMember | Listener;

@@ -103,6 +103,9 @@ function findObstacle(findings: Findings, copy: Copy, related: readonly RunningM
   const silent = related.find(({ last, revision }) => last === undefined && revision === undefined);
   if (silent !== undefined)
     return `${nameAt(findings, silent.url)} does not tell how new its data is. Stop it, and compare the line "log" of --dry-run on both machines. ${anyway}`;
+  const damaged = others.find((one) => one.kind === 'waiting' && one.hasDamagedFiles === true);
+  if (damaged !== undefined && findings.wantsSalvage !== true)
+    return `${nameAt(findings, damaged.url)} has damaged files, which may have newer data. To use them too, stop that member, copy its directory to this machine, and add --combine=DIRECTORY. ${anyway}`;
   const newer = related.find((other) => isNewer(other, copy));
   return (
     newer && `${nameAt(findings, newer.url)} has newer data. Stop that member, and run this command there. ${anyway}`
@@ -157,7 +160,11 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
   const losses = [...plan.losses, ...secondClusterText(findings)];
   if (outputPath === undefined) return asOnlyMember(findings, copy, { ...plan, losses });
   const summary = `write ${outputPath}, on which the member ${name} can ${plan.summary}`;
-  const next = `Start etcd or Quorate with --data-dir=${shellWord(outputPath)}, and without --wal-dir.`;
+  const next = `Start Quorate, or an etcd that is not older than the data, with --data-dir=${shellWord(outputPath)}, and without --wal-dir.`;
+  if (copy.contents.members.length > 1 || findings.names.size > 1)
+    losses.push(
+      'The new directory is a second cluster. Before you start it, stop the other members or change its URLs.',
+    );
   return { ...plan, kind: 'plan', summary, losses, next, leavesFiles: true };
 }
 

@@ -177,6 +177,11 @@ test('every member whose log was not compared is named among the losses', () => 
   assert.match(text, /only m2, m3 and m4 have are lost.*m4 may only be cut off/s);
 });
 
+test('a member that waits with damaged files may have newer data, so the operator must decide', () => {
+  const waiting: OtherMember = { kind: 'waiting', url: urlOf(2), problem: '', hasDamagedFiles: true };
+  assert.match(plan(copy(), [waiting, gone(3), gone(4)]).text, /m2 has damaged files.*--combine=DIRECTORY.*--keep=/s);
+});
+
 test('a log that lacks acknowledged entries completes no majority', () => {
   const damage = { kind: 'different', text: 'stale' } as const;
   const own = copy({ mayLackEntries: true, members: listOf(3) }, { kind: 'damaged', damage, hasLog: true });

@@ -68,7 +68,8 @@ function planWithoutChoice(findings: Findings): Verdict {
   if (state.kind === 'empty') {
     return refused(
       `${layout.root} has no data, and no cluster with a majority responds. Check the flags and the mount of the directory. ` +
-        `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText}`,
+        `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText} ` +
+        'To restore a continuous backup, run "quorate backup restore".',
     );
   }
   const isRemoved = owner === undefined && contents.members.length > 0;

@@ -1,3 +1,4 @@
+import { counted } from '@quorate/text-formats';
 import type { Salvaged } from '../directory/salvage-files.ts';
 import type { Copy, Findings } from './findings.ts';
 import { backupText, type Plan, refused, type Verdict } from './verdict.ts';
@@ -33,6 +34,6 @@ export function planSalvage(
   if (typeof salvage === 'string') return refused(salvage);
   if (salvage.keys === 0)
     return refused(`No key in ${root} can be salvaged, so the cluster would be empty. ${backupText}`);
-  const summary = `start a new cluster with the ${salvage.keys} keys that can be salvaged from ${root}`;
+  const summary = `start a new cluster with the ${counted(salvage.keys, 'key')} that can be salvaged from ${root}`;
   return { summary, ...salvageWork(salvage, otherRevision) };
 }

@@ -1,28 +1,34 @@
-import { type Disk, type DiskFile, hasCode, type OpenOptions } from '@quorate/base';
+import { type Disk, type DiskFile, isUnreadable, type OpenOptions } from '@quorate/base';
 
 /** The system reads and fails in blocks of this size. */
 const blockBytes = 4096;
 
-/** Tells whether the device has failed. File systems with checksums of their own use these codes too. */
-export const isUnreadable = (error: unknown): boolean =>
-  ['io/EIO', 'io/EBADMSG', 'io/EILSEQ'].some((code) => hasCode(error, code));
+export interface TolerantDiskOptions {
+  /** An unreadable block consists of this byte. The default is 0. */
+  readonly filler?: number;
+  /** By default the disk changes no file. A file that is open for writing is never tolerant. */
+  readonly isWritable?: boolean;
+}
 
-/** Reads files, and gives zeros for the blocks that the device cannot read. It changes no file. */
+/** Reads files, and fills the blocks that the device cannot read. */
 export class TolerantDisk implements Disk {
   readonly isWindows: boolean;
   /** The numbers of the unreadable blocks of each file. */
   readonly failures = new Map<string, Set<number>>();
   readonly list: Disk['list'];
   readonly exists: Disk['exists'];
-  readonly makeDirectory = refuse;
-  readonly rename = refuse;
-  readonly remove = refuse;
-  readonly removeAll = refuse;
-  readonly syncDirectory = refuse;
+  readonly makeDirectory: Disk['makeDirectory'] = (...given) => this.writer?.makeDirectory(...given) ?? refuse();
+  readonly remove: Disk['remove'] = (path) => this.writer?.remove(path) ?? refuse();
+  readonly removeAll: Disk['removeAll'] = (path) => this.writer?.removeAll(path) ?? refuse();
+  readonly syncDirectory: Disk['syncDirectory'] = (path) => this.writer?.syncDirectory(path) ?? refuse();
   private readonly disk: Disk;
+  private readonly writer: Disk | undefined;
+  private readonly filler: number;
 
-  constructor(disk: Disk) {
+  constructor(disk: Disk, { filler = 0, isWritable = false }: TolerantDiskOptions = {}) {
     this.disk = disk;
+    this.writer = isWritable ? disk : undefined;
+    this.filler = filler;
     this.isWindows = disk.isWindows === true;
     this.list = (path) => disk.list(path);
     this.exists = (path) => disk.exists(path);
@@ -35,8 +41,13 @@ export class TolerantDisk implements Disk {
     return false;
   }
 
+  async rename(from: string, to: string): Promise<void> {
+    await (this.writer?.rename(from, to) ?? refuse());
+    for (const path of [from, to]) this.failures.delete(path);
+  }
+
   async open(path: string, options?: OpenOptions): Promise<DiskFile> {
-    if (options?.write === true) return refuse();
+    if (options?.write === true) return this.writer?.open(path, options) ?? refuse();
     const file = await this.disk.open(path, options);
     // A failing device needs seconds for each attempt, so no block is tried again.
     const isKnown = (target: Uint8Array, position: number) => this.hasFailed(path, position, target.length);
@@ -85,11 +96,11 @@ export class TolerantDisk implements Disk {
       const block = Math.floor((position + at) / blockBytes);
       const part = target.subarray(at, Math.min(length, (block + 1) * blockBytes - position));
       try {
-        if (this.hasFailed(file.path, position + at, 1)) part.fill(0);
+        if (this.hasFailed(file.path, position + at, 1)) part.fill(this.filler);
         else file.readSync(part, position + at);
       } catch (error) {
         if (!isUnreadable(error)) throw error;
-        part.fill(0);
+        part.fill(this.filler);
         this.failures.set(file.path, (this.failures.get(file.path) ?? new Set<number>()).add(block));
       }
       at += part.length;

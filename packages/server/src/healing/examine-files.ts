@@ -1,6 +1,7 @@
 import { copyBytes, findDamage } from '@quorate/base';
 import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
 import { type InspectionDeps, lastRevisionOf } from '@quorate/recovery';
+import { isAuthEnabledIn } from '@quorate/state-machine';
 import {
   brokenPathOf,
   CommittedReader,
@@ -10,8 +11,8 @@ import {
   outlineLog,
 } from '@quorate/storage';
 
-/** The last record of a database, which any replay of its history must produce too. */
-export interface LastRecord {
+/** A record of a database, which any replay of its history must produce too. */
+export interface WitnessRecord {
   readonly main: number;
   readonly sub: number;
   readonly isTombstone: boolean;
@@ -21,7 +22,9 @@ export interface LastRecord {
 /** What the database says about itself. Damage may have changed it. */
 export interface DatabaseState {
   readonly index: number;
-  readonly lastRecord: LastRecord | undefined;
+  readonly firstRecord: WitnessRecord | undefined;
+  readonly lastRecord: WitnessRecord | undefined;
+  readonly isAuthEnabled: boolean;
 }
 
 /** All that a healing knows about the files of a member. */
@@ -74,26 +77,36 @@ async function readState(deps: InspectionDeps, path: string, current: FoundCommi
   try {
     const content = new CommittedReader(transaction);
     deps.checkDatabaseVersion?.(content);
-    const index = content.consistentIndex;
-    let lastRecord: LastRecord | undefined;
-    try {
-      content.rangeRevisions(
-        lastRevisionOf(transaction),
-        0,
-        Number.MAX_SAFE_INTEGER,
-        (main, sub, isTombstone, value) => {
-          lastRecord = { main, sub, isTombstone, value: copyBytes(value) };
-          return false;
-        },
-      );
-    } catch (error) {
-      ignoreDamage(error);
-    }
     // Such a commit has a damaged page, and nothing shows which one.
     const isDoubtful = !checksums && current?.meta.stamp !== undefined && !current.isIntact;
-    return { index, lastRecord: isDoubtful ? undefined : lastRecord };
+    const recordFrom = (main: () => number) =>
+      isDoubtful ? undefined : unlessDamaged(() => recordAt(content, main()));
+    return {
+      index: content.consistentIndex,
+      firstRecord: recordFrom(() => 0),
+      lastRecord: recordFrom(() => lastRevisionOf(transaction)),
+      isAuthEnabled: unlessDamaged(() => isAuthEnabledIn(content)) === true,
+    };
   } finally {
     transaction.close();
     await database.close();
   }
+}
+
+function unlessDamaged<Result>(read: () => Result): Result | undefined {
+  try {
+    return read();
+  } catch (error) {
+    return ignoreDamage(error);
+  }
+}
+
+/** Returns the first record from this revision on. */
+function recordAt(content: CommittedReader, fromMain: number): WitnessRecord | undefined {
+  let record: WitnessRecord | undefined;
+  content.rangeRevisions(fromMain, 0, Number.MAX_SAFE_INTEGER, (main, sub, isTombstone, value) => {
+    record = { main, sub, isTombstone, value: copyBytes(value) };
+    return false;
+  });
+  return record;
 }

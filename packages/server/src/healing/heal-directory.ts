@@ -1,6 +1,7 @@
 import { DecodeError } from '@quorate/api';
-import { CodedError, findDamage, hasCode, messageOf, noMetrics } from '@quorate/base';
+import { CodedError, findDamage, hasCode, isUnreadable, messageOf, noMetrics } from '@quorate/base';
 import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
+import { recoverAdvice, TolerantDisk } from '@quorate/recovery';
 import { Cluster, encodeV2Store } from '@quorate/state-machine';
 import {
   brokenPathOf,
@@ -35,6 +36,8 @@ const healingsMax = 2;
 function damagedPlaceOf(error: unknown): 'log' | 'database' | undefined {
   // The records in a database of etcd have no checksums.
   if (error instanceof DecodeError) return 'database';
+  // The error does not name the file. The healing finds out whether the database has unreadable blocks.
+  if (isUnreadable(error)) return 'log';
   const { kind, place } = findDamage(error) ?? {};
   return kind === 'unusable' && place !== 'snapshot' ? place : undefined;
 }
@@ -63,7 +66,10 @@ export async function openHealed<Opened>(
         .finally(() => directory.close());
       if (reason === undefined) continue;
       logger.warn('cannot heal the files', { reason });
-      throw error;
+      if (!isUnreadable(error)) throw error;
+      throw new CodedError((error as CodedError).code, `${finding}: ${reason}. ${recoverAdvice.repair}`, {
+        cause: error,
+      });
     }
   }
 }
@@ -83,13 +89,19 @@ function reasonOf(error: unknown): string {
  * @returns the reason if that is not possible
  */
 export async function healDirectory(
-  deps: HealingDeps,
+  given: HealingDeps,
   config: MemberConfig,
   layout: DataDirectoryLayout,
-  place: 'log' | 'database',
+  failedPlace: 'log' | 'database',
 ): Promise<string | undefined> {
-  const { disk, clock } = deps;
+  // Zeros would look like the end of the log.
+  const disk = new TolerantDisk(given.disk, { filler: 0xff, isWritable: true });
+  const deps = { ...given, disk };
+  const { clock } = deps;
   const files = await examineFiles({ ...deps, checkDatabaseVersion }, layout);
+  const segment = [...disk.failures.keys()].findLast((path) => path.startsWith(layout.wal));
+  if (segment !== undefined && files.log.isTorn) return `the device cannot read the end of ${segment}`;
+  const place = disk.failures.has(layout.database) ? 'database' : failedPlace;
   const timeMs = Math.max(Math.floor(clock.wallMs()), ((await listHealings(disk, layout)).at(-1) ?? 0) + 1);
   if (place === 'database' && (await hasReceivedDatabase(deps, layout, files))) {
     await setDatabaseAside(deps, layout, timeMs);
@@ -104,6 +116,7 @@ export async function healDirectory(
   await syncWal(deps, layout.wal);
   if (plan.bases.length > 0) await healDatabase(deps, config, layout, { files, bases: plan.bases, timeMs });
   if (plan.rewritesLog) {
+    if (await disk.exists(checksumPathOf(layout.database))) await forgetCheckpoints(deps, layout);
     const snapshot = await saveSnapshot(deps, layout, files);
     await rewriteWal(deps, layout.wal, { outline: files.log, metadata, snapshot, timeMs });
     deps.logger.warn('healed the log: dropped a damaged part that the database contains', {
@@ -114,6 +127,12 @@ export async function healDirectory(
   }
   await purgeBrokenFiles(deps, layout);
   return undefined;
+}
+
+/** The new log does not reach back to the older checkpoints, so the next start must keep a newer one. */
+async function forgetCheckpoints(deps: HealingDeps, { database: path }: DataDirectoryLayout): Promise<void> {
+  const database = await Database.open(deps, path, { checksums: true, lockTimeoutMs: 0 });
+  await database.dropKeptCommits(path).finally(() => database.close());
 }
 
 /** A start installs the database that the leader has sent, so it does not need the damaged one. */

@@ -3,7 +3,9 @@ import { bootstrapTerm } from '@quorate/recovery';
 import type { DamagedFiles } from './examine-files.ts';
 
 /** A state from which a replay of the log leads to the right database. */
-export type Base = { readonly kind: 'checkpoint'; readonly commit: FoundCommit } | { readonly kind: 'empty' };
+export type Base =
+  /** The log has the last request of a checkpoint. That of a `received` one is only in a snapshot from the leader. */
+  { readonly kind: 'checkpoint' | 'received'; readonly commit: FoundCommit } | { readonly kind: 'empty' };
 
 export type HealingPlan =
   | { readonly kind: 'impossible'; readonly reason: string }
@@ -40,6 +42,10 @@ export function planHealing(files: DamagedFiles, place: 'log' | 'database'): Hea
     .filter((one) => one.isIntact && (agreementOf(files, one) ?? (one.isRecorded && isHistoryProven)))
     .sort((a, b) => markIndexOf(b) - markIndexOf(a));
   const bases: Base[] = commit === undefined ? [] : [{ kind: 'checkpoint', commit }];
+  const received = commits.find(
+    (one) => one.isIntact && markIndexOf(one) > 0 && markIndexOf(one) < (end.firstIndex ?? 0),
+  );
+  if (received !== undefined && stamped.length === 0) bases.push({ kind: 'received', commit: received });
   // A restored cluster begins with keys that are not in its log.
   const isRestored = log.snapshots.some(({ term }) => term <= bootstrapTerm);
   if (end.continues(0) && !isRestored) bases.push({ kind: 'empty' });

@@ -1,10 +1,11 @@
 import { CleanupStack, CodedError, equalBytes, noMetrics, silentLogger } from '@quorate/base';
 import { checksumPathOf, copyCommit } from '@quorate/bbolt';
 import type { Entry } from '@quorate/raft';
+import { isAuthEnabledIn } from '@quorate/state-machine';
 import { type Backend, visitLogEnd } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { type DatabaseDeps, openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
-import type { DamagedFiles, DatabaseState } from './examine-files.ts';
+import type { DamagedFiles, DatabaseState, WitnessRecord } from './examine-files.ts';
 import { LogReplay, type LogReplayDeps } from './log-replay.ts';
 import type { Base } from './plan-healing.ts';
 
@@ -36,7 +37,7 @@ export async function rebuildDatabase(deps: RebuildDeps, config: MemberConfig, r
   await removeFiles();
   const opened = new CleanupStack();
   try {
-    if (base.kind === 'checkpoint') await copyCommit(deps, files.databasePath, base.commit.meta, path);
+    if (base.kind !== 'empty') await copyCommit(deps, files.databasePath, base.commit.meta, path);
     const { disk, clock, random } = deps;
     // The calls report a failed commit.
     const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
@@ -62,6 +63,10 @@ async function replayLog(
   const { end } = files.log;
   const fromIndex = backend.consistentIndex;
   if (!end.continues(fromIndex)) throw unusable(`the log lacks entries after ${fromIndex}`);
+  const isSnapshot = files.log.snapshots.some(
+    ({ index, term }) => index === fromIndex && term === backend.consistentTerm,
+  );
+  if (base.kind === 'received' && !isSnapshot) throw unusable('nothing proves that the checkpoint belongs to the log');
   // The index of etcd 3.4 may be behind the content of its database.
   if (
     base.kind === 'checkpoint' &&
@@ -74,27 +79,32 @@ async function replayLog(
     fromIndex,
     Math.min(end.lastIndex, Math.max(end.hardState?.commit ?? 0, witness?.index ?? 0)),
   );
+  // etcd also begins a new log on a database that has keys.
+  const needsProof = base.kind === 'empty' && !files.log.beginsWithSyncMark;
+  if (needsProof && (witness?.firstRecord === undefined || witness.index < 1 || witness.index > toIndex))
+    throw unusable('nothing proves that the log began without keys');
   const apply = (entry: Entry) => {
     replay.apply(entry);
-    if (entry.index === witness?.index) checkWitness(backend, witness);
+    if (entry.index === witness?.index) checkWitness(backend, witness, needsProof);
   };
   await visitLogEnd(deps, walDirectory, end, { afterIndex: fromIndex, lastIndex: toIndex }, apply, replay.pause);
   const [divergent] = replay.divergentIndexes;
   // Only Quorate has applied the entries after a mark, unless the last commit is another program's.
   const isOwn =
-    base.kind === 'checkpoint' &&
-    base.commit.meta.stamp?.mark.index !== 0 &&
-    files.commits.every(({ meta }) => meta.stamp);
+    base.kind !== 'empty' && base.commit.meta.stamp?.mark.index !== 0 && files.commits.every(({ meta }) => meta.stamp);
   if (divergent !== undefined && !isOwn) throw unusable(`an old etcd may have applied entry ${divergent} differently`);
   return { fromIndex, toIndex };
 }
 
 /** A replay of another history, or one that drops a write, has another record at this revision. */
-function checkWitness(backend: Backend, { lastRecord }: DatabaseState): void {
-  if (lastRecord === undefined) return;
-  const value = backend.getRevision(lastRecord.main, lastRecord.sub, lastRecord.isTombstone);
-  if (value === undefined || !equalBytes(value, lastRecord.value))
-    throw unusable('the log does not lead to the last record of the database');
+function checkWitness(backend: Backend, witness: DatabaseState, checksBeginning: boolean): void {
+  const has = (record: WitnessRecord | undefined) => {
+    const value = record && backend.getRevision(record.main, record.sub, record.isTombstone);
+    return record !== undefined && value !== undefined && equalBytes(value, record.value);
+  };
+  if (!has(witness.lastRecord)) throw unusable('the log does not lead to the last record of the database');
+  if (checksBeginning && (!has(witness.firstRecord) || (witness.isAuthEnabled && !isAuthEnabledIn(backend))))
+    throw unusable('the database has keys or users from before the log');
 }
 
 const unusable = (reason: string): CodedError =>

@@ -56,7 +56,8 @@ export async function askMembers(
       const kind = silences[await deps.probe(url)];
       return { kind, url, problem: `does not respond (${peer.problem})` };
     }
-    if (peer.kind !== 'member') return { kind: 'waiting', url, problem: conditions[peer.kind] };
+    if (peer.kind !== 'member')
+      return { kind: 'waiting', url, problem: conditions[peer.kind], hasDamagedFiles: peer.kind === 'damaged' };
     const { clusterId, members, instance, status } = peer;
     const report = await askInstance(peerClient, url, files, timeoutMs);
     const confirm = () => catchUpPeer(peerClient, url, timeoutMs).then(() => true);

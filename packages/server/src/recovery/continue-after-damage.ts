@@ -1,8 +1,7 @@
 import { DecodeError } from '@quorate/api';
-import { findDamage, messageOf, noMetrics, silentLogger } from '@quorate/base';
+import { findDamage, isUnreadable, messageOf, noMetrics, silentLogger } from '@quorate/base';
 import {
   changeFiles,
-  isUnreadable,
   layoutOfCopy,
   listCopies,
   namesIn,

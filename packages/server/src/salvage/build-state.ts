@@ -36,6 +36,8 @@ export interface BuiltState {
   readonly replayedRevision: number;
   /** It is higher if the leaves have later records than the log. */
   readonly revision: number;
+  /** The replay has produced a record that the leaves have. */
+  readonly isConfirmed: boolean;
   readonly members: readonly MemberInfo[];
   readonly removedIds: readonly bigint[];
 }
@@ -76,18 +78,31 @@ export async function buildState(
   await backend.commit();
   const chain = firstIndex === undefined ? undefined : new EntryChain(sources.logs, firstIndex);
   const replay = await LogReplay.open(deps, config, backend);
+  const check = new ReplayCheck(replay, route, doubts);
   try {
-    const check = new ReplayCheck(replay, route, doubts);
     await chain?.visit(deps, (entry) => check.apply(entry), replay.pause);
     check.finish();
   } finally {
     await replay.close();
   }
   const replayedRevision = replay.store.currentRevision;
+  // The database has more revisions than its entries make, so it had keys before the log began.
+  const isCovered = sources.checkpoints.some(
+    ({ isNewest, index = Infinity }) => isNewest && index <= (chain?.lastIndex ?? 0),
+  );
+  if (isEmpty && isCovered && check.matches === 0 && history.lastSeen > replayedRevision) throw wrongRoute();
   const revision = Math.max(replayedRevision, doubts.driftsAfter === undefined ? history.lastComplete : 0);
   await writer.append(history, replayedRevision, revision);
   const { members, removedIds } = replay.cluster.state;
-  return { doubts, index: chain?.lastIndex, replayedRevision, revision, members, removedIds };
+  return {
+    doubts,
+    index: chain?.lastIndex,
+    replayedRevision,
+    revision,
+    isConfirmed: check.matches > 0,
+    members,
+    removedIds,
+  };
 }
 
 async function copyPlainBuckets(backend: Backend, { tree }: Checkpoint, { scheduled }: History): Promise<void> {
@@ -170,12 +185,12 @@ class RecordWriter {
 
 /** Applies the entries of a route, and compares their records with those of the leaves. */
 class ReplayCheck {
+  matches = 0;
   private readonly replay: LogReplay;
   private readonly route: Route;
   private readonly doubts: Doubts;
   private readonly known: Iterator<StoredRecord, undefined>;
   private next: StoredRecord | undefined;
-  private matches = 0;
   private mismatches = 0;
 
   constructor(replay: LogReplay, route: Route, doubts: Doubts) {

@@ -18,6 +18,8 @@ export interface SalvageFacts {
   readonly revision: number;
   /** Records come from pages without checksums. */
   readonly lacksChecksums: boolean;
+  /** The state comes from a log of etcd alone, which may have begun on a database with keys. */
+  readonly mayLackBeginning: boolean;
   readonly notes: readonly string[];
 }
 
@@ -47,6 +49,8 @@ export function describeSalvage(facts: SalvageFacts): string[] {
   const sentences = [
     ...facts.notes,
     endTexts[end](revision),
+    facts.mayLackBeginning &&
+      'The state comes from the log alone. If etcd once started on a database without its log, the keys and users of that database are lost.',
     lost.length > 0 &&
       `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing, even if the report does not name them.`,
     counts.missing > 0 && `The log has puts of ${keys(counts.missing)} that may be missing.`,

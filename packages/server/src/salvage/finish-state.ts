@@ -22,6 +22,8 @@ import { EntryChain, type Request, requestOf } from './salvaged-log.ts';
 
 /** What the intact entries show, whether or not they were applied. */
 export interface LogEvidence {
+  /** The state has the effects of the entries up to this one. Without an index of its own, it may have more. */
+  readonly appliedIndex: number;
   /** The index of the last entry that has enabled authentication, or that needed it, unless a later one disabled it. */
   readonly authIndex: number;
   /** A write shows that authentication was off, and the log has all entries since. */
@@ -35,11 +37,13 @@ export async function readEvidence(
   deps: SourceDeps,
   { logs }: Sources,
   history: History,
-  { index = Infinity, doubts }: BuiltState,
+  state: BuiltState,
   replay: LogReplay,
 ): Promise<LogEvidence> {
   let [enabled, disabled, lastOpenWrite, changesMembers] = [0, 0, 0, false];
+  const { doubts } = state;
   const lastPuts = lastPutsOf(history);
+  const index = state.index ?? (await firstIndexOf(deps, logs, [...lastPuts].at(-1)));
   for (const log of logs) {
     await log.visitAll(deps, (entry) => {
       const request = requestOf(entry);
@@ -55,7 +59,19 @@ export async function readEvidence(
   const { lastIndex } = new EntryChain(logs, lastOpenWrite);
   const isComplete = logs.every(({ highestIndex, end }) => highestIndex <= lastIndex && end !== 'damaged');
   const provesAuthOff = lastOpenWrite > enabled && isComplete;
-  return { authIndex: enabled > disabled ? enabled : 0, provesAuthOff, changesMembers };
+  return { appliedIndex: index, authIndex: enabled > disabled ? enabled : 0, provesAuthOff, changesMembers };
+}
+
+/** Returns the index of the first entry that has this put, or 0. */
+async function firstIndexOf(deps: SourceDeps, logs: Sources['logs'], fingerprint: number | undefined): Promise<number> {
+  let first = Infinity;
+  for (const log of logs) {
+    await log.visitAll(deps, (entry) => {
+      const request = entry.index < first ? requestOf(entry) : undefined;
+      if (request && writesOf(request).puts.some((put) => fingerprintOf(put) === fingerprint)) first = entry.index;
+    });
+  }
+  return first === Infinity ? 0 : first;
 }
 
 /**

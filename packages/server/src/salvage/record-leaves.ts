@@ -41,12 +41,12 @@ export class RecordLeaves {
   limit: Position | undefined;
   /** The leaves that may be the root of a commit. */
   readonly roots: number[] = [];
-  private readonly isSuspect: boolean;
+  /** The file has a checksum that can fail without showing which page is damaged. */
+  readonly isSuspect: boolean;
   private readonly flags: Uint8Array;
   private readonly numbers: Float64Array;
   private readonly fields = new KeyValueFields();
 
-  /** @param isSuspect the file has a checksum that can fail without showing which page is damaged */
   constructor(file: DamagedFile, isSuspect: boolean) {
     this.file = file;
     this.isSuspect = isSuspect;

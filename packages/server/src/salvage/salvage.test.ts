@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { etcdserverpb } from '@quorate/api';
+import { utf8ToBytes } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
 import { copyTree, databasePath, Machine } from '../testing/machine.ts';
 
@@ -164,6 +166,65 @@ test('a backup fills the holes, and adds its later revisions', async () => {
   await machine.recover({ backup: { name: 'the backup', write } });
   const { values, hasAuth } = await machine.read();
   assert.deepEqual([values.cold?.length, values.later, hasAuth], [5000, 'write', false]);
+});
+
+test('a backup from before authentication does not switch it off, and the later writes are reported', async () => {
+  const machine = await plain.clone();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.run((client) => client.put([['k1', 'later']]).then(client.enableAuth));
+  await machine.disk.remove(databasePath);
+  await machine.recover({ backup: { name: 'the backup', write: (path) => machine.write(path, older) } });
+  assert.deepEqual([(await machine.read()).hasAuth, await machine.doubtfulKeys()], [true, { k1: 'lost-write' }]);
+});
+
+test('a flipped bit in the flag of a snapshot does not switch authentication off', async () => {
+  const machine = await secured.clone();
+  await machine.write('/saved.db', await machine.disk.readFile(databasePath));
+  await machine.flip('/saved.db', 'd\x01');
+  await machine.recover({ keep: { kind: 'snapshot', text: '', path: '/saved.db' }, outputPath: '/new' });
+  assert.equal((await machine.read('--data-dir=/new')).hasAuth, true);
+});
+
+test('a start heals a block that the device cannot read, unless it is at the end of the log', async () => {
+  for (const place of ['database', 'log']) {
+    const machine = await plain.clone();
+    await machine.makeUnreadable(place === 'log' ? await machine.logPath() : databasePath, '<2/15>');
+    assert.deepEqual(withoutCold((await machine.read()).values), expected);
+    assert.match(String(machine.warnings), new RegExp(`healed the ${place}`));
+  }
+  const machine = await plain.clone();
+  await machine.run((client) => client.put([['last', '<last>']]));
+  await machine.makeUnreadable(await machine.logPath(), '<last>');
+  await assert.rejects(machine.read(), /end of the log is lost.*quorate recover/);
+});
+
+/** Returns the files that etcd leaves if it starts on an old database without a log. Its log has no sync marks. */
+async function makeLogOnOldDatabase(): Promise<Machine> {
+  const machine = new Machine('--unsafe-no-fsync');
+  await machine.run(async () => {});
+  // The keys of the old database, which no entry has.
+  const member = await machine.open();
+  for (const [key, value] of Object.entries({ cold: '<cold>', ...expected })) {
+    const request = etcdserverpb.PutRequest.create({ key: utf8ToBytes(key), value: utf8ToBytes(value) });
+    member.store.begin();
+    member.store.putRequest(request);
+    member.store.end();
+  }
+  await member.stop();
+  await machine.run((client) => client.put([['new', '<new>']]));
+  await machine.dropChecksums();
+  return machine;
+}
+
+test('a log that etcd has begun on an old database does not replace that database', async () => {
+  for (const text of ['<cold>', '<new>']) {
+    const machine = await makeLogOnOldDatabase();
+    await machine.zero(databasePath, text);
+    await machine.zero(databasePath, '<cold>').catch(() => {});
+    await assert.rejects(machine.read(), /quorate recover/);
+    await machine.recover();
+    assert.equal((await machine.read()).values.k20, expected.k20);
+  }
 });
 
 test('a damaged snapshot is salvaged into another directory, and no other file changes', async () => {

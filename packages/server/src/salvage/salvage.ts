@@ -4,6 +4,7 @@ import { type Salvaged, salvageReportPath, TolerantDisk } from '@quorate/recover
 import { type Backend, BucketId, type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
 import { counted } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
+import { hasEarlierUsers } from '../healing/earlier-users.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
 import { openDatabase } from '../membership/bootstrap/open-database.ts';
@@ -155,13 +156,16 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   const { evidence, counts } = await settle().finally(() => replay.close());
   const end = endOf(sources, state);
   const lacksChecksums = route.index !== 0 && route.checkpoint?.isVerified !== true;
-  const mayBeOn =
-    evidence.authIndex > (state.index ?? Infinity) || (isAuthUnknown(built, end) && !evidence.provesAuthOff);
-  const wasEnabled = evidence.authIndex > 0 && (lacksChecksums || state.index === undefined);
+  const mayLackBeginning =
+    route.index === 0 && !state.isConfirmed && !sources.logs.some((log) => log.beginsEmpty && log.beginsWithSyncMark);
+  const isUnknown = isAuthUnknown(built, end) || (mayLackBeginning && (await hadUsersBeforeLog(deps, sources)));
+  const mayBeOn = evidence.authIndex > evidence.appliedIndex || (isUnknown && !evidence.provesAuthOff);
+  const isFlagSuspect = lacksChecksums && route.checkpoint?.source.isSuspect === true && !evidence.provesAuthOff;
+  const wasEnabled = isFlagSuspect || (evidence.authIndex > 0 && (lacksChecksums || state.index === undefined));
   const auth = secureAuth(deps, backend, { mayBeOn, wasEnabled });
   removeAlarms(backend);
   const revision = doubts.driftsAfter ?? state.revision;
-  const facts = { state, counts, auth, end, revision, lacksChecksums, notes: sources.notes };
+  const facts = { state, counts, auth, end, revision, lacksChecksums, mayLackBeginning, notes: sources.notes };
   const losses = describeSalvage(facts);
   for (const { first, last } of doubts.lost) await report.append(reportLine({ kind: 'revisions', first, last }));
   const summary = { keys: counts.live, revision, end, hasChecksums: !lacksChecksums, losses };
@@ -189,13 +193,19 @@ function endOf({ logs, sources, checkpoints }: Sources, state: BuiltState): Salv
   return ends.includes('clean') ? 'complete' : ends.includes('torn') ? 'uncertain' : 'lost';
 }
 
+const isOn = ({ tree }: Checkpoint): boolean => valueIn(tree, BucketId.auth, 'authEnabled')?.[0] === 1;
+
+async function hadUsersBeforeLog(deps: Deps, { logs, checkpoints }: Sources): Promise<boolean> {
+  for (const log of logs) if (log.beginsEmpty && (await hasEarlierUsers(deps, log.directory))) return true;
+  return checkpoints.some((one) => one.isNewest && isOn(one));
+}
+
 /** The flag of authentication is unknown if it is lost, or if it is from an older state than the files have had. */
 function isAuthUnknown({ sources, route, state }: Built, end: SalvageFacts['end']): boolean {
   if (state.doubts.damagedBuckets.has(BucketId.auth)) return true;
   if (end !== 'lost') return false;
   const newest = sources.checkpoints.filter(({ isNewest, source }) => isNewest && source.limit === undefined);
   const isAhead = ({ revision = 0 }: Checkpoint) => revision > state.replayedRevision;
-  const isOn = ({ tree }: Checkpoint) => valueIn(tree, BucketId.auth, 'authEnabled')?.[0] === 1;
   if (newest.some((one) => one !== route.checkpoint && isAhead(one) && isOn(one))) return true;
   const isAppended = state.revision > state.replayedRevision;
   return !newest.some(({ revision = 0 }) => !isAppended || revision >= state.revision);

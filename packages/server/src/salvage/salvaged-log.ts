@@ -38,8 +38,10 @@ export class SalvagedLog {
   highestIndex = 0;
   /** A crash or damage has destroyed the last records. */
   end: 'clean' | 'torn' | 'damaged' = 'clean';
-  /** The log shows that its cluster began without keys. */
+  /** The log has its first entry, and is not that of a restore. */
   beginsEmpty = false;
+  /** Quorate has created the log, which it does only without keys. etcd also creates a log for an old database. */
+  beginsWithSyncMark = false;
   private commit = { index: 0 };
   private ordinal = 0;
   private mayBeRestored = false;
@@ -98,6 +100,7 @@ export class SalvagedLog {
         this.metadata ??= event.metadata;
         return;
       case 'sync':
+        this.beginsWithSyncMark ||= this.ordinal === 0;
         if (this.end === 'torn') this.end = 'damaged';
         return;
       case 'gap':

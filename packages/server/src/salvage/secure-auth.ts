@@ -8,7 +8,7 @@ import type { LogReplayDeps } from '../healing/log-replay.ts';
 export interface AuthEvidence {
   /** Authentication may have been on in a later state than the salvaged one, or the salvaged flag is lost. */
   readonly mayBeOn: boolean;
-  /** The log shows that authentication was on, if the user root existed. No checksum confirms the salvaged flag. */
+  /** No checksum confirms the salvaged flag. If the user root exists, the log or a wrong checksum contradicts it. */
   readonly wasEnabled: boolean;
 }
 

@@ -8,6 +8,10 @@ const enabledKey = latin1ToBytes('authEnabled');
 const revisionKey = latin1ToBytes('authRevision');
 const allKeys = new Uint8Array(0);
 
+/** @internal */
+export const isAuthEnabledIn = (backend: Pick<Backend, 'get'>): boolean =>
+  backend.get(BucketId.auth, enabledKey)?.[0] === 1;
+
 /** Describes the current password of a user. No entry depends on it, so members may know different revisions. */
 export interface CurrentPassword {
   readonly hash: Uint8Array;
@@ -48,7 +52,7 @@ export class AuthRecords {
 
   private load(): void {
     const { backend } = this;
-    this.enabled = backend.get(BucketId.auth, enabledKey)?.[0] === 1;
+    this.enabled = isAuthEnabledIn(backend);
     const revision = backend.get(BucketId.auth, revisionKey);
     this.currentRevision = revision === undefined ? 0 : readUint64BE(revision, 0);
     backend.range(BucketId.authUsers, allKeys, undefined, Number.MAX_SAFE_INTEGER, (_key, value) => {

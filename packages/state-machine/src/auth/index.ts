@@ -1,5 +1,5 @@
 export type { AuthResult, TokenObserver } from './auth-handler.ts';
-export type { CurrentPassword } from './auth-records.ts';
+export { type CurrentPassword, isAuthEnabledIn } from './auth-records.ts';
 export { changesAuth, namesIn } from './auth-requests.ts';
 export { AuthStore, type AuthStoreDeps } from './auth-store.ts';
 export { anonymous, type Identity, rootName, timelessAuthRevision } from './identity.ts';

@@ -57,6 +57,10 @@ export interface LogOutline {
   readonly samples: ReadonlyMap<number, number>;
   /** Records follow the end, and the log has no marks that would show whether they were durable. */
   readonly isEndUncertain: boolean;
+  /** The end is followed by a gap that a crash can explain. */
+  readonly isTorn: boolean;
+  /** A sync mark precedes the first entry. Quorate has then created the log, which it does only without keys. */
+  readonly beginsWithSyncMark: boolean;
   readonly crc: number;
 }
 
@@ -72,7 +76,7 @@ export interface OutlineOptions {
 export async function outlineLog(deps: ReadDeps, directory: string, options: OutlineOptions): Promise<LogOutline> {
   const outliner = new Outliner(options);
   const crc = await scanWal(deps, directory, (event) => outliner.add(event), options);
-  const { beforeTear, metadata, snapshots, samples, hasSyncMarks, hasConflict } = outliner;
+  const { beforeTear, metadata, snapshots, samples, hasSyncMarks, beginsWithSyncMark, hasConflict } = outliner;
   if (hasConflict) throw walError('wal/metadata-conflict', 'wal: conflicting metadata found');
   const end = beforeTear ?? outliner.end;
   // A misplaced block repeats old records, and may have overwritten the true end.
@@ -80,7 +84,16 @@ export async function outlineLog(deps: ReadDeps, directory: string, options: Out
   if (parts.slice(0, beforeTear && parts.indexOf(beforeTear)).some((part) => end.isBehind(part)))
     end.hardState = undefined;
   const isEndUncertain = beforeTear !== undefined && outliner.end.firstIndex !== undefined && !hasSyncMarks;
-  return { end, metadata, snapshots, samples, isEndUncertain, crc };
+  return {
+    end,
+    metadata,
+    snapshots,
+    samples,
+    isEndUncertain,
+    isTorn: beforeTear !== undefined,
+    beginsWithSyncMark,
+    crc,
+  };
 }
 
 class Outliner {
@@ -92,6 +105,7 @@ class Outliner {
   metadata: WalMetadata | undefined;
   hasConflict = false;
   hasSyncMarks = false;
+  beginsWithSyncMark = false;
   readonly snapshots: WalSnapshot[] = [];
   readonly samples = new Map<number, number>();
   private readonly options: OutlineOptions;
@@ -124,6 +138,7 @@ class Outliner {
         return;
       case 'sync':
         this.hasSyncMarks = true;
+        this.beginsWithSyncMark ||= this.ordinal === 0;
         this.beforeTear = undefined;
         return;
       case 'gap': {

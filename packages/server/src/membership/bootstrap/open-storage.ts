@@ -33,6 +33,7 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
+import { hasEarlierUsers } from '../../healing/earlier-users.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
@@ -285,7 +286,7 @@ async function openExistingDatabase(
 async function databaseAt(
   deps: StorageDeps,
   config: MemberConfig,
-  { snapshots, layout: { database: path }, opened }: Files,
+  { snapshots, layout: { database: path, wal }, opened }: Files,
   { index }: WalSnapshot,
   existing: Backend | undefined,
 ): Promise<Backend> {
@@ -301,7 +302,7 @@ async function databaseAt(
   }
   if (existing !== undefined) return existing;
   // A log that has all entries can fill a new database.
-  if (index > 0) throw noDatabaseError(path);
+  if (index > 0 || (await hasEarlierUsers(deps, wal))) throw noDatabaseError(path);
   deps.logger.warn('the database is missing; rebuilding it from the log', { path });
   return opened.add(await openDatabase(deps, config, path));
 }
