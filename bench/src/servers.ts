@@ -122,7 +122,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
   const server = await launch({
     ...member,
     clientPort: port,
-    extraArgs: ['--quota-backend-bytes=8589934592', '--log-level=warn', ...tlsArgs, ...(member.extraArgs ?? [])],
+    extraArgs: ['--quota-backend-bytes=68719476736', '--log-level=warn', ...tlsArgs, ...(member.extraArgs ?? [])],
     logFile: `${directory}/log`,
     healthUrl: metricsUrl,
     startTimeoutMs: 900_000,

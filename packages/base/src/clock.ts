@@ -4,8 +4,8 @@ export interface Timer {
 }
 
 /**
- * An approximate timer may run earlier or later, by half of its delay but at most 55 ms, so that it needs no wake-up of
- * its own. Use it for the periodic checks of a member, but not for a timeout or for each client.
+ * An approximate timer may run up to 55 ms early and up to 260 ms late, but never by more than half of its delay. So it
+ * needs no wake-up of its own. Use it for the periodic checks of a member, but not for a timeout or for each client.
  */
 export type Timing = 'exact' | 'approximate';
 

@@ -8,7 +8,7 @@ import type { LockTarget } from './lock-target.ts';
 
 /** A marker is named `.INODE-RANDOM-KIND.flock`. The kind is `x` (exclusive) or `s` (shared). */
 const namePattern = /^\.(\d+)-[0-9a-f]+-([xs])\.flock$/;
-const touchMs = 500;
+const touchMs = 1_000;
 const pollMs = 50;
 const staleMs = 5_000;
 

@@ -46,7 +46,7 @@ test('without other timers, an approximate timer runs at the end of its toleranc
   const ranMs: number[] = [];
   for (const delayMs of [1000, 20, 1010]) timers.add(delayMs, () => ranMs.push(elapsedMs()));
   clock.advance(2000);
-  assert.deepEqual(ranMs, [30, 1055, 1055]);
+  assert.deepEqual(ranMs, [30, 1250, 1250]);
 });
 
 test('a cancelled timer neither runs nor wakes the process', () => {

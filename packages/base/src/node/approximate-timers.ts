@@ -2,6 +2,8 @@ import type { Clock, Timer } from '@quorate/base';
 
 /** It is more than half of the default heartbeat interval, so that a tick of raft lies in the window of each timer. */
 const toleranceMsMax = 55;
+/** A member that is alone ticks twice a second. A late timer waits for such a tick, or moves towards it. */
+const latenessMsMax = 260;
 
 interface Waiting {
   readonly earliestMs: number;
@@ -31,7 +33,8 @@ export class ApproximateTimers {
   add(delayMs: number, callback: () => void): Timer {
     const toleranceMs = Math.min(delayMs / 2, toleranceMsMax);
     const dueMs = this.clock.nowMs() + delayMs;
-    const timer = { earliestMs: dueMs - toleranceMs, latestMs: dueMs + toleranceMs, callback };
+    const latenessMs = Math.max(toleranceMs, Math.min(delayMs / 4, latenessMsMax));
+    const timer = { earliestMs: dueMs - toleranceMs, latestMs: dueMs + latenessMs, callback };
     this.waiting.add(timer);
     this.earliestMs = Math.min(this.earliestMs, timer.earliestMs);
     if (!this.isRunning && timer.latestMs < (this.fallback?.atMs ?? Number.POSITIVE_INFINITY))

@@ -581,11 +581,11 @@ describe('removed and unknown members', () => {
 });
 
 describe('probes', () => {
-  test('are sent twice every 4 s, and cause a metric and, if they fail, a log line', async () => {
+  test('are sent every 4 s, less often on healthy pooled connections, and cause a metric and, if they fail, a log line', async () => {
     const [one] = await connected();
     network.requests.length = 0;
     await clock.advanceAsync(8_100);
-    assert.equal(network.requests.filter((each) => each.path === '/raft/probing' && each.url === urlB).length, 4);
+    assert.equal(network.requests.filter((each) => each.path === '/raft/probing' && each.url === urlB).length, 3);
     assert.equal(value(one, 'etcd_network_peer_round_trip_time_seconds_count{To="b"}'), '2');
     assert.equal(timesLogged('prober detected unhealthy status'), 0);
     network.down.add(urlB);

@@ -7,6 +7,8 @@ import { UrlPicker } from './url-picker.ts';
 /** The weight of the last round trip in the smoothed value. */
 const lastRoundTripWeight = 0.125;
 const driftMaxMs = 1000;
+/** The probes of the pooled connections serve only the report, so a healthy peer gets one in this many intervals. */
+const healthyIntervals = 7;
 
 /** The kind of connection that is probed, with etcd's name for it. */
 export type ProberKind = 'ROUND_TRIPPER_RAFT_MESSAGE' | 'ROUND_TRIPPER_SNAPSHOT';
@@ -26,6 +28,7 @@ export class Prober {
   /** The last failure; empty while the probes succeed. */
   private failure = '';
   private failuresInRow = 0;
+  private skipsLeft = 0;
 
   constructor(context: PeerContext, id: bigint, kind: ProberKind, urls: readonly string[]) {
     this.context = context;
@@ -53,6 +56,7 @@ export class Prober {
   private probe(): void {
     const { clock, dialer, limits } = this.context;
     this.probeTimer = clock.setTimer(limits.probeMs, () => this.probe(), 'approximate');
+    if (this.skipsLeft-- > 0) return;
     // A probe without a response has failed. Its late response must not count for the next probe.
     if (this.exchange !== undefined) this.onFailure(this.exchange, 'timeout');
     const url = this.picker.pick();
@@ -75,6 +79,7 @@ export class Prober {
       if (wallMs !== undefined) this.driftMs = this.context.clock.wallMs() - wallMs - this.smoothedMs / 2;
       this.failure = '';
       this.failuresInRow = 0;
+      if (this.kind === 'ROUND_TRIPPER_SNAPSHOT') this.skipsLeft = healthyIntervals - 1;
       this.showReachable(true);
       this.exchange = undefined;
     } catch (error) {

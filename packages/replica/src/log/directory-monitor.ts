@@ -12,6 +12,8 @@ export interface DirectoryMonitorDeps {
 }
 
 const intervalMs = 1_000;
+/** Without a write nothing is at risk, so an idle member checks only in one of this many intervals. */
+const idleIntervals = 4;
 
 /**
  * Stops the member when its open files lose their paths. Writes to such files succeed, but the next start does not find
@@ -22,16 +24,12 @@ export class DirectoryMonitor {
   private readonly task: PeriodicTask;
   private isStopped = false;
   private failure: unknown;
+  private checkedIndex = -1;
+  private skipped = 0;
 
   constructor(deps: DirectoryMonitorDeps) {
     this.deps = deps;
-    // The check has reported its failure.
-    this.task = new PeriodicTask(
-      deps.clock,
-      intervalMs,
-      () => this.check().catch(() => this.task.stop()),
-      'approximate',
-    );
+    this.task = new PeriodicTask(deps.clock, intervalMs, () => this.checkIfDue(), 'approximate');
   }
 
   start(): void {
@@ -44,6 +42,14 @@ export class DirectoryMonitor {
     this.isStopped = true;
     // The check needs the open files. A member that has lost them must not change the directory while it stops.
     if (this.failure === undefined) this.deps.disk.guard = undefined;
+  }
+
+  private checkIfDue(): Promise<void> | undefined {
+    const { lastIndex } = this.deps.wal;
+    if (lastIndex === this.checkedIndex && ++this.skipped < idleIntervals) return undefined;
+    [this.checkedIndex, this.skipped] = [lastIndex, 0];
+    // The check has reported its failure.
+    return this.check().catch(() => this.task.stop());
   }
 
   private async check(): Promise<void> {

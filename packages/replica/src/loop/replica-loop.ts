@@ -158,6 +158,7 @@ export class ReplicaLoop<Result, Failure, Author> {
         proposer,
         onInstalled: () => this.restore.installed(),
         onConfState: (confState) => {
+          this.ticker.membersChanged();
           this.role.confState = confState;
           this.role.refresh();
         },

@@ -133,6 +133,22 @@ test('a replica that the state machine stops during a turn stays stopped', async
   assert.deepEqual(setup.fatal, []);
 });
 
+test('a member that is alone ticks five times less often', async () => {
+  for (const [voters, expected] of [
+    [[1n], 10],
+    [[1n, 2n, 3n], 50],
+  ] as const) {
+    const { setup, replica } = makeReplica({}, [...voters]);
+    replica.start();
+    await setup.clock.advanceAsync(6 * heartbeatMs);
+    let ticks = 0;
+    setup.node.tick = () => void ticks++;
+    await setup.clock.advanceAsync(50 * heartbeatMs);
+    assert.equal(ticks, expected);
+    replica.stop();
+  }
+});
+
 test('an error in a tick is reported as fatal once and not thrown', async () => {
   const { setup, replica } = makeReplica();
   replica.start();

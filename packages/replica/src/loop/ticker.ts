@@ -26,6 +26,9 @@ export interface TickerDeps {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** A member that is alone sends no heartbeats, so it ticks this many times less often while its log is at rest. */
+const restIntervals = 5;
+
 /** Advances raft's logical clock once in each heartbeat interval. */
 export class Ticker {
   /** The time of the last tick. Timeouts that need no better precision use it instead of the clock. */
@@ -38,6 +41,8 @@ export class Ticker {
   private readonly stalledDisk: StalledDisk;
   private handover: Handover | undefined;
   private timer: Timer | undefined;
+  /** The present pause is this much longer than a heartbeat interval. */
+  private restMs = 0;
 
   constructor(deps: TickerDeps, options: ReplicaOptions) {
     this.deps = deps;
@@ -50,11 +55,25 @@ export class Ticker {
   }
 
   start(): void {
-    this.timer = this.deps.clock.setTimer(this.options.heartbeatMs, () => this.tick());
+    const { clock, role, syncSinceMs } = this.deps;
+    const { heartbeatMs } = this.options;
+    const isAlone = role.isSoleVotingLeader && role.confState.learners.length === 0;
+    this.restMs = isAlone && syncSinceMs() === undefined ? (restIntervals - 1) * heartbeatMs : 0;
+    this.timer = clock.setTimer(heartbeatMs + this.restMs, () => this.tick());
+  }
+
+  /** Ends a long pause, because the member may no longer be alone. */
+  membersChanged(): void {
+    if (this.restMs === 0 || this.timer === undefined) return;
+    this.timer.cancel();
+    const { clock } = this.deps;
+    this.restMs = clock.nowMs() - this.lastTickMs;
+    this.timer = clock.setTimer(this.options.heartbeatMs, () => this.tick());
   }
 
   stop(): void {
     this.timer?.cancel();
+    this.timer = undefined;
   }
 
   synced(tookMs: number): void {
@@ -74,9 +93,11 @@ export class Ticker {
   }
 
   private tick(): void {
+    const { restMs } = this;
     this.start();
     const nowMs = this.deps.clock.nowMs();
-    this.meter.ticked(nowMs - this.lastTickMs);
+    this.meter.ticked(nowMs - this.lastTickMs - restMs);
+    this.watchdog.rested(restMs);
     this.lastTickMs = nowMs;
     try {
       this.tickRaft();

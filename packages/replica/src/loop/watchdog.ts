@@ -22,6 +22,11 @@ export class Watchdog {
     this.lastTickMs = nowMs;
   }
 
+  /** The member has left out ticks for this time on purpose. */
+  rested(restMs: number): void {
+    this.lastTickMs += restMs;
+  }
+
   /**
    * @param syncSinceMs when the sync in flight started; undefined when there is none.
    * @returns the number of heartbeat intervals to count: one, or all that other members may have counted while the

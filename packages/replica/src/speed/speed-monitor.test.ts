@@ -14,6 +14,7 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
     diskMs: (_id: bigint): number => 1,
     tripMs: (_from: bigint, _to: bigint): number => usualTripMs,
     requests: 0,
+    isIdle: false,
     transfers: 0,
     warnings: 0,
   };
@@ -33,6 +34,9 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
       successorsAmong: () => [2n, 3n],
       matchOf: () => 10,
       network: { activeSince: () => 0 } as unknown as SpeedMonitorDeps['replica']['network'],
+      get lastIndex() {
+        return cluster.isIdle ? 0 : clock.nowMs();
+      },
       get delays() {
         return { diskMs: cluster.diskMs(memberId), loopMs: 0 };
       },
@@ -62,6 +66,18 @@ test('members whose figures are steady ask each other once in two election timeo
     await clock.advanceAsync(20_000);
     assert.equal(cluster.requests, 10 * 6);
   }
+});
+
+test('an idle cluster asks five times less often, and still replaces a slow leader', async () => {
+  const { clock, cluster } = await start(10_000);
+  cluster.isIdle = true;
+  await clock.advanceAsync(40_000);
+  cluster.requests = 0;
+  await clock.advanceAsync(20_000);
+  assert.equal(cluster.requests, 2 * 6);
+  cluster.diskMs = (id) => (id === 1n ? 100 : 1);
+  await clock.advanceAsync(19_000);
+  assert.equal(cluster.transfers, 1);
 });
 
 test('a leader that gets a slow disk, a slow network or a cut link is replaced within nine seconds', async () => {

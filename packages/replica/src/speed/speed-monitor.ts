@@ -11,7 +11,7 @@ export interface SpeedMonitorDeps extends LeaderChooserDeps {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly peerClient: Pick<PeerClient, 'speed'>;
-  readonly replica: LeaderChooserDeps['replica'] & Pick<Replica<unknown, unknown>, 'delays' | 'network'>;
+  readonly replica: LeaderChooserDeps['replica'] & Pick<Replica<unknown, unknown>, 'delays' | 'network' | 'lastIndex'>;
   readonly members: () => readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[];
 }
 
@@ -40,6 +40,10 @@ const stepsPerRound = 4;
 /** After a finding, this number of steps have a round, because a finding can be missing in a single round. */
 const stepsAfterFinding = 6;
 
+/** A cluster counts as idle after this number of steady rounds without a new entry. It then runs fewer rounds. */
+const roundsUntilIdle = 15;
+const idleSlowdown = 5;
+
 /** The metrics of one delay of one member. */
 interface DelayGauges {
   readonly cause: Cause;
@@ -65,6 +69,8 @@ export class SpeedMonitor {
   private skippedSteps = 0;
   /** The number of next steps that must have a round. */
   private urgentSteps = 1;
+  private lastIndex = 0;
+  private quietRounds = 0;
 
   constructor(deps: SpeedMonitorDeps, options: SpeedMonitorOptions) {
     const { electionMs } = options;
@@ -102,6 +108,7 @@ export class SpeedMonitor {
 
   private round(): void {
     const { clock, memberId, members } = this.deps;
+    if (this.skipsRound()) return;
     // A connected member has proved that it belongs to this cluster.
     const connected = members().filter(({ id }) => id !== memberId && this.isConnected(id));
     for (const id of this.peers.keys()) if (!connected.some((member) => member.id === id)) this.peers.delete(id);
@@ -109,6 +116,13 @@ export class SpeedMonitor {
     this.show(speeds);
     this.chooser.round(speeds, clock.nowMs());
     for (const { id, peerUrls } of connected) void this.ask(id, peerUrls);
+  }
+
+  private skipsRound(): boolean {
+    const { lastIndex } = this.deps.replica;
+    if (lastIndex !== this.lastIndex || this.slow.hasFindings || this.chooser.hasChoice) this.quietRounds = 0;
+    this.lastIndex = lastIndex;
+    return ++this.quietRounds > roundsUntilIdle && this.quietRounds % idleSlowdown !== 0;
   }
 
   private isConnected(id: bigint): boolean {
@@ -136,7 +150,10 @@ export class SpeedMonitor {
       peer.report = undefined;
     }
     peer.isAsking = false;
-    if (!this.isSteady(peer, before)) this.urgentSteps ||= 1;
+    if (this.isSteady(peer, before)) return;
+    this.urgentSteps ||= 1;
+    // One more round shows whether the change lasts.
+    if (this.quietRounds > roundsUntilIdle) this.quietRounds = roundsUntilIdle - 1;
   }
 
   /** Tells whether the latest response of a member confirms the earlier responses. */

@@ -3,7 +3,7 @@ import { type Clock, type Logger, PeriodicTask, type Timer } from '@quorate/base
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Version, type MemberInfo } from '@quorate/state-machine';
 import { type EntryProposals, RequestField } from '../../replica/proposals.ts';
-import { minorVersion } from '../../version.ts';
+import { clusterVersion, minorVersion } from '../../version.ts';
 import { allMembersRun, decideClusterVersion } from './cluster-version.ts';
 import { chooseForm } from './entry-form.ts';
 import { pollVersions, type VersionTable, withOwnVersion } from './member-versions.ts';
@@ -87,7 +87,9 @@ export class VersionMonitor {
 
   private check(): void {
     this.scheduleCheck(checkIntervalMs);
-    if (!this.canDecide()) return;
+    const { version, downgrade } = this.deps.cluster;
+    // Only a downgrade changes a version that is this member's own.
+    if (!this.canDecide() || (version === clusterVersion && !downgrade.isEnabled)) return;
     const others = this.others();
     if (others.length === 0) {
       this.decide(others, new Map());
