@@ -10,6 +10,7 @@ import {
 } from '@quorate/rafthttp';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
 import { noPeers } from '@quorate/replica/core';
+import type { TlsMaterial } from '@quorate/tls/node';
 import type { MemberConfig } from '../config/config.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
@@ -19,6 +20,7 @@ import { openPeerTls } from './open-tls.ts';
 /** Manages the listeners and connections between members. */
 export interface PeerServer {
   readonly client: PeerClient;
+  readonly tls?: TlsMaterial;
   /** Creates the transport to the other members. `source` is the local member. */
   connect(source: PeerSource): PeerNetwork;
   /** Lets the autopilot answer until {@link serve}. */
@@ -68,6 +70,7 @@ export async function openPeerServer(
     logForEach(logger, listener.urls, 'stopped serving peer traffic');
   };
   return {
+    ...secure,
     client: makePeerClient({ clock, dialer }),
     connect: (source) => {
       member = source;

@@ -22,6 +22,7 @@ import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
 import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
+import { CertificateMonitor } from './certificate-monitor.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { withContainerLimit } from './container-limit.ts';
 import { ownerOf } from './directory-owner.ts';
@@ -97,6 +98,7 @@ async function openAndServe(
     clientUrlsOf(resolvedConfig),
     resolvedConfig.listenMetricsUrls,
   );
+  cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
   const clients = cleanup.add(
     await ClientListeners.open(
       { ...platform, tls, connectionsMax, headerBytesMax: memory.headerBytes },

@@ -114,6 +114,11 @@ export class MetricsRegistry implements Metrics {
     return cell instanceof HistogramCell ? cell : undefined;
   }
 
+  /** Removes all series with this name. */
+  removeFamily(name: string): void {
+    this.families.delete(name);
+  }
+
   /**
    * Runs the callback before each scrape. Use this method for values that are cheaper to read than to keep up to date.
    */

@@ -27,8 +27,10 @@ export interface GuardOptions {
 
 const limits = { activeMax: 16, stallMs: 50, pendingMax: 1024, timeoutMs: handshakeTimeoutMs + 1_000 };
 const pauseMs = 2;
-/** A member on Node.js resets the connection if it rejects the server's certificate. Others send this alert. */
-const rejectedByPeer = { code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE' };
+/**
+ * A member on Node.js sends no alert if it rejects the server's certificate, so that looks like any lost connection.
+ */
+const closedByPeer = new Error('the peer has closed the connection during the TLS handshake; its log may tell why');
 const ticketKeyBytes = 48;
 
 /**
@@ -74,7 +76,10 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
       }
       socket.off('error', ignore);
       // The client may have disconnected during the lookup of its address.
-      if (!socket.destroyed) serve(socket);
+      if (socket.destroyed) return;
+      // Each peer reports its own authority, and its connections outlast the certificate that they began with.
+      if (endpoint === 'client' && material.demandsCertificate) recordClient(material, chains, socket);
+      serve(socket);
     });
   });
   server.on('tlsClientError', (error, socket) => {
@@ -82,7 +87,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
     // For an untrusted certificate, Node reports the reason only here.
     const { authorizationError } = socket;
     if (authorizationError) rejected(socket, { code: authorizationError });
-    else if (endpoint === 'peer' && isConnectionReset(error) && addresses.has(socket)) rejected(socket, rejectedByPeer);
+    else if (endpoint === 'peer' && isConnectionReset(error) && addresses.has(socket)) rejected(socket, closedByPeer);
     else rejected(socket, error);
     // Node does not close a socket whose handshake has timed out.
     socket.destroy();
@@ -155,6 +160,13 @@ async function problemOfClient(
     if (problem !== undefined) return problem;
   }
   return material.revocationProblem(chain);
+}
+
+function recordClient(material: TlsMaterial, chains: VerifiedChains, socket: TLSSocket): void {
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return;
+  const onClose = material.addClient(chains.chainOf(certificate));
+  socket.once('close', () => onClose(Date.now()));
 }
 
 /** Connections that the client has closed are normal, so they appear only in the debug log. */

@@ -1,3 +1,4 @@
+export { describeCertificate, type InventoryEntry } from './certificate-inventory.ts';
 export type { Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
 export { keyPairOptions, normalizeCertificates, normalizeKey } from './pem.ts';

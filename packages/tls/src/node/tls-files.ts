@@ -19,6 +19,8 @@ export interface TlsContents {
   readonly trust: Trust;
   /** The files with the certificates that this process sends to others. */
   readonly certificates: readonly PemFile[];
+  /** Is undefined if the authorities of the system are trusted, or if no certificate is verified. */
+  readonly caFile: PemFile | undefined;
   /** The first lines of the ignored PEM blocks, by the path of their file. */
   readonly ignoredLines: ReadonlyMap<string, readonly number[]>;
 }
@@ -59,7 +61,7 @@ export async function readTlsContents(
   const pairs = [...new Set([pair, clientPair])].filter((each) => each !== undefined);
   const certificates = pairs.map(({ certificate }) => certificate);
   const ignoredLines = ignoredLinesOf([...certificates, ...pairs.map(({ key }) => key)], caFile);
-  return { server, client: secureContext(client), trust, certificates, ignoredLines };
+  return { server, client: secureContext(client), trust, certificates, caFile, ignoredLines };
 }
 
 /** A certificate and its key may share a file, so another kind of block counts as ignored only in a CA file. */

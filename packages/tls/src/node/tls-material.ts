@@ -9,6 +9,7 @@ import type {
 } from 'node:tls';
 import type { Logger } from '@quorate/base';
 import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
+import { CertificateInventory, type InventoryEntry } from './certificate-inventory.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
 import { isAllowed, isValidFor, notAllowedText } from './client-certificate.ts';
 import { expiryProblem } from './pem-problems.ts';
@@ -26,6 +27,7 @@ export const handshakeTimeoutMs = 10_000;
  */
 export class TlsMaterial {
   readonly settings: TlsSettings;
+  private readonly inventory = new CertificateInventory();
   private readonly logger: Logger;
   private readonly common: SecureContextOptions;
   private readonly paths: readonly string[];
@@ -114,6 +116,19 @@ export class TlsMaterial {
    */
   revocationProblem(chain: readonly X509Certificate[]): string | undefined {
     return this.crl?.problemOfSent(chain);
+  }
+
+  /** Returns the certificates and authorities that were read last. */
+  listCertificates(nowMs: number): InventoryEntry[] {
+    return this.inventory.list(this.contents, nowMs);
+  }
+
+  /**
+   * Records that the authority of a client's chain is in use.
+   * @returns a function to call when the client has disconnected
+   */
+  addClient(chain: readonly X509Certificate[]): (nowMs: number) => void {
+    return this.inventory.addClient(chain);
   }
 
   /**

@@ -1,0 +1,132 @@
+import type { X509Certificate } from 'node:crypto';
+import { attempt, type Validity } from '@quorate/base';
+import { extensionIds, ParsedCertificate } from './parsed-certificate.ts';
+import { isCertificate, readPem } from './pem.ts';
+import type { PemFile } from './pem-problems.ts';
+import type { TlsContents } from './tls-files.ts';
+
+export interface CertificateDescription extends Validity {
+  readonly subject: string;
+}
+
+export interface InventoryEntry extends CertificateDescription {
+  /**
+   * - `own`: the process sends the certificate to others. It may be an intermediate.
+   * - `authority`: the certificate is in the CA file, and connections fail when it expires.
+   * - `unused-authority`: nothing is known to depend on this certificate of the CA file, and another one lasts longer.
+   */
+  readonly kind: 'own' | 'authority' | 'unused-authority';
+  readonly file: string;
+}
+
+type Chain = readonly ParsedCertificate[];
+
+interface ClientIssuer {
+  /** The chain of the last client with a certificate from this issuer. */
+  chain: Chain;
+  connections: number;
+  closedMs: number;
+}
+
+/** An authority counts as used for this time after the last connection of its clients, which covers a daily job. */
+export const authorityMemoryMs = 25 * 3_600_000;
+/** Beyond this number, the inventory forgets the issuer whose last client has connected first. */
+export const clientIssuersMax = 64;
+
+export function describeCertificate({ subject = '', validFrom, validTo }: X509Certificate): CertificateDescription {
+  return {
+    subject: subject.replaceAll('\n', ', '),
+    notBeforeMs: Date.parse(validFrom),
+    notAfterMs: Date.parse(validTo),
+  };
+}
+
+/**
+ * Lists the certificates in the TLS files, and tells which authorities are in use. During a change of the CA, the CA
+ * file has an old authority whose end does no harm.
+ */
+export class CertificateInventory {
+  private readonly parsed = new WeakMap<PemFile, Chain>();
+  private readonly clientIssuers = new Map<string, ClientIssuer>();
+
+  /**
+   * Records that a client with a verified chain has connected.
+   * @returns a function that records the end of the connection
+   */
+  addClient(sent: readonly X509Certificate[]): (nowMs: number) => void {
+    const chain = sent.map((certificate) => new ParsedCertificate(certificate));
+    const key = issuerKeyOf(chain);
+    const issuer = this.clientIssuers.get(key) ?? { chain, connections: 0, closedMs: 0 };
+    issuer.chain = chain;
+    issuer.connections++;
+    this.clientIssuers.delete(key);
+    this.clientIssuers.set(key, issuer);
+    const [oldest = key] = this.clientIssuers.keys();
+    if (this.clientIssuers.size > clientIssuersMax) this.clientIssuers.delete(oldest);
+    return (nowMs) => {
+      issuer.connections--;
+      issuer.closedMs = nowMs;
+    };
+  }
+
+  list({ certificates, caFile }: Pick<TlsContents, 'certificates' | 'caFile'>, nowMs: number): InventoryEntry[] {
+    const authorities = caFile === undefined ? [] : this.certificatesIn(caFile);
+    const own = certificates.map((file) => ({ file, path: pathOf(this.certificatesIn(file), authorities) }));
+    const entries = own.flatMap(({ file, path }) => path.map((certificate) => entryOf('own', file, certificate)));
+    if (caFile === undefined) return entries;
+    const clients = [...this.clientIssuers.values()]
+      .filter(({ connections, closedMs }) => connections > 0 || nowMs - closedMs < authorityMemoryMs)
+      .map(({ chain }) => pathOf(chain, authorities));
+    const dependents = [...own.map(({ path }) => path), ...clients].flat();
+    const used = new Set([lastToExpire(authorities), ...dependents.map((each) => anchorOf(each, authorities))]);
+    const kindOf = (authority: ParsedCertificate) => (used.has(authority) ? 'authority' : 'unused-authority');
+    return [...entries, ...authorities.map((authority) => entryOf(kindOf(authority), caFile, authority))];
+  }
+
+  private certificatesIn(file: PemFile): Chain {
+    const certificates =
+      this.parsed.get(file) ??
+      readPem(file.content)
+        .blocks.filter(isCertificate)
+        .flatMap(({ bytes }) => attempt(() => new ParsedCertificate(bytes)) ?? []);
+    this.parsed.set(file, certificates);
+    return certificates;
+  }
+}
+
+/** Two authorities may have the same name, and then the id of the key tells them apart. */
+function issuerKeyOf([leaf]: Chain): string {
+  const keyId = leaf?.extensions.find(({ id }) => id === extensionIds.authorityKeyId);
+  return `${leaf?.issuer.toString('hex')} ${keyId?.value.toString('hex')}`;
+}
+
+function entryOf(kind: InventoryEntry['kind'], { path }: PemFile, { x509 }: ParsedCertificate): InventoryEntry {
+  return { kind, file: path, ...describeCertificate(x509) };
+}
+
+/** Returns the first certificate and those of the others that lead from it to an authority. */
+function pathOf([leaf, ...others]: Chain, authorities: Chain): Chain {
+  const path: ParsedCertificate[] = [];
+  for (let next = leaf; next !== undefined; ) {
+    const child = next;
+    path.push(child);
+    // Others ignore a root in the chain, and use the root in their CA file.
+    const skipsRoot = anchorOf(child, authorities) !== undefined;
+    const candidates = others.filter((other) => !path.includes(other) && !(skipsRoot && other.isSelfIssued));
+    next = lastToExpire(candidates.filter((candidate) => hasSigned(candidate, child)));
+  }
+  return path;
+}
+
+/** Returns the authority that makes a certificate trusted for the longest time. */
+function anchorOf(certificate: ParsedCertificate, authorities: Chain): ParsedCertificate | undefined {
+  return lastToExpire(authorities.filter((each) => each.raw.equals(certificate.raw) || hasSigned(each, certificate)));
+}
+
+function hasSigned(issuer: ParsedCertificate, child: ParsedCertificate): boolean {
+  return issuer.subject.equals(child.issuer) && attempt(() => child.x509.verify(issuer.x509.publicKey)) === true;
+}
+
+function lastToExpire(certificates: Chain): ParsedCertificate | undefined {
+  return certificates.toSorted((a, b) => b.notAfterMs - a.notAfterMs)[0];
+}
