@@ -5,11 +5,17 @@ import { errorText } from '../support/text.ts';
 import { keyValueScenarios } from './key-value-scenarios.ts';
 import { lockScenarios } from './lock-scenarios.ts';
 import { ProcessCluster } from './process-cluster.ts';
+import { registrationScenarios } from './registration-scenarios.ts';
 import type { Scenario } from './scenario.ts';
 import { runSoak } from './soak.ts';
 import { tokenScenarios } from './token-scenarios.ts';
 
-const scenarios: readonly Scenario[] = [...keyValueScenarios, ...lockScenarios, ...tokenScenarios];
+const scenarios: readonly Scenario[] = [
+  ...keyValueScenarios,
+  ...lockScenarios,
+  ...tokenScenarios,
+  ...registrationScenarios,
+];
 
 /** Runs the client of the project against three members of each server kind, while members and connections fail. */
 export async function runClientSuite(options: Options, report: Report): Promise<void> {

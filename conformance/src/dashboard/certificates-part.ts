@@ -1,3 +1,5 @@
+import { CleanupStack } from '@quorate/base';
+import { connect } from '@quorate/client';
 import { findChromium, launchChromium } from '@quorate/dashboard/browser';
 import { startDashboardCommand } from '@quorate/dashboard/processes';
 import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
@@ -73,6 +75,42 @@ async function checkCommand(kind: ServerKind, setting: Setting): Promise<void> {
   }
 }
 
+/** An administrator without a password uses the page of a cluster with users, and a visitor of the command cannot. */
+async function checkUser(kind: ServerKind, setting: Setting, cleanup: CleanupStack): Promise<void> {
+  const { authority, browser } = setting;
+  const { cert, key } = await authority.issue(`root-${kind}`, { commonName: 'root', usages: ['client'] });
+  const server = cleanup.add(await startServer(kind, setting), async (one) => void (await one.stop()));
+  const origin = `https://${server.endpoint}`;
+  const client = cleanup.add(connect(origin, { tls: { ca: authority.file, cert, key } }));
+  await client.auth.addUser('root');
+  await client.auth.addRole('root');
+  await client.auth.grantRole('root', 'root');
+  await client.auth.enable();
+  const flags = [`--cacert=${authority.file}`, `--cert=${cert}`, `--key=${key}`];
+  const command = cleanup.add(await startDashboardCommand([origin], flags), (one) => one.stop());
+  const own = { ignoreHTTPSErrors: true, clientCertificates: [{ origin, certPath: cert, keyPath: key }] };
+  const links = [await command.secretLink(), ...(kind === 'quorate' ? [`${origin}/dashboard/`] : [])];
+  for (const link of links) {
+    await client.delete('/with/certificate');
+    await useDashboard(setting, link, own);
+    const page = await cleanup.add(await browser.newContext(own)).newPage();
+    await page.goto(`${link}#/access`);
+    await page.reload();
+    await page.getByText('root (certificate)').waitFor();
+    if (page.url().includes('secret')) throw new Error('the address still has the secret');
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await page.goto(`${page.url()}?key=/with/certificate`);
+    await page.getByRole('region', { name: 'Value as text' }).getByText('allowed').waitFor();
+    await client.put('/with/certificate', 'watched');
+    await page.getByRole('region', { name: 'Value as text' }).getByText('watched').waitFor();
+    await page.getByRole('link', { name: 'Cluster' }).click();
+    await page.getByRole('heading', { name: 'Findings of the doctor' }).waitFor();
+  }
+  const visitor = await cleanup.add(await browser.newContext()).newPage();
+  await visitor.goto(`${command.url}dashboard/`);
+  await visitor.getByText('Open the secret link').first().waitFor();
+}
+
 export async function runCertificatesPart(report: Report): Promise<void> {
   const executable = findChromium();
   if (executable === undefined) {
@@ -86,7 +124,11 @@ export async function runCertificatesPart(report: Report): Promise<void> {
   await report.check('dashboard of a member with a client certificate', () => checkMember(setting));
   for (const kind of ['quorate', 'etcd37', 'etcd34'] as const) {
     const name = `quorate dashboard with a client certificate for ${kind}`;
-    if (!report.lacks(name, serverProgram(kind))) await report.check(name, () => checkCommand(kind, setting));
+    if (report.lacks(name, serverProgram(kind))) continue;
+    await report.check(name, () => checkCommand(kind, setting));
+    const cleanup = new CleanupStack();
+    await report.check(`dashboard as the user of a certificate for ${kind}`, () => checkUser(kind, setting, cleanup));
+    await cleanup.close();
   }
   await browser.close();
   removeScratchDir(folder);

@@ -2,6 +2,7 @@ export * from './allocate.ts';
 export * from './base64.ts';
 export { decodeByteText, encodeByteText, isUtf8Text } from './byte-text.ts';
 export { canonicalEncoding } from './canonical-encoding.ts';
+export { certificateHeader, certificateUserHeader, type MemberCertificate } from './certificates.ts';
 export * from './codec.ts';
 export * from './compare-versions.ts';
 export * from './decode-error.ts';

@@ -2,6 +2,8 @@
  * The messages of Quorate's own service `quorate.Load` (docs/spec/load.md#api). They are JSON, also in gRPC.
  */
 
+import type { MemberCertificate } from './certificates.ts';
+
 /** The load that some requests have caused. All numbers are rates for one second. */
 export interface LoadRates {
   /** Each message that a client sends on a stream counts as a request. */
@@ -96,6 +98,8 @@ export interface MemberLoad extends LoadTables {
   /** It is 0 without a quota. */
   readonly quotaBytes: number;
   readonly keys: number;
+  /** It is missing without TLS. */
+  readonly certificates?: readonly MemberCertificate[] | undefined;
   /** It is false with `--count-load=false`. The member then reports no requests. */
   readonly isCounting: boolean;
   /** The time that the tables and the latency cover. */

@@ -14,12 +14,7 @@ const folder = fileURLToPath(new URL('../examples/', import.meta.url));
 /** What the examples print. */
 const outputs: Readonly<Record<string, readonly string[]>> = {
   configuration: ['limit at the start: 10', 'config/limit has changed from 10 to 20', 'limit now: 20'],
-  'service-discovery': [
-    'instances: 10.0.0.1:25, 10.0.0.2:25',
-    '10.0.0.1:25 is gone',
-    'instances: 10.0.0.2:25',
-    '10.0.0.2:25 is gone',
-  ],
+  'service-discovery': ['instances: 10.0.0.1:25, 10.0.0.2:25', 'instances: 10.0.0.2:25'],
   lock: ['first: written', 'second: written', 'free now: true'],
   election: ['the first process is sure that it leads: true', 'leader: first', 'leader: second'],
   'typed-values': [

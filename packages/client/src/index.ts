@@ -43,6 +43,7 @@ export {
 } from './keys/transaction.ts';
 export type { Lease } from './leases/lease.ts';
 export type { LeaseInfo, Leases } from './leases/leases.ts';
+export type { RegisterOptions, Registration, RegistrationState } from './leases/registration.ts';
 export type { Election, Leadership } from './locks/election.ts';
 export type { Lock } from './locks/lock.ts';
 export type { LockOptions, QueueOptions } from './locks/owner-queue.ts';

@@ -63,6 +63,7 @@ export const knownOptions = {
   commit: { ...call, idempotent: flag, onRepeat: any },
   watch: { ...snapshotWatch, fromRevision: count },
   lock: { ...campaign, etcd3: flag },
+  register: { ...call, ttlSeconds: positive, onChange: any },
   runCoordinator: { retentionSeconds: any, timeoutMs: positive },
   compact: { ...call, physical: flag },
   rawCall: { ...call, policy: any, onRepeat: any },

@@ -1,4 +1,4 @@
-import type { authpb, etcdserverpb } from '@quorate/api';
+import type { authpb, etcdserverpb, MemberCertificate } from '@quorate/api';
 import type { Buckets, SlowMember } from '@quorate/base';
 
 export type ListedMember = Pick<etcdserverpb.Member, 'id' | 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'>;
@@ -75,6 +75,8 @@ export interface MetricsDetails {
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;
   /** What the member knows about damage on its disk. The times are 0 before the first pass and without a healing. */
   readonly damage?: { readonly scrubbedMs: number; readonly findings: number; readonly healedMs: number } | undefined;
+  /** etcd does not report its certificates. */
+  readonly certificates?: readonly MemberCertificate[] | undefined;
   readonly keys: number;
   readonly walFsync: Buckets;
   readonly backendCommit: Buckets;

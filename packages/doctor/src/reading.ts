@@ -1,4 +1,4 @@
-import { divergentEntriesMetric, type etcdserverpb } from '@quorate/api';
+import { divergentEntriesMetric, type etcdserverpb, type MemberCertificate } from '@quorate/api';
 import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
 import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
 
@@ -31,6 +31,9 @@ const names = {
   isReachable: 'quorate_network_peer_reachable',
   roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
   roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
+  certificateExpiry: 'quorate_certificate_expiry_timestamp_seconds',
+  certificateWarning: 'quorate_certificate_warning_timestamp_seconds',
+  unusedCaExpiry: 'quorate_certificate_unused_ca_expiry_timestamp_seconds',
   scrubbedSeconds: 'quorate_scrub_last_pass_timestamp_seconds',
   scrubFindings: 'quorate_scrub_findings',
   healedSeconds: 'quorate_healed_timestamp_seconds',
@@ -88,7 +91,8 @@ const isId = (text: string): boolean => /^[\da-f]+$/.test(text);
 
 function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
   const samples = parseMetrics(text, new Set(Object.values(names)));
-  const first = (name: keyof typeof names) => samples.get(names[name])?.[0];
+  const samplesOf = (name: keyof typeof names) => samples.get(names[name]) ?? [];
+  const first = (name: keyof typeof names) => samplesOf(name)[0];
   const value = (name: keyof typeof names): number => first(name)?.value ?? 0;
   const id = first('id')?.labels.server_id ?? '';
   if (!isId(id)) return { problem: '/metrics is not that of a member' };
@@ -108,7 +112,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       isQuorate: text.includes('\nquorate_'),
       autopilot: value('hasAutopilot') === 1 ? { compacts: value('autopilotCompacts') === 1 } : undefined,
       connected: connectedIds(text),
-      ...peerDetails((name) => samples.get(names[name]) ?? []),
+      ...peerDetails(samplesOf),
       compactRevision: first('compactRevision')?.value,
       syncedIndex: first('syncedIndex')?.value,
       isRaftLearner: value('isLearner') === 1,
@@ -129,12 +133,28 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
           healedMs: 1000 * value('healedSeconds'),
         },
       }),
+      ...(first('certificateExpiry') && { certificates: certificatesOf(samplesOf) }),
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),
       slowMembers: slowMembersOf(text),
     },
   };
+}
+
+function certificatesOf(samplesOf: (name: keyof typeof names) => readonly Sample[]): MemberCertificate[] {
+  const keyOf = ({ labels }: Sample) => JSON.stringify(labels);
+  const warningsMs = new Map(samplesOf('certificateWarning').map((sample) => [keyOf(sample), 1000 * sample.value]));
+  const read = ({ labels: { use = '', file = '', subject = '' }, value }: Sample) => ({
+    use,
+    file,
+    subject,
+    notAfterMs: 1000 * value,
+  });
+  return [
+    ...samplesOf('certificateExpiry').map((sample) => ({ ...read(sample), warningMs: warningsMs.get(keyOf(sample)) })),
+    ...samplesOf('unusedCaExpiry').map(read),
+  ];
 }
 
 function peerDetails(

@@ -1,6 +1,8 @@
-import { etcdVersion } from '@quorate/api';
+import { certificateUserHeader, etcdVersion } from '@quorate/api';
 import type { Logger } from '@quorate/base';
+import type { Peer } from '@quorate/transport';
 import { corsHeaders, rejectedHost, rejectedHostText } from './access.ts';
+import { certificateCallerOf } from './certificate-caller.ts';
 import { cleanPath } from './clean-path.ts';
 import { type Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';
 import type { DebugPages } from './debug-pages.ts';
@@ -32,8 +34,8 @@ export interface HttpRouterDeps {
   /** Loads the files of the dashboard. It is undefined if `/dashboard/` is not served. */
   readonly dashboard?: (() => Promise<Dashboard | undefined>) | undefined;
   /**
-   * Tells whether clients authenticate with the common name of their certificate. The gateway cannot pass that name to
-   * its calls.
+   * Tells whether clients authenticate with the common name of their certificate. As in etcd, the gateway then rejects
+   * such a certificate, unless the request asks to run as that user.
    */
   readonly usesCertificateNames: () => boolean;
   readonly logger: Logger;
@@ -70,20 +72,26 @@ export class HttpRouter {
       sendError(originalResponse, 421, rejectedHostText(host));
       return;
     }
-    if (request.commonName !== '' && this.isForGateway(request) && this.deps.usesCertificateNames()) {
+    const namesUser = request.commonName !== '' && this.isForGateway(request) && this.deps.usesCertificateNames();
+    const caller = namesUser ? certificateCallerOf(request) : undefined;
+    if (namesUser && caller === undefined) {
       sendError(originalResponse, 400, commonNameText);
       return;
     }
-    const response = withHeaders(originalResponse, corsHeaders(request, this.options.corsOrigins));
+    const headers: HeaderList =
+      caller === undefined
+        ? corsHeaders(request, this.options.corsOrigins)
+        : [[certificateUserHeader, encodeURIComponent(request.commonName)]];
+    const response = withHeaders(originalResponse, headers);
     if (request.method === 'OPTIONS') response.send(200, [], '');
-    else this.route(request, response);
+    else this.route(request, response, caller);
   };
 
   private isForGateway(request: HttpRequest): boolean {
     return this.deps.gateway !== undefined && request.target.startsWith('/v3/');
   }
 
-  private route(request: HttpRequest, response: HttpResponse): void {
+  private route(request: HttpRequest, response: HttpResponse, caller: Peer | undefined): void {
     const { health, debug, gateway, dashboard } = this.deps;
     const { path, query } = splitTarget(request.target);
     const location = dashboard && dashboardRedirect(path, request);
@@ -93,7 +101,7 @@ export class HttpRouter {
     }
     const clean = this.withTrailingSlash(cleanPath(path));
     if (clean !== path) redirect(request, response, clean, query);
-    else if (gateway !== undefined && path.startsWith('/v3/')) gateway.serve(request, response);
+    else if (gateway !== undefined && path.startsWith('/v3/')) gateway.serve(request, response, caller);
     else if (dashboard !== undefined && isDashboardPath(path))
       void this.serveDashboard(dashboard, path, request, response);
     else if (path === '/metrics') this.deps.metricsPage.serve(request, response);

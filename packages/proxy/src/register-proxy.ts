@@ -1,4 +1,4 @@
-import { services } from '@quorate/api';
+import { type AnyMethod, services } from '@quorate/api';
 import type { Clock } from '@quorate/base';
 import type { GrpcServer } from '@quorate/transport';
 import { registerAuth } from './auth-service.ts';
@@ -40,7 +40,7 @@ export function registerProxy(server: GrpcServer, deps: ProxyDeps, options: Prox
   const { upstream, clock, ordered } = deps;
   const cache = new RangeCache();
   const namespace = new Namespace(options.namespace);
-  const context: ProxyContext = { upstream, callers: new CallerMetadata(), nowMs: () => clock.nowMs() };
+  const context = contextOf(deps);
   const keyValues = { ...context, namespace, cache, isOrdered: false };
   const pool = new WatchPool({ upstream, clock, namespace });
   registerKeyValue(server, ordered === undefined ? keyValues : { ...keyValues, upstream: ordered, isOrdered: true });
@@ -48,16 +48,24 @@ export function registerProxy(server: GrpcServer, deps: ProxyDeps, options: Prox
   registerAuth(server, keyValues);
   registerLease(server, keyValues);
   registerCluster(server, context, options.proxies);
-  forwardRest(server, context);
+  const unchanged = [services.Maintenance, services.Lock, services.Election];
+  forwardMethods(
+    server,
+    deps,
+    unchanged.flatMap(({ methods }): AnyMethod[] => Object.values(methods)),
+  );
   return { watches: () => pool.size, cachedRanges: () => cache.size };
 }
 
-/** Forwards the services that need no changes. */
-function forwardRest(server: GrpcServer, context: ProxyContext): void {
-  for (const service of [services.Maintenance, services.Lock, services.Election]) {
-    for (const method of Object.values(service.methods)) {
-      if (method.serverStreaming || method.clientStreaming) forwardStream(server, context, method);
-      else forwardUnary(server, context, method.path);
-    }
+/** Forwards the calls of these methods without changes. */
+export function forwardMethods(server: GrpcServer, deps: ProxyDeps, methods: readonly AnyMethod[]): void {
+  const context = contextOf(deps);
+  for (const method of methods) {
+    if (method.serverStreaming || method.clientStreaming) forwardStream(server, context, method);
+    else forwardUnary(server, context, method.path);
   }
+}
+
+function contextOf({ upstream, clock }: ProxyDeps): ProxyContext {
+  return { upstream, callers: new CallerMetadata(), nowMs: () => clock.nowMs() };
 }

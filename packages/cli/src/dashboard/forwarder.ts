@@ -1,7 +1,8 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
-import { GrpcStatus } from '@quorate/api';
+import { certificateHeader, GrpcStatus } from '@quorate/api';
 import { CodedError, hasCode } from '@quorate/base';
+import type { CertificateUser } from './certificate-user.ts';
 import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
 /** The paths of a member that the page needs. */
@@ -45,10 +46,11 @@ export class Forwarder {
     this.tls = tls;
   }
 
-  async forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  /** @param user makes the call, as soon as an endpoint responds */
+  async forward(request: IncomingMessage, response: ServerResponse, user?: CertificateUser): Promise<void> {
     // The page asks each endpoint for its state, and names the endpoints in its advice.
     response.setHeader('Quorate-Endpoints', this.endpoints.map(({ origin }) => origin).join(','));
-    const body = await readBody(request);
+    const body = user === undefined ? await readBody(request) : Buffer.alloc(0);
     if (body === undefined) {
       respond(response, 413, 'the request is too large');
       return;
@@ -56,14 +58,18 @@ export class Forwarder {
     const chosen = /[?&]endpoint=(\d+)$/.exec(request.url ?? '')?.[1];
     const attempts = chosen === undefined ? this.endpoints.length : 1;
     const first = this.current;
-    const isRepeatable = request.method === 'GET' || reading.test(request.url ?? '');
+    const isRepeatable = user !== undefined || request.method === 'GET' || reading.test(request.url ?? '');
     const problems: string[] = [];
     let isTimeout = false;
     for (let i = 0; i < attempts && !response.destroyed; i++) {
       const index = (chosen === undefined ? first + i : Number(chosen)) % this.endpoints.length;
       const endpoint = this.endpoints[index] as URL;
       try {
-        await this.send(endpoint, request, body, response);
+        if (user === undefined) await this.send(endpoint, request, body, response);
+        else {
+          await this.reach(endpoint);
+          if (!response.destroyed) user.serve(endpoint, request, response);
+        }
         this.logged.delete(endpoint);
         return;
       } catch (error) {
@@ -90,9 +96,19 @@ export class Forwarder {
   }
 
   /** Rejects if the endpoint does not respond. */
+  private reach(endpoint: URL): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const sent = open(new URL('/version', endpoint), this.tls, (answer) => resolve(void answer.resume()));
+      this.failIfSilent(endpoint, sent.on('error', reject).end());
+    });
+  }
+
+  /** Rejects if the endpoint does not respond. */
   private send(endpoint: URL, source: IncomingMessage, body: Buffer, response: ServerResponse): Promise<void> {
     return new Promise((resolve, reject) => {
-      const headers = Object.entries(source.headers).filter(([name]) => !connectionHeaders.includes(name));
+      // A visitor must not ask the member for the user of the command's certificate.
+      const dropped = [...connectionHeaders, certificateHeader];
+      const headers = Object.entries(source.headers).filter(([name]) => !dropped.includes(name));
       const url = new URL(source.url ?? '/', endpoint);
       const options = { ...this.tls, method: source.method, headers: Object.fromEntries(headers) };
       const sent = open(url, options as RequestOptions, (answer) => {

@@ -1,7 +1,10 @@
+import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { ConnectionOptions } from 'node:tls';
+import { attempt } from '@quorate/base';
 import { endpointAddress, endpointProblem, printable } from '@quorate/text-formats';
-import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
+import { commonNameOf, keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
 import {
   type CommandTree,
@@ -15,8 +18,17 @@ import { type FlagValues, flag } from '../command-line/flag.ts';
 import { listen } from '../command-line/listen.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { refusal } from './access.ts';
+import { CertificateUser } from './certificate-user.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
 import { pageRequestOf } from './page-request.ts';
+
+type Tls = Omit<ConnectionOptions, 'cert'> & { readonly cert?: Buffer };
+
+interface Parts {
+  readonly dashboard: Dashboard;
+  readonly forwarder: Forwarder;
+  readonly user: CertificateUser | undefined;
+}
 
 export const tree: CommandTree = {
   program: 'quorate dashboard',
@@ -50,19 +62,32 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   if (dashboard === undefined) throw new ExitError(exitCodes.failure, 'this program does not contain the dashboard');
   const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
-  const forwarder = new Forwarder(endpoints, tlsOf(flags), (line) => program.stderr.write(`${printable(line)}\n`));
-  const server = createServer((request, response) => handle(dashboard, forwarder, request, response));
+  const tls = tlsOf(flags);
+  const user = userOf(tls);
+  const forwarder = new Forwarder(endpoints, tls, (line) => program.stderr.write(`${printable(line)}\n`));
+  const server = createServer((request, response) => handle({ dashboard, forwarder, user }, request, response));
+  server.once('close', () => user?.close());
   const url = await listen(server, flags.text('listen-addr'));
-  program.stdout.write(`The dashboard is ready on ${url}/dashboard/. Stop: Ctrl-C.\n`);
+  const link = (one: CertificateUser) =>
+    `Keep this link secret. It signs in as "${printable(one.name)}": ${url}/dashboard/?secret=${one.secret}\n`;
+  program.stdout.write(`The dashboard is ready on ${url}/dashboard/. Stop: Ctrl-C.\n${user ? link(user) : ''}`);
 }
 
-function handle(dashboard: Dashboard, forwarder: Forwarder, request: IncomingMessage, response: ServerResponse): void {
+function userOf(tls: Tls): CertificateUser | undefined {
+  // The first request reports a file that is no certificate.
+  const name = attempt(() => commonNameOf(new X509Certificate(tls.cert ?? '')));
+  return name === undefined || name === '' ? undefined : new CertificateUser(name, tls);
+}
+
+function handle({ dashboard, forwarder, user }: Parts, request: IncomingMessage, response: ServerResponse): void {
+  const caller = user?.accepts(request) === true ? user : undefined;
   const own = pageRequestOf(request);
   const { path, method } = own;
   const problem = refusal(request);
   const location = dashboardRedirect(path, own);
   if (problem !== undefined) respond(response, 403, problem);
-  else if (isForwarded(request.url ?? '/')) void forwarder.forward(request, response).catch(() => response.destroy());
+  else if (isForwarded(request.url ?? '/'))
+    void forwarder.forward(request, response, caller).catch(() => response.destroy());
   else if (location !== undefined) response.writeHead(302, { Location: location }).end();
   else if (method !== 'GET' || !isDashboardPath(path)) respond(response, 404, 'not found');
   else {
@@ -77,13 +102,13 @@ function urlOf(endpoint: string, defaultScheme: string): URL {
   return new URL(`${/^\W*(https?):/i.exec(endpoint)?.[1] ?? defaultScheme}://${address}`);
 }
 
-function tlsOf(flags: FlagValues): object {
+function tlsOf(flags: FlagValues): Tls {
   const read = (name: string): Buffer | undefined => {
     const path = flags.text(name);
     return path === '' ? undefined : readFileSync(path);
   };
   try {
-    const files = { ...keyPairOptions(read('cert'), read('key')), ...verifyServerOptions(read('cacert')) };
+    const files = { ...keyPairOptions(read('cert'), read('key')), ...verifyServerOptions(read('cacert')) } as Tls;
     return { ...files, rejectUnauthorized: !flags.isOn('insecure-skip-tls-verify') };
   } catch (error) {
     throw new ExitError(exitCodes.badArguments, (error as Error).message, { cause: error });

@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { backoffMs, emptyBytes, nextBelow } from '@quorate/base';
+import { backoffMs, copyBytes, emptyBytes, nextBelow } from '@quorate/base';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -13,6 +13,7 @@ import {
   UnknownOutcomeError,
 } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
+import { type RegisterOptions, Registration } from '../leases/registration.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
 import { type LockOptions, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
@@ -253,6 +254,25 @@ export class KeySpace<Value = string> {
       throw withCallerStack(error);
     }
     return mirror;
+  }
+
+  /**
+   * Writes a key with a lease, and keeps it in the cluster until the registration is closed. The client writes the key
+   * again after a lost lease, a delete or a restore. This call replaces an existing key, but later writes never do.
+   *
+   * ```ts
+   * const registration = await client.register('services/mail/a', '10.0.0.1:25', { onChange: console.log });
+   * ```
+   */
+  async register(key: Key, value: Value, options: RegisterOptions = {}): Promise<Registration> {
+    this.parts.warnings.checkOptions('register', options, knownOptions.register);
+    if (options.onChange !== undefined) requireFunction('the option onChange of register', options.onChange);
+    // The program may change its objects later.
+    const encoded = copyBytes(putRequest(this.reader, key, value, noOptions).value);
+    const name = typeof key === 'string' ? key : copyBytes(key);
+    const registration = new Registration(this.parts, this.reader.namespace, name, encoded, options);
+    await registration.start();
+    return registration;
   }
 
   /**

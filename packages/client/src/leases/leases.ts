@@ -37,13 +37,16 @@ export class Leases implements LeaseOwner {
    * Leases that the client no longer renews and that may still exist. A new leader gives them their whole time again.
    */
   private readonly abandoned = new Map<bigint, 'revoking' | 'waiting'>();
+  private readonly keptAfterLoss = new WeakSet<Lease>();
   private isClosed = false;
 
   constructor(clock: Clock, random: Random, caller: Caller) {
     this.clock = clock;
     this.random = random;
     this.caller = caller;
-    this.renewal = new LeaseRenewal(clock, caller, ({ id }) => this.cleanUp(id));
+    this.renewal = new LeaseRenewal(clock, caller, (lease) => {
+      if (!this.keptAfterLoss.has(lease)) this.cleanUp(lease.id);
+    });
   }
 
   /** Grants a lease. The client renews it until the lease is revoked or lost, or until the client is closed. */
@@ -111,6 +114,11 @@ export class Leases implements LeaseOwner {
       if (isOutage(error) || error instanceof InvalidRequestError || options.signal?.aborted) this.cleanUp(id);
       throw error;
     }
+  }
+
+  /** @internal Leaves it to the caller to revoke the lease if it is not renewed in time. */
+  keepAfterLoss(lease: Lease): void {
+    this.keptAfterLoss.add(lease);
   }
 
   /** @internal Ends a lease at once, and revokes it in the background. */

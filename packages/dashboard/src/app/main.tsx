@@ -1,5 +1,6 @@
 import { render } from 'preact';
 import { Gateway } from '../gateway/gateway.ts';
+import { takeLinkSecret } from './login/link-secret.ts';
 import { Session } from './login/session.ts';
 import { ClusterMonitor } from './monitor/cluster-monitor.ts';
 import { App } from './shell/app.tsx';
@@ -13,7 +14,7 @@ const root = document.getElementById('app');
 if (root !== null) {
   const session = new Session();
   const drafts: Drafts = new Map();
-  const gateway = new Gateway({ fetch: window.fetch.bind(window), baseUrl: '../v3/', login: session.login });
+  const gateway = new Gateway({ fetch: window.fetch.bind(window), baseUrl: '../v3/', login: session.login, linkSecret: takeLinkSecret(window) });
   const dashboard = {
     gateway,
     session,

@@ -67,7 +67,7 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
   wrongPassword: 'The user name or the password is wrong.',
   permission: 'Your user has no permission for this. Ask an administrator for a role that includes it.',
   certificateName:
-    'The cluster has users, so its gateway rejects client certificates with a common name. Use a certificate without one, and sign in.',
+    'The certificate names a user, but does not count as yours. Open the secret link that “quorate dashboard” has printed, or the page of a member without an HTTP proxy.',
   compacted: 'This revision has been compacted, so its data is no longer available.',
   noSpace:
     'The database has reached its quota and accepts no writes. Run “quorate ctl free-space”, or use the page “Cluster”.',

@@ -1,5 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
-import { GrpcStatus } from '@quorate/api';
+import { certificateHeader, certificateUserHeader, GrpcStatus } from '@quorate/api';
 import { GatewayError, isFailure } from './errors.ts';
 import { jsonLines } from './lines.ts';
 import type { CallPath, Calls } from './messages.ts';
@@ -11,6 +11,8 @@ export interface GatewayDeps {
   readonly baseUrl: string;
   /** The cluster wants a login. Resolves after one; rejects if the user declines. */
   readonly login: () => Promise<void>;
+  /** Lets `quorate dashboard` make the calls as the user of its certificate. */
+  readonly linkSecret?: string | undefined;
 }
 
 export interface CallOptions {
@@ -77,10 +79,17 @@ export class Gateway {
   /** The token of the session; empty without a login. */
   token = '';
   /** The user of the token; empty if it is unknown. */
-  user = '';
+  tokenUser = '';
+  /** The user of the calls without a token, known after the first response; empty if there is none. */
+  readonly certificateUser: Signal<string> = signal('');
 
   constructor(deps: GatewayDeps) {
     this.deps = deps;
+  }
+
+  /** The user of the calls; empty if it is unknown. */
+  get user(): string {
+    return this.token === '' ? this.certificateUser.peek() : this.tokenUser;
   }
 
   /** Waits for a new login, unless another call has got a new token since `usedToken` was sent. */
@@ -173,6 +182,7 @@ export class Gateway {
   private send(path: string, request: object, token: string, options: SendOptions): Promise<Response> {
     const headers = {
       'Content-Type': 'application/json',
+      [certificateHeader]: this.deps.linkSecret ?? 'use',
       ...(token === '' ? {} : { Authorization: token }),
       ...(options.requiresLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
     };
@@ -189,6 +199,8 @@ export class Gateway {
       throw new GatewayError('no answer', 14, 'unreachable');
     }
     this.endpoints = response.headers.get('Quorate-Endpoints')?.split(',') ?? this.endpoints;
+    const user = response.headers.get(certificateUserHeader);
+    if (user !== null) this.certificateUser.value = decodeURIComponent(user);
     if (response.ok) return response;
     throw errorOf(response.status, await response.text());
   }

@@ -14,6 +14,8 @@ export const quorate: string = fileURLToPath(new URL('../../../cli/bin/quorate',
 
 export interface DashboardCommand {
   readonly url: string;
+  /** Waits for the link that signs in as the user of `--cert`. */
+  secretLink(): Promise<string>;
   /** Returns what the command has written to its standard error. */
   log(): string;
   stop(): Promise<void>;
@@ -27,7 +29,8 @@ export async function startDashboardCommand(
   const args = ['dashboard', `--endpoints=${endpoints.join(',')}`, '--listen-addr=127.0.0.1:0', ...flags];
   const child = new Child(quorate, args);
   const [, url = ''] = await child.waitForLog(/is ready on (http:\S+)dashboard\//);
-  return { url, log: () => child.stderr, stop: async () => void (await child.stop()) };
+  const secretLink = async () => (await child.waitForLog(/(http:\S+\?secret=\S+)\n/))[1] ?? '';
+  return { url, secretLink, log: () => child.stderr, stop: async () => void (await child.stop()) };
 }
 
 function memberOf(options: MemberOptions): Member {

@@ -1,6 +1,6 @@
 import type { AnyMethod } from '@quorate/api';
 import type { SliceScheduler } from '@quorate/base';
-import type { GrpcStatusError, LocalClient } from '@quorate/transport';
+import type { GrpcStatusError, LocalClient, Peer } from '@quorate/transport';
 
 /** The gateway makes this gRPC call for a request. */
 export interface GatewayCall {
@@ -8,6 +8,8 @@ export interface GatewayCall {
   readonly client: LocalClient;
   readonly slices: SliceScheduler;
   readonly metadata: readonly (readonly [string, string])[];
+  /** It is `localPeer`, unless the call runs as the user of the client's certificate. */
+  readonly peer: Peer;
   /** It is Infinity if there is no deadline. */
   readonly timeoutMs: number;
   /** The JSON text of one request message may have this size. */

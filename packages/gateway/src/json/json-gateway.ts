@@ -1,6 +1,6 @@
 import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, loadMethods, services } from '@quorate/api';
 import type { SliceScheduler } from '@quorate/base';
-import { GrpcStatus, type GrpcStatusError, type LocalClient } from '@quorate/transport';
+import { GrpcStatus, type GrpcStatusError, type LocalClient, localPeer, type Peer } from '@quorate/transport';
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { sendStatus } from './json-responses.ts';
@@ -13,8 +13,8 @@ export interface JsonGatewayOptions {
   readonly messageBytesMax: number;
   /** The member accepts messages with up to this number of fields. */
   readonly fieldsMax?: number;
-  /** Resolves with an error if the member has users, and the metadata identifies none of them. */
-  readonly checkCaller?: (metadata: GatewayCall['metadata']) => Promise<GrpcStatusError | undefined>;
+  /** Resolves with an error if the member has users, and the call identifies none of them. */
+  readonly checkCaller?: (metadata: GatewayCall['metadata'], peer: Peer) => Promise<GrpcStatusError | undefined>;
 }
 
 /** JSON text may write each character of a message as `\u0041`. */
@@ -50,7 +50,8 @@ export class JsonGateway {
     }
   }
 
-  serve(request: HttpRequest, response: HttpResponse): void {
+  /** @param peer the client whose certificate identifies the user of a call without a token */
+  serve(request: HttpRequest, response: HttpResponse, peer: Peer = localPeer): void {
     const method = this.methods.get(splitTarget(request.target).path);
     if (method === undefined) {
       sendStatus(response, GrpcStatus.notFound, 'Not Found');
@@ -64,14 +65,16 @@ export class JsonGateway {
         return;
       }
       const { client, slices, jsonBytesMax, countedBodies } = this;
-      const metadata = metadataOf(request);
+      // A member ignores the certificate of a call with this metadata, because it would be that of a gateway.
+      const metadata = metadataOf(request).filter(([name]) => peer === localPeer || name !== 'grpcgateway-accept');
       const jsonValuesMax = (this.options.fieldsMax ?? Number.POSITIVE_INFINITY) * valuesPerField;
-      const checkCaller = async () => this.options.checkCaller?.(metadata);
+      const checkCaller = async () => this.options.checkCaller?.(metadata, peer);
       const call = {
         method,
         client,
         slices,
         metadata,
+        peer,
         timeoutMs,
         jsonBytesMax,
         jsonValuesMax,

@@ -44,10 +44,10 @@ function splitBudget(budget: CallBudget | undefined): [CallBudget, CallBudget] {
 
 /** Opens the call and sends its messages or its error as the response. Returns undefined if it fails at once. */
 function openStream(call: GatewayCall, response: HttpResponse, budget: CallBudget): LocalStream | undefined {
-  const { method, client, metadata, timeoutMs } = call;
+  const { method, client, metadata, peer, timeoutMs } = call;
   const lines = new ResponseLines(call, response, budget);
   try {
-    const stream = client.stream(method.path, { metadata, timeoutMs });
+    const stream = client.stream(method.path, { metadata, peer, timeoutMs });
     lines.follow(stream);
     return stream;
   } catch (error) {

@@ -82,10 +82,11 @@ async function callMethod(
   cancellation: Cancellation,
   response: HttpResponse,
 ): Promise<void> {
-  const { method, client, metadata, timeoutMs } = call;
+  const { method, client, metadata, peer, timeoutMs } = call;
   try {
     const reply = await client.unary(method.path, message, {
       metadata,
+      peer,
       timeoutMs,
       cancellation,
       budget: scaled(response.budget),

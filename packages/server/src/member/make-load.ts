@@ -30,6 +30,7 @@ export function makeLoadParts(
     databaseBytesInUse: state.backend.sizeInUse(),
     quotaBytes: Number.isFinite(quota.bytes) ? quota.bytes : 0,
     keys: state.store.keyCount,
+    certificates: deps.certificates?.(),
     isCounting: config.countsLoad,
   });
   const counter = new LoadCounter({ clock, metrics, machine, access, status });

@@ -1,3 +1,4 @@
+import type { MemberCertificate } from '@quorate/api';
 import type { JoinToken } from '@quorate/autopilot';
 import type { Clock, Disk, Logger, Random, SliceScheduler } from '@quorate/base';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
@@ -46,6 +47,8 @@ export interface MemberDeps {
   readonly onFatal: (error: unknown) => void;
   /** The member calls this function many times while it loads its files, so the function must be fast. */
   readonly onStartStep?: StartStepObserver;
+  /** Returns the certificates in the member's TLS files, for the report of its load. */
+  readonly certificates?: (() => readonly MemberCertificate[] | undefined) | undefined;
   /** Changes the size and the preallocation of WAL segments. */
   readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
   /**

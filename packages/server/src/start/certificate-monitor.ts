@@ -1,3 +1,4 @@
+import type { MemberCertificate } from '@quorate/api';
 import { type Clock, expiryWarningMs, type Logger, PeriodicTask } from '@quorate/base';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import { formatTime } from '@quorate/text-formats';
@@ -12,7 +13,7 @@ export interface CertificateMonitorDeps {
 /** The TLS files of a member for its clients and for its peers. */
 export type MemberTls = Readonly<Record<'client' | 'peer', TlsMaterial | undefined>>;
 
-interface MemberCertificate extends InventoryEntry {
+interface ListedCertificate extends InventoryEntry {
   /** The label of the metrics, such as `peer` or `client-ca`. */
   readonly use: string;
 }
@@ -51,6 +52,16 @@ export class CertificateMonitor {
     this.task.stop();
   }
 
+  /** Returns undefined without TLS. */
+  report(): MemberCertificate[] | undefined {
+    const certificates = this.list().map((certificate) => {
+      const { kind, use, file, subject, notAfterMs } = certificate;
+      const warningMs = kind === 'unused-authority' ? undefined : expiryWarningMs(certificate);
+      return { use, file, subject, notAfterMs, warningMs };
+    });
+    return certificates.length === 0 ? undefined : certificates;
+  }
+
   private async check(): Promise<void> {
     await this.refresh();
     this.warn();
@@ -61,7 +72,7 @@ export class CertificateMonitor {
     await Promise.all([this.tls.client?.refresh(), this.tls.peer?.refresh()]);
   }
 
-  private list(): MemberCertificate[] {
+  private list(): ListedCertificate[] {
     const nowMs = this.deps.clock.wallMs();
     return Object.entries(this.tls).flatMap(([side, material]) => {
       const ownUse = material?.settings.autoTls === true ? `${side}-auto` : side;
@@ -74,10 +85,10 @@ export class CertificateMonitor {
     const { metrics } = this.deps;
     for (const name of [expiryMetric, warningMetric, unusedMetric]) metrics.removeFamily(name);
     // Certificates with the same labels share a series, which shows the certificate that expires first.
-    for (const certificate of this.list().sort((a, b) => b.notAfterMs - a.notAfterMs)) {
-      const { use, file, subject, notAfterMs } = certificate;
+    const certificates = this.report()?.sort((a, b) => b.notAfterMs - a.notAfterMs) ?? [];
+    for (const { use, file, subject, notAfterMs, warningMs } of certificates) {
       const labels = { use, file, subject };
-      if (certificate.kind === 'unused-authority') {
+      if (warningMs === undefined) {
         const unusedHelp = 'The time at which a trusted CA expires that the member and its recent clients do not use.';
         metrics.gauge(unusedMetric, unusedHelp, labels).set(notAfterMs / 1_000);
         continue;
@@ -85,7 +96,7 @@ export class CertificateMonitor {
       const expiryHelp = 'The time at which a certificate or a CA that the member uses expires.';
       const warningHelp = 'The time from which the log and the doctor warn that a certificate or a CA expires.';
       metrics.gauge(expiryMetric, expiryHelp, labels).set(notAfterMs / 1_000);
-      metrics.gauge(warningMetric, warningHelp, labels).set(expiryWarningMs(certificate) / 1_000);
+      metrics.gauge(warningMetric, warningHelp, labels).set(warningMs / 1_000);
     }
   }
 
@@ -105,7 +116,7 @@ export class CertificateMonitor {
     this.loggedMs = loggedMs;
   }
 
-  private log({ kind, use }: MemberCertificate, hasExpired: boolean, fields: Readonly<Record<string, string>>): void {
+  private log({ kind, use }: ListedCertificate, hasExpired: boolean, fields: Readonly<Record<string, string>>): void {
     const { logger } = this.deps;
     if (kind === 'unused-authority') {
       const message = hasExpired ? 'an unused CA has expired' : 'an unused CA expires soon';

@@ -13,7 +13,7 @@ import {
   type RecentCalls,
 } from '@quorate/gateway';
 import { encodeFamilies, type MetricsRegistry } from '@quorate/telemetry';
-import { type GrpcServer, GrpcStatusError, localPeer, metadataOf, type RequestMetadata } from '@quorate/transport';
+import { type GrpcServer, GrpcStatusError, metadataOf, type Peer, type RequestMetadata } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { requestFieldsMax } from '../services/responses.ts';
@@ -52,7 +52,7 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
     ? new JsonGateway(grpc.local, member.slices, {
         messageBytesMax: grpc.options.limits.messageBytesMax,
         fieldsMax: requestFieldsMax(config.txnOpsMax),
-        checkCaller: (metadata) => checkCaller(member, metadata),
+        checkCaller: (metadata, peer) => checkCaller(member, metadata, peer),
       })
     : undefined;
   const debug = new DebugPages(
@@ -79,12 +79,10 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
   return { handler: router.serve, metricsHandler: makeMetricsHandler(shared) };
 }
 
-function checkCaller({ access }: Member, metadata: RequestMetadata): Promise<GrpcStatusError | undefined> {
+function checkCaller({ access }: Member, metadata: RequestMetadata, peer: Peer): Promise<GrpcStatusError | undefined> {
   return new Promise((resolve) => {
     const fail = (code: number, message: string) => resolve(new GrpcStatusError(code, message));
-    access.asUser({ metadata: metadataOf({ metadata }), peer: localPeer, cancelled: false, fail }, () =>
-      resolve(undefined),
-    );
+    access.asUser({ metadata: metadataOf({ metadata }), peer, cancelled: false, fail }, () => resolve(undefined));
   });
 }
 

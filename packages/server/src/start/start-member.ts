@@ -98,7 +98,7 @@ async function openAndServe(
     clientUrlsOf(resolvedConfig),
     resolvedConfig.listenMetricsUrls,
   );
-  cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
+  const certificates = cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
   const clients = cleanup.add(
     await ClientListeners.open(
       { ...platform, tls, connectionsMax, headerBytesMax: memory.headerBytes },
@@ -123,6 +123,7 @@ async function openAndServe(
     spans: tracing?.spans,
     onFatal: fatal.report,
     onStartStep,
+    certificates: () => certificates.report(),
     checkWanted: () => signal?.throwIfAborted(),
   };
   const member = cleanup.add(await openMember(platform, peers, config, hooks), async (one) => {
@@ -225,7 +226,7 @@ async function openMember(
   platform: Platform,
   peers: PeerServer,
   config: MemberConfig,
-  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'checkWanted'>,
+  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
   return openPilotedMember(

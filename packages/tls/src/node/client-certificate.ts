@@ -45,7 +45,7 @@ export function isAllowed({ allowedCommonNames, allowedHostnames }: Allowed, cer
 }
 
 /** Returns the common name of the subject, or the last one if there are several. */
-function commonNameOf(certificate: X509Certificate): string {
+export function commonNameOf(certificate: X509Certificate): string {
   // The text form of the subject escapes special characters.
   const { subject } = certificate.toLegacyObject();
   return [subject?.CN].flat().at(-1) ?? '';

@@ -121,12 +121,14 @@ describe('a TLS server', () => {
     for (const line of served.logger.lines) assert.match(String(line['remote-addr']), /^127\.0\.0\.1:\d+$/);
   });
 
-  test('logs that a member rejects the certificate of the server', async () => {
+  test('logs that a member has closed a handshake, without blaming the certificate', async () => {
     const served = await serve({}, 'peer');
     const rejection = { checkServerIdentity: () => new Error('not allowed') };
     assert.equal(await isServed(served, undefined, rejection), false);
     assert.equal(await isServed(served, undefined), true);
-    assert.deepEqual(served.logger.rejections, ['remote error: tls: bad certificate']);
+    assert.deepEqual(served.logger.rejections, [
+      'the peer has closed the connection during the TLS handshake; its log may tell why',
+    ]);
   });
 
   test('trusts the authorities of the system if client certificates are required and no authority is set', async () => {

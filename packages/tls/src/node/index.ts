@@ -1,5 +1,5 @@
 export { describeCertificate, type InventoryEntry } from './certificate-inventory.ts';
-export type { Resolver } from './client-certificate.ts';
+export { commonNameOf, type Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
 export { keyPairOptions, normalizeCertificates, normalizeKey } from './pem.ts';
 export { problemOfPair } from './pem-problems.ts';

@@ -49,11 +49,11 @@ export class Authority {
   readonly certificate: string;
   private readonly issuer: Issuer;
 
-  constructor(commonName = 'authority') {
+  constructor(commonName = 'authority', validity = validNow()) {
     const { publicKey, privateKey } = makeKeys();
     this.issuer = { name: { commonName }, privateKey };
     this.certificate = writeCertificate(
-      { ...validNow(), subject: this.issuer.name, publicKey, hosts: [], isAuthority: true, usages: [] },
+      { ...validity, subject: this.issuer.name, publicKey, hosts: [], isAuthority: true, usages: [] },
       this.issuer,
     );
   }

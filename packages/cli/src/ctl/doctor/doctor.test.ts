@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MemoryDisk } from '@quorate/base';
+import { MemoryDisk, silentLogger } from '@quorate/base';
 import { freePorts, scratchDir, tampered } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
@@ -155,4 +155,33 @@ test('an expired certificate is named although it prevents all calls', async (t)
   assert.deepEqual(codesOf(await doctor(flags)), ['cluster-unreachable', 'certificate-invalid']);
   const unverified = await doctor(`${flags} --insecure-skip-tls-verify`);
   assert.deepEqual([codesOf(unverified), unverified.skipped], [['certificate-invalid', 'no-failure-tolerated'], []]);
+});
+
+test('the doctor and the log warn of a peer certificate, and of a second CA once a client uses it', async (t) => {
+  const files = new CertificateFolder();
+  t.after(() => files.remove());
+  const endingSoon = { notBefore: new Date(Date.now() - 3e10), notAfter: new Date(Date.now() + 3_600_000) };
+  const [authority, old] = [new Authority(), new Authority('old', endingSoon)];
+  const ca = files.write(authority.certificate);
+  const warnings: string[] = [];
+  const [peerPort] = await freePorts(1);
+  await using member = await startQuorate({
+    inMemory: true,
+    clientUrls: ['https://127.0.0.1:0'],
+    peerUrls: [`https://127.0.0.1:${peerPort}`],
+    clientTls: { ...authority.issueFiles(files), trustedCaFile: files.write(old.certificate + authority.certificate) },
+    peerTls: { ...authority.issueFiles(files, endingSoon), trustedCaFile: ca },
+    logger: { ...silentLogger, warn: (message, fields) => void warnings.push(`${message} ${fields?.use}`) },
+  });
+  assert.ok(warnings.includes('a TLS certificate expires soon peer'), warnings.join());
+  const examineAs = async (issuer: Authority) => {
+    const { certFile, keyFile } = issuer.issueFiles(files);
+    const line = `doctor --endpoints=${member.clientUrls[0]} --cacert=${ca} --cert=${certFile} --key=${keyFile}`;
+    return (await ctl(line)).stdout.replace(/\s+/g, ' ');
+  };
+  assert.match(
+    await examineAs(authority),
+    /The peer certificate of .* expires in 5\d minutes.*An unused CA for clients/,
+  );
+  assert.match(await examineAs(old), /The CA for clients of .*\(CN=old\) expires in/);
 });

@@ -60,14 +60,14 @@ export function Findings({ findings }: { readonly findings: readonly Finding[] }
       <h2 id="findings-title">Findings of the doctor</h2>
       {findings.length > 0 && (
         <ul class="findings">
-          {findings.map((finding) => (
-            <FindingItem key={`${finding.code} ${finding.members}`} finding={finding} />
+          {findings.map((finding, index) => (
+            <FindingItem key={`${finding.code} ${finding.members} ${index}`} finding={finding} />
           ))}
         </ul>
       )}
       <p class="quiet">
         {findings.length === 0 && 'None. '}
-        <code>quorate ctl doctor</code> also checks the data, the certificates and the connections of the members.
+        <code>quorate ctl doctor</code> also checks the data and the connections of the members.
         {findings.length > 0 && ' Add your flags for TLS and the user to the commands.'}
       </p>
     </section>

@@ -44,7 +44,7 @@ export class Session {
   /** Uses a token that the user has got elsewhere, for example a JWT. */
   useToken(gateway: Gateway, token: string, name: string = userOfToken(token)): void {
     gateway.token = token;
-    gateway.user = name;
+    gateway.tokenUser = name;
     this.user.value = name || 'token';
     this.finish(({ resolve }) => resolve());
   }
@@ -55,7 +55,7 @@ export class Session {
 
   signOut(gateway: Gateway): void {
     gateway.token = '';
-    gateway.user = '';
+    gateway.tokenUser = '';
     this.user.value = '';
     this.signOuts.value++;
   }

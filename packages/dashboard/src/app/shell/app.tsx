@@ -40,6 +40,9 @@ function Header() {
         ))}
       </nav>
       <div class="session">
+        {user === '' && gateway.certificateUser.value !== '' && (
+          <span class="user">{gateway.certificateUser.value} (certificate)</span>
+        )}
         {user !== '' && (
           <>
             <span class="user">{user}</span>

@@ -5,7 +5,7 @@ import { connect as connectWithTls, TLSSocket } from 'node:tls';
 import type { TlsOptions } from '@quorate/client';
 import type { Certificate } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
-import { linkedCertificates, securityLevelOptions } from '@quorate/tls/node';
+import { describeCertificate, linkedCertificates, securityLevelOptions } from '@quorate/tls/node';
 import { connectionOptions, usesTls } from '../../metrics.ts';
 
 const chainLengthMax = 8;
@@ -62,7 +62,5 @@ export function ownCertificates(tls: TlsOptions | undefined): Certificate[] {
 }
 
 function certificateOf(content: Buffer, endpoint: string | undefined, isIssuer: boolean): Certificate {
-  const { subject = '', validFrom, validTo } = new X509Certificate(content);
-  const validity = { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
-  return { endpoint, isIssuer, subject: subject.replaceAll('\n', ', '), ...validity };
+  return { endpoint, isIssuer, ...describeCertificate(new X509Certificate(content)) };
 }

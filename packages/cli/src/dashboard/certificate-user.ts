@@ -1,0 +1,76 @@
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import type { ConnectionOptions } from 'node:tls';
+import { allMethods, certificateHeader, certificateUserHeader, loadMethods } from '@quorate/api';
+import { silentLogger } from '@quorate/base';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { EndpointPool, forwardMethods, type Upstream, type UpstreamOptions } from '@quorate/proxy';
+import { createGrpcServer } from '@quorate/transport';
+import { createGrpcClient } from '@quorate/transport/node';
+import { makeJsonHandler } from 'quorate/parts';
+
+const secretBytes = 24;
+const requestBytesMax = 64 * 1024 * 1024;
+const responseBytesMax = 2 ** 31 - 1;
+/** The forwarder has just reached the member, so the connection must not wait long after an outage. */
+const reconnectMsMax = 500;
+/** A member ignores the certificate of a call with the other metadata of a gateway. */
+const passedMetadata: readonly string[] = ['authorization', 'hasleader'];
+
+/**
+ * Makes the calls of the page as the user of the command's certificate. It calls the members by gRPC, because the JSON
+ * gateway of etcd rejects such a certificate. Other people may reach the command too, so the page must know a secret.
+ */
+export class CertificateUser {
+  readonly name: string;
+  readonly secret: string = randomBytes(secretBytes).toString('base64url');
+  private readonly tls: ConnectionOptions;
+  private readonly handlers = new Map<URL, RequestListener>();
+  private readonly pools: EndpointPool[] = [];
+
+  constructor(name: string, tls: ConnectionOptions) {
+    this.name = name;
+    this.tls = tls;
+  }
+
+  /** Tells whether a request is a call of a page that knows the secret. */
+  accepts({ url = '', headers }: IncomingMessage): boolean {
+    const [given, secret] = [Buffer.from(String(headers[certificateHeader])), Buffer.from(this.secret)];
+    return url.startsWith('/v3/') && given.length === secret.length && timingSafeEqual(given, secret);
+  }
+
+  serve(endpoint: URL, request: IncomingMessage, response: ServerResponse): void {
+    const handler = this.handlers.get(endpoint) ?? this.openHandler(endpoint);
+    this.handlers.set(endpoint, handler);
+    response.setHeader(certificateUserHeader, encodeURIComponent(this.name));
+    handler(request, response);
+  }
+
+  close(): void {
+    for (const pool of this.pools) pool.close();
+  }
+
+  private openHandler({ protocol, hostname, port }: URL): RequestListener {
+    const deps = { clock: new NodeClock(), random: new NodeRandom(), logger: silentLogger };
+    const isSecure = protocol === 'https:';
+    const client = createGrpcClient(deps, {
+      address: `${hostname}:${port || (isSecure ? 443 : 80)}`,
+      limits: { messageBytesMax: responseBytesMax },
+      backoffMaxMs: reconnectMsMax,
+      ...(isSecure && { tls: this.tls }),
+    });
+    const passed = (options: UpstreamOptions): UpstreamOptions => ({
+      ...options,
+      metadata: options.metadata.filter(([name]) => passedMetadata.includes(name)),
+    });
+    const pool = new EndpointPool(() => client, [hostname]);
+    this.pools.push(pool);
+    const upstream: Upstream = {
+      unary: (path, request, options, callback) => pool.unary(path, request, passed(options), callback),
+      stream: (path, options) => pool.stream(path, passed(options)),
+    };
+    const server = createGrpcServer(deps, { limits: { messageBytesMax: requestBytesMax } });
+    forwardMethods(server, { upstream, clock: deps.clock }, [...allMethods, ...Object.values(loadMethods)]);
+    return makeJsonHandler(deps.clock, server);
+  }
+}
