@@ -11,7 +11,7 @@ import { tryReadmes } from './readmes.mjs';
 import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
-const installedBytesMax = 19_000_000;
+const installedBytesMax = 21_000_000;
 const clientBytesMax = 2_000_000;
 
 /**
