@@ -137,6 +137,16 @@ test('a change of the members is in the database long before the next checkpoint
   await member.stop();
 });
 
+test('a member commits half a megabyte long before the next checkpoint', { timeout: 10_000 }, async () => {
+  const member = await (await new Machine().write(1)).start();
+  const { backend } = member.store;
+  await until(() => backend.pendingBytes() === 0);
+  await put(member, 'large', 'x'.repeat(600_000));
+  await until(() => backend.pendingBytes() === 0);
+  assert.equal(backend.protection?.mark.index, backend.consistentIndex);
+  await member.stop();
+});
+
 test('damage in entries that the database has does not stop a member, and a damaged end of the log does', async () => {
   const machine = await new Machine().write(70);
   await machine.flip('log', 60);

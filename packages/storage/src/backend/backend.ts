@@ -230,7 +230,10 @@ export interface BatchOptions {
   readonly batchIntervalMs?: number;
   /** Number of operations that makes the backend commit a batch at once. The default is 10000, as in etcd. */
   readonly batchLimit?: number;
-  /** A change of users, roles, alarms or members waits no longer than this for its commit. */
+  /**
+   * A change of users, roles, alarms or members waits no longer than this for its commit.
+   * A batch of 512 KiB waits for half of this time.
+   */
   readonly urgentIntervalMs?: number | undefined;
   /** Size of a batch that makes the backend commit it at once. It is at most a fourth of `pendingBytesMax`. */
   readonly batchBytesMax?: number;

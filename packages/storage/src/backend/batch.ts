@@ -11,6 +11,8 @@ const recordBytes = 33;
 
 /** Writes that are not yet committed. The value null marks a deleted key. */
 export class Batch {
+  /** The batch is so large that it does not wait for the batch interval. */
+  isUrgent = false;
   readonly revisions = new RevisionRun(new PackedValues());
   readonly deletedRevisions = new RevisionSet();
   readonly plain: readonly Map<string, Uint8Array | null>[] = bucketNames.map(() => new Map());

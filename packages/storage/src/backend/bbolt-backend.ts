@@ -78,6 +78,8 @@ const batchLimitDefault = 10_000;
 const pendingBytesMaxDefault = 64 * 1024 * 1024;
 /** Commits a batch early when it holds a fourth of the allowed pending bytes. */
 const batchBytesDivisor = 4;
+/** Under load, a commit of several megabytes delays the syncs of the log. It doubled the p99 of `everyday-burst`. */
+const urgentBytes = 512 * 1024;
 const keyBytesMax = 32_768;
 
 /**
@@ -339,6 +341,11 @@ class BboltBackend implements Backend {
   private scheduleCommit(): void {
     const { operations, bytes } = this.current;
     if (operations === 1) this.commitWithin(this.batchIntervalMs);
+    const { urgentIntervalMs } = this.options;
+    if (bytes >= urgentBytes && urgentIntervalMs !== undefined && !this.current.isUrgent) {
+      this.current.isUrgent = true;
+      this.commitWithin(urgentIntervalMs / 2);
+    }
     if (this.isCommitDue || (operations < this.batchLimit && bytes < this.batchBytesMax)) return;
     this.commitSoon();
   }
