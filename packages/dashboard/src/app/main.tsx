@@ -14,7 +14,12 @@ const root = document.getElementById('app');
 if (root !== null) {
   const session = new Session();
   const drafts: Drafts = new Map();
-  const gateway = new Gateway({ fetch: window.fetch.bind(window), baseUrl: '../v3/', login: session.login, linkSecret: takeLinkSecret(window) });
+  const gateway = new Gateway({
+    fetch: window.fetch.bind(window),
+    baseUrl: '../v3/',
+    login: session.login,
+    linkSecret: takeLinkSecret(window),
+  });
   const dashboard = {
     gateway,
     session,

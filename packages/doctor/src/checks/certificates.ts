@@ -10,7 +10,7 @@ const hourMs = 60 * minuteMs;
 const dayMs = 24 * hourMs;
 const unusedWarningMs = 30 * dayMs;
 
-const renewText = 'If `quorate cert` has made the files, run `quorate cert renew`.';
+const renewText = 'If "quorate cert" has made the files, run "quorate cert renew".';
 const authorityText = 'Renew the authority, and give its certificate to all members and clients.';
 
 const timeText = (ms: number): string => `${formatTime(ms).slice(0, 16).replace('T', ' ')} UTC`;
