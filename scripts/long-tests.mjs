@@ -59,6 +59,7 @@ const longTests = [
   'client/embedding-example',
   'client/examples',
   'client/interruptions',
+  'client/leases/registration',
   'conformance/client/',
   'examples/raftexample/three-processes',
   'harness/',

@@ -11,9 +11,9 @@ export interface MemberCertificate {
 }
 
 /**
- * @internal With this header, a request to the JSON gateway runs as the user of its certificate. For
+ * With this header, a request to the JSON gateway runs as the user of its certificate. For
  * `quorate dashboard`, its value is the secret of the link.
  */
 export const certificateHeader = 'quorate-certificate';
-/** @internal The response to such a request has the name of the user in this header, encoded as a part of a URL. */
+/** The response to such a request has the name of the user in this header, encoded as a part of a URL. */
 export const certificateUserHeader = 'Quorate-Certificate-User';

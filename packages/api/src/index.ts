@@ -2,7 +2,9 @@ export * from './allocate.ts';
 export * from './base64.ts';
 export { decodeByteText, encodeByteText, isUtf8Text } from './byte-text.ts';
 export { canonicalEncoding } from './canonical-encoding.ts';
-export { certificateHeader, certificateUserHeader, type MemberCertificate } from './certificates.ts';
+export type { MemberCertificate } from './certificates.ts';
+/** @internal */
+export { certificateHeader, certificateUserHeader } from './certificates.ts';
 export * from './codec.ts';
 export * from './compare-versions.ts';
 export * from './decode-error.ts';

@@ -43,6 +43,7 @@ export {
 } from './restore/restore-snapshot.ts';
 export { withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
+/** @internal */
 export { makeJsonHandler } from './start/json-handler.ts';
 export { openRecovery } from './start/open-recovery.ts';
 export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
