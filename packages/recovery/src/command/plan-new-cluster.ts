@@ -121,7 +121,7 @@ function isNewer({ last, revision }: RunningMember, { contents }: Copy): boolean
 const highestRevision = ({ own, compared, others, earlierRevision }: Findings): number =>
   Math.max(
     earlierRevision,
-    ...[own, ...compared].map(({ contents }) => revisionOf(contents) ?? 0),
+    ...[own, ...compared].flatMap(({ contents }) => [revisionOf(contents) ?? 0, contents.instance.revision ?? 0]),
     ...withData(others).map(({ revision }) => revision ?? 0),
   );
 

@@ -1,4 +1,13 @@
-import { type Clock, CodedError, type Damage, type Disk, findDamage, hasCode, type Logger } from '@quorate/base';
+import {
+  type Clock,
+  CodedError,
+  type Damage,
+  type Disk,
+  findDamage,
+  hasCode,
+  isUnreadable,
+  type Logger,
+} from '@quorate/base';
 import { LogStatusFile } from '@quorate/replica/core';
 import {
   type BackendView,
@@ -133,7 +142,7 @@ async function endsWithRestore(deps: InspectionDeps, { wal }: DataDirectoryLayou
   } catch (error) {
     if (error === hasGrown) return false;
     // A crash can tear the end of the log. The start reports other damage.
-    if (findDamage(error) === undefined) throw error;
+    if (findDamage(error) === undefined && !isUnreadable(error)) throw error;
   }
   return snapshotIndex > 0 && lastIndex <= snapshotIndex;
 }

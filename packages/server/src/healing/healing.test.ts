@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
 import { copyFile, layoutOf, listHealings } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -180,6 +180,19 @@ test('the scrubber finds a damaged page that nobody reads', async () => {
   const member = await machine.start('--scrub-interval=20ms');
   await machine.flip('database', 30);
   await assert.rejects(machine.failure.promise, /does not match its checksum/);
+  await member.stop();
+});
+
+test('the scrubber counts a block of the log that the device cannot read as damage', async () => {
+  const machine = await new Machine().write(1);
+  const member = await machine.start('--scrub-interval=20ms');
+  const open = machine.disk.open.bind(machine.disk);
+  machine.disk.open = async (path, options) => {
+    const file = await open(path, options);
+    if (path.endsWith('.wal')) file.readUncached = () => Promise.reject(new CodedError('io/EIO', 'input/output error'));
+    return file;
+  };
+  await until(() => /found damage in the log.*saved snapshot to disk/s.test(machine.lines.join('\n')));
   await member.stop();
 });
 

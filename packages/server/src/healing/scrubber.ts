@@ -6,6 +6,7 @@ import {
   type DiskFile,
   findDamage,
   type Gauge,
+  isUnreadable,
   type Logger,
   type Metrics,
   messageOf,
@@ -181,7 +182,11 @@ export class Scrubber implements MemberPart {
     const open = async (path: string): Promise<DiskFile> => {
       const file = await disk.open(path);
       const read = async (target: Uint8Array, position: number) => {
-        const count = await (file.readUncached ?? file.read).call(file, target, position);
+        const count = await (file.readUncached ?? file.read).call(file, target, position).catch((error: unknown) => {
+          if (!isUnreadable(error)) throw error;
+          // The scan finds a gap in these bytes.
+          return Math.min(target.fill(0xff).length, file.size() - position);
+        });
         await this.pace(count);
         return count;
       };

@@ -28,9 +28,13 @@ export interface LogEvidence {
   readonly authIndex: number;
   /** A write shows that authentication was off, and the log has all entries since. */
   readonly provesAuthOff: boolean;
+  /** The highest revision that a compaction names. */
+  readonly compactedRevision: number;
   /** An entry that was not applied changes the members. */
   readonly changesMembers: boolean;
 }
+
+const plausibleRevisionMax = 1e12;
 
 /** Reads all logs, and notes the keys of the entries that were not applied. */
 export async function readEvidence(
@@ -40,7 +44,7 @@ export async function readEvidence(
   state: BuiltState,
   replay: LogReplay,
 ): Promise<LogEvidence> {
-  let [enabled, disabled, lastOpenWrite, changesMembers] = [0, 0, 0, false];
+  let [enabled, disabled, lastOpenWrite, compactedRevision, changesMembers] = [0, 0, 0, 0, false];
   const { doubts } = state;
   const lastPuts = lastPutsOf(history);
   const index = state.index ?? (await firstIndexOf(deps, logs, [...lastPuts].at(-1)));
@@ -50,6 +54,9 @@ export async function readEvidence(
       changesMembers ||= entry.index > index && entry.type !== EntryType.Normal;
       if (request === undefined) return;
       if (request.authEnable ?? request.authenticate) enabled = Math.max(enabled, entry.index);
+      // A compaction of a future revision fails, and its number may be any.
+      const compacted = Number(request.compaction?.revision ?? 0);
+      if (compacted < plausibleRevisionMax) compactedRevision = Math.max(compactedRevision, compacted);
       if (request.authDisable) disabled = Math.max(disabled, entry.index);
       if (isOpenWrite(request, lastPuts)) lastOpenWrite = Math.max(lastOpenWrite, entry.index);
       if (entry.index > index) doubts.noteLost(request, replay);
@@ -59,7 +66,13 @@ export async function readEvidence(
   const { lastIndex } = new EntryChain(logs, lastOpenWrite);
   const isComplete = logs.every(({ highestIndex, end }) => highestIndex <= lastIndex && end !== 'damaged');
   const provesAuthOff = lastOpenWrite > enabled && isComplete;
-  return { appliedIndex: index, authIndex: enabled > disabled ? enabled : 0, provesAuthOff, changesMembers };
+  return {
+    appliedIndex: index,
+    authIndex: enabled > disabled ? enabled : 0,
+    provesAuthOff,
+    compactedRevision,
+    changesMembers,
+  };
 }
 
 /** Returns the index of the first entry that has this put, or 0. */

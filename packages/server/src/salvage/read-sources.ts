@@ -1,7 +1,7 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, Slice } from '@quorate/bbolt';
 import { type InspectionDeps, keepFlag, namesIn, type TolerantDisk } from '@quorate/recovery';
-import { type DataDirectoryLayout, readInstanceRecord } from '@quorate/storage';
+import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
 import { after, mainOf } from './positions.ts';
@@ -24,6 +24,8 @@ export interface Sources extends Databases {
   readonly logs: readonly SalvagedLog[];
   /** Copies of one history have different records at these revisions, so one copy is damaged. */
   readonly conflicts: readonly number[];
+  /** The highest revision to which a restore has raised this history. The records may all be older. */
+  readonly restoredRevision: number;
   /** Sentences for the report. */
   readonly notes: readonly string[];
 }
@@ -31,7 +33,7 @@ export interface Sources extends Databases {
 interface Part extends Databases {
   readonly name: string;
   readonly logs: readonly SalvagedLog[];
-  readonly instanceId?: string | undefined;
+  readonly instance?: Instance | undefined;
 }
 
 /** Two parts are of one history up to `revision`, or as far as both reach. */
@@ -50,6 +52,7 @@ export async function readSources(
 ): Promise<Sources> {
   const [notes, conflicts]: [string[], number[]] = [[], []];
   let all: Part | undefined;
+  let restoredRevision = 0;
   for (const input of inputs) {
     const parts = [await readPart(deps, input, opened, notes)];
     for (const path of input.kind === 'directory' ? await spareDatabases(deps, input.layout) : [])
@@ -63,11 +66,12 @@ export async function readSources(
       }
       if (proof?.revision !== undefined)
         notes.push(`Of ${part.name}, only the revisions up to ${proof.revision} are proven to be of this history.`);
+      restoredRevision = Math.max(restoredRevision, part.instance?.revision ?? 0);
       conflicts.push(...(proof?.conflicts ?? []));
       all = all === undefined ? part : join(all, part, proof?.revision);
     }
   }
-  return { ...(all as Part), conflicts, notes };
+  return { ...(all as Part), conflicts, restoredRevision, notes };
 }
 
 function join(all: Part, part: Part, lastRevision: number | undefined): Part {
@@ -120,8 +124,8 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
   }
   if (log === undefined)
     notes.push(`${layout.wal} has no log. If the log is elsewhere, name the directory as DATA-DIR+WAL-DIR.`);
-  const instanceId = (await readInstanceRecord(disk, layout))?.instance.id;
-  return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instanceId };
+  const instance = (await readInstanceRecord(disk, layout))?.instance;
+  return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instance };
 }
 
 /** Tells whether a log has the last request of a checkpoint. It is undefined if unknown. */
@@ -133,8 +137,8 @@ function agreementOf({ mark }: Checkpoint, log: SalvagedLog): boolean | undefine
 /** Equal ids prove nothing, because they are hashes of flags. Equal requests and equal records do. */
 async function prove(deps: SourceDeps, ours: Part, theirs: Part): Promise<Proof> {
   const none = (reason: string): Proof => ({ kind: 'none', reason });
-  if ((ours.instanceId ?? theirs.instanceId) !== (theirs.instanceId ?? ours.instanceId))
-    return none('they have different instance ids');
+  const [ourId, theirId] = [ours.instance?.id, theirs.instance?.id];
+  if ((ourId ?? theirId) !== (theirId ?? ourId)) return none('they have different instance ids');
   const agreements = [
     ...ours.logs.flatMap((log) => theirs.logs.map((other) => compareLogs(log, other))),
     ...ours.logs.flatMap((log) => theirs.checkpoints.map((one) => agreementOf(one, log))),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { utf8ToBytes } from '@quorate/base';
+import { CodedError, utf8ToBytes } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
 import { copyTree, databasePath, Machine } from '../testing/machine.ts';
 
@@ -185,9 +185,33 @@ test('a flipped bit in the flag of a snapshot does not switch authentication off
   assert.equal((await machine.read('--data-dir=/new')).hasAuth, true);
 });
 
+test('the revision rises although the records of an earlier jump are lost', async () => {
+  const machine = await plain.clone();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.recover({ salvages: true });
+  await machine.read();
+  for (const name of await machine.disk.list('/data/member'))
+    if (name.includes('aside') || name === 'wal') await machine.disk.removeAll(`/data/member/${name}`);
+  await machine.write(databasePath, older);
+  await machine.recover({ salvages: true });
+  assert.ok((await machine.read()).revision > 2e9);
+});
+
+test('a member reads the spare of an instance file that the device cannot read', async () => {
+  const machine = await plain.clone();
+  const readFile = machine.disk.readFile.bind(machine.disk);
+  machine.disk.readFile = (path) =>
+    path.endsWith('/quorate.instance')
+      ? Promise.reject(new CodedError('io/EIO', 'input/output error'))
+      : readFile(path);
+  assert.deepEqual(withoutCold((await machine.read()).values), expected);
+});
+
 test('a start heals a block that the device cannot read, unless it is at the end of the log', async () => {
   for (const place of ['database', 'log']) {
-    const machine = await plain.clone();
+    // The inspection at a start reads the beginning of the first segment.
+    const machine = place === 'log' ? new Machine() : await plain.clone();
+    if (place === 'log') await machine.run((client) => client.put(Object.entries(expected)));
     await machine.makeUnreadable(place === 'log' ? await machine.logPath() : databasePath, '<2/15>');
     assert.deepEqual(withoutCold((await machine.read()).values), expected);
     assert.match(String(machine.warnings), new RegExp(`healed the ${place}`));

@@ -175,7 +175,12 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
     losses,
     keys: counts.live,
     lastRecordRevision: counts.lastRecord,
-    highestRevision: Math.max(state.revision, route.history.lastSeen),
+    highestRevision: Math.max(
+      state.revision,
+      route.history.lastSeen,
+      sources.restoredRevision,
+      evidence.compactedRevision,
+    ),
     memberId: sources.logs[0]?.metadata?.nodeId,
     areMembersUncertain: evidence.changesMembers || doubts.damagedBuckets.has(BucketId.members),
   };

@@ -1,4 +1,4 @@
-import { CodedError, crc32c, type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { CodedError, crc32c, type Disk, isUnreadable, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { touchDirectory } from './data-directory.ts';
 import { type Instance, instanceFromText, instanceText } from './instance.ts';
 import { type DataDirectoryLayout, instanceFileName } from './layout.ts';
@@ -70,7 +70,10 @@ const checksumOf = (text: string): number => crc32c(0, utf8ToBytes(text));
 export async function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
   // An operator or a recovery may have removed the file on purpose.
   if (!(await disk.exists(instancePath(layout)))) return undefined;
-  return (await readFile(disk, instancePath(layout))) ?? readFile(disk, sparePath(layout));
+  const record = await readFile(disk, instancePath(layout)).catch((error: unknown) => {
+    if (!isUnreadable(error)) throw error;
+  });
+  return record ?? readFile(disk, sparePath(layout));
 }
 
 async function writeWithSpare(disk: Disk, layout: DataDirectoryLayout, record: InstanceRecord): Promise<void> {
