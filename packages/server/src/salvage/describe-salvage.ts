@@ -20,6 +20,7 @@ export interface SalvageFacts {
   readonly lacksChecksums: boolean;
   /** The state comes from a log of etcd alone, which may have begun on a database with keys. */
   readonly mayLackBeginning: boolean;
+  readonly hadCorruptAlarm: boolean;
   readonly notes: readonly string[];
 }
 
@@ -69,6 +70,7 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     auth.isSwitchedOn &&
       'Authentication may have been on, so it is on now. If it was off, run "quorate ctl auth disable --user=root".',
     auth.password !== undefined && 'The user root gets a new password, which is in the last line of the report.',
+    facts.hadCorruptAlarm && 'The salvage removes a CORRUPT alarm. The keys may differ from those of other members.',
     facts.lacksChecksums && noChecksumsText,
   ];
   const found = sentences.filter((sentence) => typeof sentence === 'string');

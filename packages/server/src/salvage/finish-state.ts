@@ -1,3 +1,4 @@
+import { etcdserverpb } from '@quorate/api';
 import {
   copyBytes,
   emptyBytes,
@@ -163,9 +164,10 @@ export async function settleKeys(
   return counts;
 }
 
-/** The alarms are those of members that the new cluster does not have. */
-export function removeAlarms(backend: Backend): void {
+/** The alarms are those of members that the new cluster does not have. @returns whether one was CORRUPT */
+export function removeAlarms(backend: Backend): boolean {
   const keys: Uint8Array[] = [];
   backend.range(BucketId.alarm, emptyBytes, undefined, Number.MAX_SAFE_INTEGER, (key) => keys.push(copyBytes(key)) > 0);
   for (const key of keys) backend.delete(BucketId.alarm, key);
+  return keys.some((key) => etcdserverpb.AlarmMember.decode(key).alarm === etcdserverpb.AlarmType.CORRUPT);
 }

@@ -163,9 +163,19 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   const isFlagSuspect = lacksChecksums && route.checkpoint?.source.isSuspect === true && !evidence.provesAuthOff;
   const wasEnabled = isFlagSuspect || (evidence.authIndex > 0 && (lacksChecksums || state.index === undefined));
   const auth = secureAuth(deps, backend, { mayBeOn, wasEnabled });
-  removeAlarms(backend);
+  const hadCorruptAlarm = removeAlarms(backend);
   const revision = doubts.driftsAfter ?? state.revision;
-  const facts = { state, counts, auth, end, revision, lacksChecksums, mayLackBeginning, notes: sources.notes };
+  const facts = {
+    state,
+    counts,
+    auth,
+    end,
+    revision,
+    lacksChecksums,
+    mayLackBeginning,
+    hadCorruptAlarm,
+    notes: sources.notes,
+  };
   const losses = describeSalvage(facts);
   for (const { first, last } of doubts.lost) await report.append(reportLine({ kind: 'revisions', first, last }));
   const summary = { keys: counts.live, revision, end, hasChecksums: !lacksChecksums, losses };
