@@ -25,6 +25,7 @@ import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
 import type { Options } from './options.ts';
+import { runProductionSuite } from './production/suite.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
 import { runReplicaSuite } from './replica/suite.ts';
 import { runRobustnessSuite } from './robustness/suite.ts';
@@ -76,6 +77,7 @@ export const suites = {
   tls: byDefault(runTlsSuite),
   tracing: byDefault(runTracingSuite),
   dashboard: slow(runDashboardSuite),
+  production: slow(runProductionSuite),
   deploy: slow(runDeploySuite),
   kubernetes: slow(runKubernetesSuite),
   'backup-kubernetes': slow(runBackupKubernetesSuite),

@@ -4,6 +4,7 @@ export { backoffMs } from './backoff.ts';
 export { boundedText } from './bounded-text.ts';
 export { ByteQueue } from './byte-queue.ts';
 export * from './bytes.ts';
+export { expiryWarningMs, type Validity } from './certificate-expiry.ts';
 export { CleanupStack } from './cleanup-stack.ts';
 export * from './clock.ts';
 export * from './crc32c.ts';

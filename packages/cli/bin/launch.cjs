@@ -7,7 +7,7 @@ const { pathToFileURL } = require('node:url');
 /** The shell script explains these options. V8 reads them only when a process starts. */
 const serverOptions = '--max-semi-space-size=32 --initial-old-space-size=128';
 const tools = ['etcdctl', 'etcdutl'];
-const shortCommands = [...tools, 'ctl', 'utl', 'backup', 'help', 'version', '--version', '--help'];
+const shortCommands = [...tools, 'ctl', 'utl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
 
 /** @param {string} name the command, unless a link with the name of a program of etcd leads to it */

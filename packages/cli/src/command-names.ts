@@ -2,6 +2,7 @@
 export const commandNames: readonly string[] = [
   'ctl',
   'utl',
+  'cert',
   'recover',
   'backup',
   'dashboard',

@@ -29,6 +29,8 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
       return (await import('./recover/main.ts')).runRecover(rest, program);
     case 'backup':
       return (await import('./backup/main.ts')).runBackup(rest, program);
+    case 'cert':
+      return (await import('./cert/main.ts')).runCert(rest, program);
     // The launcher adds the names of etcd's tools when it is started under them.
     case 'ctl':
     case 'etcdctl':

@@ -70,7 +70,8 @@ test('an unknown key in a configuration file gets a warning with the nearest kno
     ['client-cert-auth', true, 'use client-cert-auth below client-transport-security instead'],
     ['experimental-set-member-localaddr', true, 'use feature-gates: SetMemberLocalAddr=true instead'],
     ['experimental-max-wals', 1, 'use max-wals instead'],
-    ['client-crl-file', 'x', '--client-crl-file can only be set on the command line'],
+    ['client-crl-file', 'x', 'use crlfile below clienttlsinfo instead'],
+    ['raft-read-timeout', '5s', '--raft-read-timeout can only be set on the command line'],
     ['zzz', 1, undefined],
   ];
   const tree = { ...Object.fromEntries(cases), 'peer-transport-security': { certfile: 'x' }, '//': 'a comment' };

@@ -26,6 +26,9 @@ export interface FileSource {
 const groups: ReadonlyMap<string, { readonly type: string; readonly structName: string }> = new Map([
   ['client-transport-security', { type: 'embed.securityConfig', structName: 'securityConfig.configJSON' }],
   ['peer-transport-security', { type: 'embed.securityConfig', structName: 'securityConfig.configJSON' }],
+  // etcd does not document these two groups, but they are its only way to name revocation lists in the file.
+  ['clienttlsinfo', { type: 'transport.TLSInfo', structName: 'TLSInfo.Config' }],
+  ['peertlsinfo', { type: 'transport.TLSInfo', structName: 'TLSInfo.Config' }],
   ['socket-options', { type: 'transport.SocketOpts', structName: 'SocketOpts.Config' }],
   ['discovery-config', { type: 'v3discovery.DiscoveryConfig', structName: 'DiscoveryConfig.Config' }],
   ['discovery-config.client', { type: 'clientv3.ConfigSpec', structName: 'ConfigSpec.Config' }],

@@ -76,6 +76,7 @@ export const overviewText = `Usage: quorate [flags]   starts a member
 Commands:
   ctl                   reads and writes keys, manages a cluster (etcdctl)
   utl                   works on snapshots and data directories (etcdutl)
+  cert                  creates certificates and settings for a secure cluster
   recover               brings a member back after damage or a lost majority
   backup                saves a cluster continuously, restores any moment
   dashboard             serves the web dashboard for a cluster

@@ -1,10 +1,17 @@
+export {
+  type CertificateFields,
+  type Issuer,
+  issuerOf,
+  writeCertificate,
+  writeRevocationList,
+} from './certificate-writer.ts';
 export type { Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
-export { keyPairOptions, normalizeCertificates, normalizeKey } from './pem.ts';
+export { isCertificate, keyPairOptions, normalizeCertificates, normalizeKey, readPem } from './pem.ts';
 export { problemOfPair } from './pem-problems.ts';
 export { halfPairError, tlsConfigError } from './problems.ts';
 export { securityLevelOptions } from './security-level.ts';
 export { selfSignedFiles, withSelfSigned } from './self-signed.ts';
 export { readDefaultAuthorities, readSystemAuthorities } from './system-authorities.ts';
 export { checkCipherSuites, handshakeTimeoutMs, TlsMaterial } from './tls-material.ts';
-export { linkedCertificates, verifyServerOptions } from './trust.ts';
+export { linkedCertificates, Trust, verifyServerOptions } from './trust.ts';

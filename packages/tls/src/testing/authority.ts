@@ -51,9 +51,10 @@ export class Authority {
 
   constructor(commonName = 'authority') {
     const { publicKey, privateKey } = makeKeys();
-    this.issuer = { name: { commonName }, privateKey };
+    const name = { commonName };
+    this.issuer = { name, privateKey };
     this.certificate = writeCertificate(
-      { ...validNow(), subject: this.issuer.name, publicKey, hosts: [], isAuthority: true, usages: [] },
+      { ...validNow(), subject: name, publicKey, hosts: [], isAuthority: true, usages: [] },
       this.issuer,
     );
   }

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { connect } from '@quorate/client';
+import { freePorts, scratchDir } from '@quorate/harness';
+import { ownProgram } from '../command-line/own-program.ts';
+import { readQuietly } from '../configuration.ts';
+import { readPage } from '../ctl/metrics.ts';
+import { startInMemory } from '../testing/servers.ts';
+import { TestFolder } from './testing/test-folder.ts';
+
+const filesOf = (folder: string) => ({
+  ca: join(folder, 'ca.crt'),
+  cert: join(folder, 'client.crt'),
+  key: join(folder, 'client.key'),
+});
+
+/** Creates the folder of one member, and returns functions that copy the folder and start the member with the copy. */
+async function prepare(t: TestContext) {
+  const [folder, installed] = [new TestFolder(), scratchDir('installed')];
+  await folder.run('create', `m1=127.0.0.1:${(await freePorts(2)).join(':')}`, `--config-dir=${installed}`);
+  const copy = () => cpSync(folder.path('members/m1'), installed, { recursive: true });
+  copy();
+  const config = await readQuietly([`--config-file=${installed}/quorate.yaml`], { ...ownProgram(), env: {} });
+  const [url = '', peerUrl = ''] = [...config.listenClientUrls, ...config.listenPeerUrls].map(({ href }) => href);
+  const { clientTls, peerTls } = config;
+  const start = () => startInMemory(t, { clientUrls: [url], peerUrls: [peerUrl], clientTls, peerTls });
+  return { folder, url, copy, start };
+}
+
+test('each step of a CA replacement waits for the members, and a client connects again with its new files', async (t) => {
+  const { folder, url, copy, start } = await prepare(t);
+  await folder.refuse(/no replacement is in progress/, 'replace-ca', 'switch');
+  await folder.refuse(/m1 cannot be reached with TLS \(ECONNREFUSED\)/, 'check');
+  const member = await start();
+  const client = connect(url, { tls: filesOf(folder.path('users/root')) });
+  t.after(() => client.close());
+  await client.put('a', '1');
+  const steps = [
+    ['start', /m1 does not trust the new CA on its peer port/, 'replace-ca', 'switch'],
+    ['switch', /m1 has another certificate than its folder on its client port/, 'replace-ca', 'finish'],
+    ['finish', /m1 still trusts the old CA/, 'check'],
+  ] as const;
+  for (const [step, problem, ...next] of steps) {
+    await folder.run('replace-ca', step);
+    assert.doesNotMatch(await folder.run('replace-ca', step), /Copy these/);
+    if (step === 'start') await folder.refuse(/switch" first/, 'replace-ca', 'finish');
+    if (step === 'switch') await folder.refuse(/finish" first/, 'replace-ca', 'start');
+    await folder.refuse(problem, ...next);
+    copy();
+  }
+  await folder.run('check');
+  await member.stop();
+  await start();
+  assert.equal(await client.get('a'), undefined);
+});
+
+test('a revocation rejects all certificates of a user, also those of an earlier CA', async (t) => {
+  const { folder, url, copy, start } = await prepare(t);
+  await start();
+  const stolen = scratchDir('stolen');
+  await folder.run('add-user', 'app');
+  cpSync(folder.path('users/app'), stolen, { recursive: true });
+  await folder.run('renew', 'app');
+  await folder.run('replace-ca', 'start', '--only=client');
+  copy();
+  await folder.run('replace-ca', 'switch');
+  copy();
+  const ca = folder.path('users/root/ca.crt');
+  const read = (user: string) => readPage(url, '/version', { ...filesOf(user), ca }, 30_000);
+  await read(stolen);
+  await folder.run('revoke', 'app');
+  await folder.refuse(/m1 accepts a revoked certificate/, 'check');
+  copy();
+  await folder.run('check');
+  await assert.rejects(read(stolen));
+  await assert.rejects(read(folder.path('revoked/app-1')));
+  await read(folder.path('users/root'));
+});

@@ -1,0 +1,110 @@
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import { connect } from 'node:tls';
+import { messageOf } from '@quorate/base';
+import { securityLevelOptions } from '@quorate/tls/node';
+import { haveSameKey, openIssuer } from './authorities.ts';
+import type { ClusterFolder } from './cluster-folder.ts';
+import {
+  type ClusterRecord,
+  currentCertificate,
+  type Member,
+  membersOf,
+  type Port,
+  revokedCertificates,
+} from './cluster-record.ts';
+import { temporaryPair } from './issue.ts';
+import { authorityOf } from './member-address.ts';
+
+type Pair = Awaited<ReturnType<typeof temporaryPair>>;
+
+/** The certificates with which a port is tested. Each has the problem that a wrong reaction reveals. */
+interface Probes {
+  readonly accepted: { readonly pair: Pair; readonly problem: string };
+  readonly rejected: readonly { readonly pair: Pair; readonly problem: string }[];
+}
+
+type Reaction =
+  | { readonly kind: 'accepted' | 'rejected'; readonly served: Buffer | undefined }
+  | { readonly kind: 'unreachable'; readonly cause: string };
+
+export const copyAdvice = "Copy each member's folder to its machine. A member that runs etcd also needs a restart.";
+
+/**
+ * Tests whether the running members use the files that their folders have now. It needs only handshakes, so it works
+ * with etcd too.
+ * @returns a line for each problem
+ */
+export async function problemsOfMembers(
+  folder: ClusterFolder,
+  record: ClusterRecord,
+  ports: readonly Port[],
+  timeoutMs: number,
+): Promise<string[]> {
+  const ofPorts = ports.map(async (port) => {
+    const probes = await probesOf(folder, record, port);
+    const members = membersOf(record).filter(({ usesHttp }) => port === 'client' || !usesHttp);
+    const ofMembers = members.map(async (member) => {
+      const problem = await problemOfMember(member, port, probes, timeoutMs);
+      return problem === undefined ? [] : `${member.name} ${problem} on its ${port} port ${authorityOf(member, port)}`;
+    });
+    return (await Promise.all(ofMembers)).flat();
+  });
+  return (await Promise.all(ofPorts)).flat().sort();
+}
+
+async function probesOf(folder: ClusterFolder, record: ClusterRecord, port: Port): Promise<Probes> {
+  const authorities = record.authorities[port];
+  // The key of the old CA may be lost, which is a reason for a replacement.
+  const newest = authorities.step === 'started' ? authorities.next : authorities.signer;
+  const rejected: Probes['rejected'][number][] = [];
+  const serial = revokedCertificates(record, port).at(-1)?.serial;
+  if (serial !== undefined)
+    rejected.push({ pair: await temporaryPair(folder, newest, { serial }), problem: 'accepts a revoked certificate' });
+  const retired = authorities.step === 'finished' ? authorities.retired : undefined;
+  if (retired !== undefined && !haveSameKey(retired, newest) && (await openIssuer(folder, retired).catch(() => false)))
+    rejected.push({ pair: await temporaryPair(folder, retired), problem: 'still trusts the old CA' });
+  const problem = `does not trust the ${authorities.step === 'finished' ? '' : 'new '}CA`;
+  return { accepted: { pair: await temporaryPair(folder, newest), problem }, rejected };
+}
+
+async function problemOfMember(member: Member, port: Port, probes: Probes, timeoutMs: number) {
+  const current = new X509Certificate(currentCertificate(member, port)?.pem ?? '');
+  for (const probe of [probes.accepted, ...probes.rejected]) {
+    const reaction = await tryPair(member, port, probe.pair, timeoutMs);
+    if (reaction.kind === 'unreachable') return `cannot be reached with TLS (${reaction.cause})`;
+    if ((reaction.kind === 'accepted') !== (probe === probes.accepted)) return probe.problem;
+    if (reaction.served?.equals(current.raw) === false) return 'has another certificate than its folder';
+  }
+  return undefined;
+}
+
+/** With TLS 1.3 a server rejects a client after the handshake, so only a response shows that it is accepted. */
+function tryPair(member: Member, port: Port, pair: Pair, timeoutMs: number): Promise<Reaction> {
+  const [host] = member.hosts;
+  const socket = connect({
+    ...securityLevelOptions(),
+    ...pair,
+    ...(isIP(host) === 0 ? { servername: host } : {}),
+    host,
+    port: member.ports[port],
+    ALPNProtocols: ['http/1.1'],
+    // The caller compares the certificate with the one that it expects, even if that one has expired.
+    rejectUnauthorized: false,
+  });
+  const reaction = new Promise<Reaction>((resolve) => {
+    let served: Buffer | undefined;
+    const onEnd = (error?: NodeJS.ErrnoException) => {
+      if (served !== undefined || error?.code?.includes('_ALERT_') === true) resolve({ kind: 'rejected', served });
+      else resolve({ kind: 'unreachable', cause: error?.code ?? messageOf(error ?? 'the connection was closed') });
+    };
+    socket.setTimeout(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
+    socket.once('secureConnect', () => {
+      served = socket.getPeerCertificate().raw;
+      socket.write(`GET /version HTTP/1.1\r\nHost: ${authorityOf(member, port)}\r\nConnection: close\r\n\r\n`);
+    });
+    socket.once('data', () => resolve({ kind: 'accepted', served }));
+    socket.on('error', onEnd).once('close', () => onEnd());
+  });
+  return reaction.finally(() => socket.destroy());
+}

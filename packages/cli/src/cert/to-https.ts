@@ -1,0 +1,69 @@
+import { services } from '@quorate/api';
+import { connect, EtcdError } from '@quorate/client';
+import { parseDocument } from 'yaml';
+import { durationOf } from '../backup/times.ts';
+import type { Invocation } from '../command-line/command.ts';
+import { changeCluster, findHolder, requireCurrentMembers } from './change-cluster.ts';
+import { type ClusterFolder, failure } from './cluster-folder.ts';
+import {
+  type ClusterRecord,
+  folderOf,
+  type Member,
+  membersOf,
+  ports,
+  trustedAuthorities,
+  withHolder,
+} from './cluster-record.ts';
+import { temporaryPair } from './issue.ts';
+import { urlOf } from './member-address.ts';
+import { configFileName, urlSettings, yamlOptions } from './settings-files.ts';
+
+const { MemberList, MemberUpdate } = services.Cluster.methods;
+
+/**
+ * Ends the plain connections of a member from `create --from-http`. All members must have their certificates, because
+ * they connect to this member with TLS from now on. The member that was changed before must have restarted.
+ */
+export function toHttps(invocation: Invocation): Promise<void> {
+  return changeCluster(invocation, async (folder, before) => {
+    const holder = findHolder(before, invocation.args[0] ?? '');
+    if (holder.kind !== 'member') throw failure(`${holder.name} is a user, not a member`);
+    const lines = [`Restart ${holder.name} with its folder. It then accepts only https.`];
+    if (!holder.usesHttp) return { record: before, lines: [`The settings of ${holder.name} have only https already.`] };
+    await requireCurrentMembers(invocation, folder, before, ports);
+    const member = { ...holder, usesHttp: false };
+    const record = withHolder(before, member);
+    const path = `${folderOf(member)}/${configFileName}`;
+    const document = parseDocument(String(await folder.read(path)), yamlOptions);
+    if (document.errors.length > 0) throw failure(`${folder.path(path)}: ${document.errors[0]?.message}`);
+    for (const [key, value] of Object.entries(urlSettings(record, member))) document.set(key, value);
+    // The record changes last, so that a repetition completes these two steps.
+    await updatePeerUrl(folder, record, member, durationOf(invocation.flags, 'timeout'));
+    await folder.write({ path, content: document.toString(yamlOptions) });
+    folder.changed.add(folderOf(member));
+    return { record, lines };
+  });
+}
+
+async function updatePeerUrl(folder: ClusterFolder, record: ClusterRecord, member: Member, timeoutMs: number) {
+  const { client: authorities } = record.authorities;
+  const ca = trustedAuthorities(authorities).map(({ pem }) => pem);
+  const tls = { ca, ...(await temporaryPair(folder, authorities.signer, { user: 'root' })) };
+  const endpoints = membersOf(record).map((each) => urlOf(each, 'client'));
+  const client = connect(endpoints, { tls, timeoutMs });
+  try {
+    const { members } = await client.call(MemberList, { linearizable: true });
+    const unknown = members.find(({ name }) => !membersOf(record).some((each) => each.name === name));
+    if (unknown !== undefined)
+      throw failure(`the cluster has a member at ${unknown.peerUrls} that has no folder, and so no certificates`);
+    const id = members.find(({ name }) => name === member.name)?.id;
+    if (id === undefined) throw failure(`the cluster has no member ${member.name}`);
+    await client.call(MemberUpdate, { id, peerUrls: [urlOf(member, 'peer')] });
+  } catch (error) {
+    throw error instanceof EtcdError
+      ? failure(`cannot change the peer URL of ${member.name}: ${error.message}`)
+      : error;
+  } finally {
+    await client.close();
+  }
+}
