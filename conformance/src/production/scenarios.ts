@@ -36,6 +36,9 @@ async function checkLifecycle(machines: Machines, page: Page, report: Report): P
   const job = machines.spawn('backup', backup);
   await machines.run(page.take('Users', 1));
   await checkUsers(machines);
+  const scrape = `curl --silent --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
+  await machines.run('quorate cert add-user prometheus');
+  assert.match(await machines.run(asUser('prometheus', `${scrape} ${machines.url('m1')}/metrics`)), /has_leader 1/);
   const root = machines.path('cluster/users/root');
   const tls = filesOf(root);
   const urls = names.map((name) => machines.url(name));

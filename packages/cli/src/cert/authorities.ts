@@ -93,3 +93,9 @@ export async function openIssuer(folder: ClusterFolder, { pem, keyFile }: Author
   const problem = key === undefined ? 'is missing' : 'has been replaced';
   throw failure(`the CA key ${folder.path(keyFile)} ${problem}. Restore it, or run "quorate cert replace-ca start"`);
 }
+
+export const hasKey = (folder: ClusterFolder, authority: Authority): Promise<boolean> =>
+  openIssuer(folder, authority).then(
+    () => true,
+    () => false,
+  );

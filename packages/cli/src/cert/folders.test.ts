@@ -212,3 +212,24 @@ test('the files that root writes belong to the owner of the folder', { skip: pro
   for (const name of ['ca/cluster.json', 'users/app', 'users/app/client.key'])
     assert.equal(statSync(folder.path(name)).uid, 4711);
 });
+
+test('a CA with name constraints signs only the names that it permits', { skip: !onPath('openssl') }, async () => {
+  const [cert, key] = ['crt', 'key'].map((name) => join(scratchDir('own-ca'), name)) as [string, string];
+  writeFileSync(key, newKey().export({ type: 'pkcs8', format: 'pem' }));
+  const constraint = 'nameConstraints=critical,permitted;DNS:example.com';
+  execFileSync('openssl', ['req', '-x509', '-key', key, '-out', cert, '-subj', '/C=DE/CN=ca', '-addext', constraint]);
+  const [folder, flags] = [new TestFolder(), [`--client-ca-cert=${cert}`, `--client-ca-key=${key}`]];
+  await folder.refuse(/would reject the certificate for a.example.org .* subtree/, 'create', 'm1=a.example.org', ...flags);
+  await folder.run('create', 'm1=a.example.com', ...flags);
+  execFileSync('openssl', ['verify', '-CAfile', cert, folder.path('members/m1/server.crt')]);
+});
+
+test('a replacement continues after the keys of the old and of the new CAs are lost', async () => {
+  const folder = await created();
+  await folder.run('replace-ca', 'start');
+  for (const name of Object.keys(folder.files(/^ca.*key$/))) rmSync(folder.path(name));
+  await folder.refuse(/client-1.key is missing/, 'add-user', 'app');
+  await folder.run('replace-ca', 'start');
+  await folder.run('replace-ca', 'switch', '--force');
+  await folder.run('add-user', 'app');
+});

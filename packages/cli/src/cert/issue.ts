@@ -13,6 +13,7 @@ import {
   revokedCertificates,
   withHolder,
 } from './cluster-record.ts';
+import { constraintProblem, hasNameConstraints } from './name-constraints.ts';
 
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
 const temporaryValidityMs = 600_000;
@@ -21,11 +22,11 @@ type Identity = Pick<CertificateFields, 'subject' | 'hosts' | 'usages'>;
 
 /**
  * etcd takes the common name for a user, so a member's certificates have none. They also serve as client certificates:
- * among peers, and when etcd's JSON gateway connects to its own member on a loopback address.
+ * among peers, and when etcd's JSON gateway connects to its own member.
  */
-function identityOf(holder: Holder): Identity {
+function identityOf(holder: Holder, signer: Authority): Identity {
   if (holder.kind === 'user') return { subject: { commonName: holder.name }, hosts: [], usages: ['client'] };
-  const hosts = [...new Set([...holder.hosts, ...loopbackHosts])];
+  const hosts = [...new Set([...holder.hosts, ...(hasNameConstraints(signer.pem) ? [] : loopbackHosts)])];
   return { subject: { organization: holder.name }, hosts, usages: ['server', 'client'] };
 }
 
@@ -40,7 +41,7 @@ export async function issue(
   for (const port of ports) {
     const { signer } = record.authorities[port];
     const publicKey = await publicKeyOf(folder, record, holder, port);
-    const pem = await sign(folder, signer, record.validityMs, { ...identityOf(holder), publicKey });
+    const pem = await sign(folder, signer, record.validityMs, { ...identityOf(holder, signer), publicKey });
     const serial = new X509Certificate(pem).serialNumber;
     certificates.push({ port, generation: signer.generation, serial, ...validityOf(pem), pem });
   }
@@ -73,13 +74,16 @@ async function sign(
   const period = periodFromNow(validityMs);
   const notAfter = new Date(Math.min(period.notAfter.getTime(), notAfterMs));
   const issuer = await openIssuer(folder, authority);
-  const pem = writeCertificate({ ...fields, ...period, notAfter, isAuthority: false }, issuer);
+  const complete = { ...fields, ...period, notAfter, isAuthority: false };
+  const pem = writeCertificate(complete, issuer);
   const trust = new Trust(authority.pem);
   const certificate = new X509Certificate(pem);
   const problem =
+    (await constraintProblem(authority.pem, issuer, complete)) ??
     trust.problemOfClient([certificate]) ??
     (fields.usages.includes('server') ? trust.problemOfServer(certificate.toLegacyObject())?.message : undefined);
-  if (problem !== undefined) throw failure(`members would reject a certificate of ${name}: ${problem}`);
+  const owner = fields.subject.commonName ?? fields.hosts.join(', ');
+  if (problem !== undefined) throw failure(`members would reject the certificate for ${owner} from ${name}: ${problem}`);
   return pem;
 }
 

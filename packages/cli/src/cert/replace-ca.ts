@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path';
 import type { Invocation } from '../command-line/command.ts';
 import { badArguments } from '../ctl/arguments.ts';
-import { broughtAuthority, provideAuthority, requireSeparate } from './authorities.ts';
+import { broughtAuthority, hasKey, provideAuthority, requireSeparate } from './authorities.ts';
 import { changeCluster, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import {
@@ -40,7 +40,9 @@ export function start(invocation: Invocation): Promise<void> {
       if (portsAt(record, 'switched').length > 0)
         throw failure('a replacement is in progress. Run "quorate cert replace-ca finish" first');
       const brought = await broughtAuthority(flags, port);
-      if (authorities.step === 'started' && (brought === undefined || brought.pem === authorities.next.pem)) continue;
+      const pending = authorities.step === 'started' ? authorities.next : undefined;
+      const isRepetition = pending !== undefined && (brought ?? pending).pem === pending.pem;
+      if (isRepetition && (await hasKey(folder, pending))) continue;
       // The next CA has signed nothing yet, so another one can take its place.
       const next = await provideAuthority(folder, flags, port, signer.generation + 1);
       if (brought === undefined && isAbsolute(signer.keyFile) && !flags.isOn('generate'))

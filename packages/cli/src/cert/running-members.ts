@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import { messageOf } from '@quorate/base';
 import { securityLevelOptions } from '@quorate/tls/node';
-import { haveSameKey, openIssuer } from './authorities.ts';
+import { hasKey, haveSameKey } from './authorities.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import {
   type ClusterRecord,
@@ -62,7 +62,7 @@ async function probesOf(folder: ClusterFolder, record: ClusterRecord, port: Port
   if (serial !== undefined)
     rejected.push({ pair: await temporaryPair(folder, newest, { serial }), problem: 'accepts a revoked certificate' });
   const retired = authorities.step === 'finished' ? authorities.retired : undefined;
-  if (retired !== undefined && !haveSameKey(retired, newest) && (await openIssuer(folder, retired).catch(() => false)))
+  if (retired !== undefined && !haveSameKey(retired, newest) && (await hasKey(folder, retired)))
     rejected.push({ pair: await temporaryPair(folder, retired), problem: 'still trusts the old CA' });
   const problem = `does not trust the ${authorities.step === 'finished' ? '' : 'new '}CA`;
   return { accepted: { pair: await temporaryPair(folder, newest), problem }, rejected };
