@@ -48,6 +48,7 @@ const longTests = [
   'backup/timelines',
   'base/node/node-lock',
   'cli/backup/undo',
+  'cli/cert/running-members',
   'cli/ctl/ctl.',
   'cli/ctl/doctor/doctor',
   'cli/ctl/load.',

@@ -219,7 +219,12 @@ test('a CA with name constraints signs only the names that it permits', { skip: 
   const constraint = 'nameConstraints=critical,permitted;DNS:example.com';
   execFileSync('openssl', ['req', '-x509', '-key', key, '-out', cert, '-subj', '/C=DE/CN=ca', '-addext', constraint]);
   const [folder, flags] = [new TestFolder(), [`--client-ca-cert=${cert}`, `--client-ca-key=${key}`]];
-  await folder.refuse(/would reject the certificate for a.example.org .* subtree/, 'create', 'm1=a.example.org', ...flags);
+  await folder.refuse(
+    /would reject the certificate for a.example.org .* subtree/,
+    'create',
+    'm1=a.example.org',
+    ...flags,
+  );
   await folder.run('create', 'm1=a.example.com', ...flags);
   execFileSync('openssl', ['verify', '-CAfile', cert, folder.path('members/m1/server.crt')]);
 });

@@ -83,7 +83,8 @@ async function sign(
     trust.problemOfClient([certificate]) ??
     (fields.usages.includes('server') ? trust.problemOfServer(certificate.toLegacyObject())?.message : undefined);
   const owner = fields.subject.commonName ?? fields.hosts.join(', ');
-  if (problem !== undefined) throw failure(`members would reject the certificate for ${owner} from ${name}: ${problem}`);
+  if (problem !== undefined)
+    throw failure(`members would reject the certificate for ${owner} from ${name}: ${problem}`);
   return pem;
 }
 

@@ -7,8 +7,8 @@ export {
 } from './certificate-writer.ts';
 export type { Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
-export { isCertificate, keyPairOptions, normalizeCertificates, normalizeKey, readPem } from './pem.ts';
 export { extensionIds, ParsedCertificate } from './parsed-certificate.ts';
+export { isCertificate, keyPairOptions, normalizeCertificates, normalizeKey, readPem } from './pem.ts';
 export { problemOfPair } from './pem-problems.ts';
 export { halfPairError, tlsConfigError } from './problems.ts';
 export { securityLevelOptions } from './security-level.ts';
