@@ -6,9 +6,11 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { messageOf } from '@quorate/base';
 import { type Client, connect } from '@quorate/client';
-import { waitUntil } from '@quorate/harness';
+import { sleep, waitUntil } from '@quorate/harness';
 
-const timeoutMs = 60_000;
+const timeoutMs = 180_000;
+/** The load leaves processor time for the members and the commands, which share the machine. */
+const pauseMs = 20;
 
 export const filesOf = (folder: string) => ({
   ca: join(folder, 'ca.crt'),
@@ -20,7 +22,7 @@ export const filesOf = (folder: string) => ({
 export class Load {
   private readonly counts: number[] = [];
   private readonly failures: string[] = [];
-  private readonly loops: Promise<void>[] = [];
+  private readonly loops: (() => Promise<void>)[] = [];
   private readonly clients: Client[] = [];
   private isStopped = false;
 
@@ -48,22 +50,24 @@ export class Load {
       for (let count = 1; !this.isStopped; count++) {
         await request().catch((error) => this.failures.push(messageOf(error)));
         this.counts[index] = count;
+        await sleep(pauseMs);
       }
     };
-    this.loops.push(loop());
+    this.loops.push(loop);
     return this;
   }
 
   /** Waits until each loop has made further requests, and checks that no request has failed. */
   async advance(): Promise<void> {
     const before = [...this.counts];
-    const hasAdvanced = () => this.counts.every((count, i) => count >= (before[i] ?? 0) + 10);
+    const hasAdvanced = () => this.counts.every((count, i) => count >= (before[i] ?? 0) + 5);
     await waitUntil('the load advances', timeoutMs, hasAdvanced);
     assert.deepEqual([...new Set(this.failures)], [], `${this.failures.length} requests have failed`);
   }
 
   /** Runs the load during `work`. @returns the number of requests */
   async during(work: () => Promise<unknown>): Promise<number> {
+    const running = this.loops.map((loop) => loop());
     try {
       await this.advance();
       await work();
@@ -71,7 +75,7 @@ export class Load {
     } finally {
       this.isStopped = true;
       await Promise.all(this.clients.map((client) => client.close()));
-      await Promise.all(this.loops);
+      await Promise.all(running);
     }
     return this.counts.reduce((a, b) => a + b);
   }

@@ -67,7 +67,7 @@ export class Machines {
 
   private shell(script: string, logFile?: string): Child {
     const text = [...this.prelude, this.localize(script)].join('\n');
-    return new Child('bash', ['-ec', text], { cwd: this.directory, env: this.env, isEnvComplete: true, logFile });
+    return new Child('bash', ['--norc', '-ec', text], { cwd: this.directory, env: this.env, isEnvComplete: true, logFile });
   }
 
   /** Runs one line of a shell. */
@@ -75,10 +75,11 @@ export class Machines {
     const child = this.shell(line);
     const questions = () => [...child.stdout.matchAll(/@(ssh|rsync) (.*)\n|assword of root[^:]*: /g)];
     for (let answered = 0; await child.waitForOutput(() => questions().length > answered, commandTimeoutMs); ) {
-      const [, program, words = ''] = questions()[answered++] ?? [];
+      const [question = '', program, words = ''] = questions()[answered++] ?? [];
       if (program === 'rsync') this.rsync(words);
       if (program === 'ssh') await this.ssh(words);
       child.process.stdin.write(program === undefined ? `${this.password}\n` : 'true\n');
+      if (question.includes('again')) child.process.stdin.end();
     }
     // A loop that ends with `break` has the exit code 0.
     const hasFailed =

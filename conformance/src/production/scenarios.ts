@@ -9,7 +9,7 @@ import type { Page } from './page.ts';
 
 const allReady = (machines: Machines) => Promise.all(names.map((name) => ready(machines.member(name))));
 /** An operator's own setting. With it, a busy machine causes no election, which would fail requests. */
-const ownSetting = 'for file in cluster/members/*/quorate.yaml; do echo "election-timeout: 5000" >> $file; done';
+const ownSetting = 'for file in cluster/members/*/quorate.yaml; do echo "election-timeout: 10000" >> $file; done';
 const asUser = (name: string, line: string) => `(. cluster/users/${name}/ctl.env; ${line})`;
 
 export function productionScenarios(page: Page, report: Report): Scenario<Machines>[] {
@@ -39,7 +39,7 @@ async function checkLifecycle(machines: Machines, page: Page, report: Report): P
   await machines.run(page.take('Users', 1));
   await checkUsers(machines);
   const scrape = `curl --silent --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
-  await machines.run('quorate cert add-user prometheus');
+  await machines.run('quorate cert add-user prometheus --anonymous');
   assert.match(await machines.run(asUser('prometheus', `${scrape} ${machines.url('m1')}/metrics`)), /has_leader 1/);
   const root = machines.path('cluster/users/root');
   const tls = filesOf(root);

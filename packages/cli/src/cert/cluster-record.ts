@@ -49,6 +49,8 @@ export interface Member extends HolderFields, Address {
 
 interface User extends HolderFields {
   readonly kind: 'user';
+  /** The certificate has no common name. It admits a connection, and identifies no user of the cluster. */
+  readonly isAnonymous: boolean;
 }
 
 /** The owner of keys and certificates. Each holder has a folder. */

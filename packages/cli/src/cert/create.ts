@@ -15,7 +15,7 @@ import { withRevocationList } from './issue.ts';
 import { parseMember } from './member-address.ts';
 import { configFileName } from './settings-files.ts';
 
-const administrator: Holder = { kind: 'user', name: 'root', certificates: [] };
+const administrator: Holder = { kind: 'user', name: 'root', isAnonymous: false, certificates: [] };
 
 type Settings = Pick<ClusterRecord, 'validityMs' | 'configDir' | 'dataDir'>;
 

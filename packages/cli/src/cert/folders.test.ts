@@ -44,6 +44,9 @@ test('a member gets no CA key and no common name, and clients and peers have dif
     folder.certificate(`${name}.crt`),
   );
   assert.deepEqual([server?.subject, peer?.subject, root?.subject], ['O=m1', 'O=m1', 'CN=root']);
+  await folder.run('add-user', 'proxy', '--anonymous');
+  assert.equal(folder.certificate('users/proxy/client.crt').subject, 'O=proxy');
+  await folder.refuse(/is taken/, 'add-user', 'proxy');
   const isSignedBy = (name: string) =>
     [server, peer, root].map((each) => each?.verify(folder.certificate(name).publicKey));
   assert.deepEqual(isSignedBy('members/m1/ca.crt'), [true, false, true]);

@@ -46,11 +46,14 @@ export function addMember(invocation: Invocation): Promise<void> {
 
 export function addUser(invocation: Invocation): Promise<void> {
   const name = checkName(invocation.args[0] ?? '');
+  const isAnonymous = invocation.flags.isOn('anonymous');
   return changeCluster(invocation, async (folder, record) => {
-    if (record.holders.some((each) => each.kind === 'user' && each.name === name))
+    if (record.holders.some((each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous))
       return { record, lines: [`The user ${name} has a certificate already.`] };
-    const lines = [`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`];
-    return { record: await addHolder(folder, record, { kind: 'user', name, certificates: [] }), lines };
+    const lines = isAnonymous
+      ? []
+      : [`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`];
+    return { record: await addHolder(folder, record, { kind: 'user', name, isAnonymous, certificates: [] }), lines };
   });
 }
 

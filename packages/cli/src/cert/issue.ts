@@ -25,9 +25,15 @@ type Identity = Pick<CertificateFields, 'subject' | 'hosts' | 'usages'>;
  * among peers, and when etcd's JSON gateway connects to its own member.
  */
 function identityOf(holder: Holder, signer: Authority): Identity {
-  if (holder.kind === 'user') return { subject: { commonName: holder.name }, hosts: [], usages: ['client'] };
+  const { name } = holder;
+  if (holder.kind === 'user')
+    return {
+      subject: holder.isAnonymous ? { organization: name } : { commonName: name },
+      hosts: [],
+      usages: ['client'],
+    };
   const hosts = [...new Set([...holder.hosts, ...(hasNameConstraints(signer.pem) ? [] : loopbackHosts)])];
-  return { subject: { organization: holder.name }, hosts, usages: ['server', 'client'] };
+  return { subject: { organization: name }, hosts, usages: ['server', 'client'] };
 }
 
 /** Gives a holder new certificates. A renewal keeps the key, so that a member never reads half of a new pair. */
@@ -82,7 +88,7 @@ async function sign(
     (await constraintProblem(authority.pem, issuer, complete)) ??
     trust.problemOfClient([certificate]) ??
     (fields.usages.includes('server') ? trust.problemOfServer(certificate.toLegacyObject())?.message : undefined);
-  const owner = fields.subject.commonName ?? fields.hosts.join(', ');
+  const owner = fields.hosts.join(', ') || Object.values(fields.subject).join();
   if (problem !== undefined)
     throw failure(`members would reject the certificate for ${owner} from ${name}: ${problem}`);
   return pem;

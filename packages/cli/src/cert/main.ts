@@ -22,7 +22,7 @@ const authorityFlags = [
     flag(`${port}-ca-key`, 'string', `the key of --${port}-ca-cert; it is not copied, so keep it at this path`),
   ]),
 ];
-const timeoutFlag = flag('timeout', 'string', 'how long a member may take to respond', { default: '5s' });
+const timeoutFlag = flag('timeout', 'string', 'how long a member may take to respond', { default: '10s' });
 const stepFlags = [
   flag('force', 'bool', 'continues although a member is unreachable or lacks the files of its folder'),
   timeoutFlag,
@@ -70,6 +70,9 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       name: 'add-user',
       usage: '<name>',
       summary: 'Creates a folder with a client certificate for a user',
+      flags: [
+        flag('anonymous', 'bool', 'the certificate identifies no user, as the gRPC proxy and the JSON gateway require'),
+      ],
       argumentProblem: exactArguments(1),
       run: holders('addUser'),
     },
