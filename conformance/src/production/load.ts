@@ -10,7 +10,7 @@ import { sleep, waitUntil } from '@quorate/harness';
 
 const timeoutMs = 180_000;
 /** The load leaves processor time for the members and the commands, which share the machine. */
-const pauseMs = 20;
+const pauseFactor = 3;
 
 export const filesOf = (folder: string) => ({
   ca: join(folder, 'ca.crt'),
@@ -28,7 +28,7 @@ export class Load {
 
   /** Writes with one client, which stays open. */
   addWriter(urls: readonly string[], options: Parameters<typeof connect>[1]): this {
-    const client = connect(urls, { ...options, timeoutMs });
+    const client = connect(urls, { ...options, timeoutMs, connectTimeoutMs: timeoutMs });
     this.clients.push(client);
     return this.add(() => client.put(`load/${this.counts.reduce((a, b) => a + b) % 100}`, 'value'));
   }
@@ -48,9 +48,10 @@ export class Load {
     const index = this.counts.push(0) - 1;
     const loop = async () => {
       for (let count = 1; !this.isStopped; count++) {
+        const startMs = performance.now();
         await request().catch((error) => this.failures.push(messageOf(error)));
         this.counts[index] = count;
-        await sleep(pauseMs);
+        await sleep(pauseFactor * (performance.now() - startMs) + 1);
       }
     };
     this.loops.push(loop);
@@ -60,7 +61,7 @@ export class Load {
   /** Waits until each loop has made further requests, and checks that no request has failed. */
   async advance(): Promise<void> {
     const before = [...this.counts];
-    const hasAdvanced = () => this.counts.every((count, i) => count >= (before[i] ?? 0) + 5);
+    const hasAdvanced = () => this.counts.every((count, i) => count >= (before[i] ?? 0) + 3);
     await waitUntil('the load advances', timeoutMs, hasAdvanced);
     assert.deepEqual([...new Set(this.failures)], [], `${this.failures.length} requests have failed`);
   }

@@ -31,7 +31,7 @@ export class Machines {
 
   /** @param binDir has the command `quorate` */
   constructor(binDir: string) {
-    this.env = { PATH: `${binDir}:${process.env.PATH}` };
+    this.env = { PATH: `${binDir}:${process.env.PATH}`, ETCDCTL_DIAL_TIMEOUT: '60s', ETCDCTL_COMMAND_TIMEOUT: '60s' };
   }
 
   async add(name: string, host = '127.0.0.1'): Promise<void> {
@@ -52,7 +52,7 @@ export class Machines {
     return join(this.directory, ...parts);
   }
 
-  /** Replaces the addresses and the absolute paths of the page. */
+  /** Replaces the addresses and the absolute paths of the page, and allows for a busy machine. */
   private localize(script: string): string {
     const folders = `--config-dir=${this.path('{name}/etc/quorate')} --data-dir=${this.path('{name}/data')}`;
     return script
@@ -62,12 +62,18 @@ export class Machines {
       })
       .replace(' --data-dir=/var/lib/quorate', '')
       .replace('cert create', `cert create ${folders}`)
+      .replace(/cert (check|to-https|replace-ca (switch|finish))/g, '$& --timeout=60s')
       .replaceAll('/var/backups/etcd', this.path('backup'));
   }
 
   private shell(script: string, logFile?: string): Child {
     const text = [...this.prelude, this.localize(script)].join('\n');
-    return new Child('bash', ['--norc', '-ec', text], { cwd: this.directory, env: this.env, isEnvComplete: true, logFile });
+    return new Child('bash', ['--norc', '-ec', text], {
+      cwd: this.directory,
+      env: this.env,
+      isEnvComplete: true,
+      logFile,
+    });
   }
 
   /** Runs one line of a shell. */

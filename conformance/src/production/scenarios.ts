@@ -10,6 +10,9 @@ import type { Page } from './page.ts';
 const allReady = (machines: Machines) => Promise.all(names.map((name) => ready(machines.member(name))));
 /** An operator's own setting. With it, a busy machine causes no election, which would fail requests. */
 const ownSetting = 'for file in cluster/members/*/quorate.yaml; do echo "election-timeout: 10000" >> $file; done';
+const curl = `curl -sS --fail --noproxy '*' --cacert cluster/users/root/ca.crt --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
+/** The member has closed the connection. */
+const closed = /curl: \((16|35|52|55|56)\)/;
 const asUser = (name: string, line: string) => `(. cluster/users/${name}/ctl.env; ${line})`;
 
 export function productionScenarios(page: Page, report: Report): Scenario<Machines>[] {
@@ -38,9 +41,8 @@ async function checkLifecycle(machines: Machines, page: Page, report: Report): P
   const job = machines.spawn('backup', backup);
   await machines.run(page.take('Users', 1));
   await checkUsers(machines);
-  const scrape = `curl --silent --noproxy '*' --cacert $ETCDCTL_CACERT --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
   await machines.run('quorate cert add-user prometheus --anonymous');
-  assert.match(await machines.run(asUser('prometheus', `${scrape} ${machines.url('m1')}/metrics`)), /has_leader 1/);
+  assert.match(await machines.run(asUser('prometheus', `${curl} ${machines.url('m1')}/metrics`)), /has_leader 1/);
   const root = machines.path('cluster/users/root');
   const tls = filesOf(root);
   const urls = names.map((name) => machines.url(name));
@@ -79,13 +81,13 @@ async function changeCertificates(machines: Machines, page: Page, load: Load): P
   await machines.run(daily);
   await load.advance();
   await machines.run(`cp -r cluster/users/app cluster/users/.stolen\n${page.take('Revoke a certificate')}`);
-  await machines.refuse(asUser('.stolen', 'quorate ctl get /app/a'), /Error/);
+  await machines.refuse(asUser('.stolen', `${curl} ${machines.url('m1')}/version`), closed);
   await machines.run('cp -r cluster/users/root cluster/users/.old');
   for (const step of page.take('Replace the CAs').split('\n')) {
     await machines.run(step);
     await load.advance();
   }
-  await machines.refuse(asUser('.old', 'quorate ctl get a --insecure-skip-tls-verify'), /Error/);
+  await machines.refuse(asUser('.old', `${curl} ${machines.url('m1')}/version`), closed);
 }
 
 async function checkEtcd(machines: Machines, page: Page): Promise<void> {
@@ -130,7 +132,7 @@ async function checkMove(machines: Machines, page: Page, report: Report): Promis
     ]);
   }
   await allReady(machines);
-  const plain = `env -i PATH="$PATH" quorate ctl --endpoints=${plainUrls}`;
+  const plain = `quorate ctl --endpoints=${plainUrls}`;
   await machines.run(`${plain} put old 1\n${plain} user add root:forgotten\n${plain} auth enable`);
   const [copy = ''] = page.take('Start').split('\n');
   await machines.run(`${copy}\n${page.take('From http to https')}\n${ownSetting}`);
@@ -148,5 +150,5 @@ async function checkMove(machines: Machines, page: Page, report: Report): Promis
   report.note(`${before + after} writes during the move to https, and none has failed`);
   assert.doesNotMatch(await machines.run('quorate ctl member list\nquorate cert check'), /http\b/);
   assert.equal(await machines.run('quorate ctl get old --print-value-only'), '1\n');
-  await machines.refuse(`${plain} --user=root:${machines.password} get old`, /Error/);
+  await machines.refuse(`${curl} ${plainUrls[0]}/version`, closed);
 }
