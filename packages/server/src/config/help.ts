@@ -79,8 +79,7 @@ Commands:
   cert                  creates certificates and settings for a secure cluster
   recover               brings a member back after damage or a lost majority
   backup                saves a cluster continuously, restores any moment
-  dashboard             serves the web dashboard for a cluster
-  playground            serves a page that shows Raft at work
+  dashboard, playground serve a web page for a cluster, or about Raft
   gateway, grpc-proxy   forward clients to a cluster
 
 Common flags ("quorate help flags" lists all flags by subject):
