@@ -10,9 +10,9 @@ import type { Page } from './page.ts';
 const allReady = (machines: Machines) => Promise.all(names.map((name) => ready(machines.member(name))));
 /** An operator's own setting. With it, a busy machine causes no election, which would fail requests. */
 const ownSetting = 'for file in cluster/members/*/quorate.yaml; do echo "election-timeout: 10000" >> $file; done';
-const curl = `curl -sS --fail --noproxy '*' --cacert cluster/users/root/ca.crt --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
+const curl = `curl -sS --fail --http1.1 --noproxy '*' --cacert cluster/users/root/ca.crt --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`;
 /** The member has closed the connection. */
-const closed = /curl: \((16|35|52|55|56)\)/;
+const closed = /curl: \((35|52|55|56)\)/;
 const asUser = (name: string, line: string) => `(. cluster/users/${name}/ctl.env; ${line})`;
 
 export function productionScenarios(page: Page, report: Report): Scenario<Machines>[] {
