@@ -76,10 +76,10 @@ export const overviewText = `Usage: quorate [flags]   starts a member
 Commands:
   ctl                   reads and writes keys, manages a cluster (etcdctl)
   utl                   works on snapshots and data directories (etcdutl)
+  cert                  creates certificates and settings for a secure cluster
   recover               brings a member back after damage or a lost majority
   backup                saves a cluster continuously, restores any moment
-  dashboard             serves the web dashboard for a cluster
-  playground            serves a page that shows Raft at work
+  dashboard, playground serve a web page for a cluster, or about Raft
   gateway, grpc-proxy   forward clients to a cluster
 
 Common flags ("quorate help flags" lists all flags by subject):

@@ -51,9 +51,10 @@ export class Authority {
 
   constructor(commonName = 'authority', validity = validNow()) {
     const { publicKey, privateKey } = makeKeys();
-    this.issuer = { name: { commonName }, privateKey };
+    const name = { commonName };
+    this.issuer = { name, privateKey };
     this.certificate = writeCertificate(
-      { ...validity, subject: this.issuer.name, publicKey, hosts: [], isAuthority: true, usages: [] },
+      { ...validity, subject: name, publicKey, hosts: [], isAuthority: true, usages: [] },
       this.issuer,
     );
   }
