@@ -1,0 +1,234 @@
+# Alerts for what etcd's own rules do not cover. Load those rules too: they report lost members, a missing leader, slow
+# syncs and the quota. See docs/operations.md#monitor.
+#
+# A critical alert needs a person now, and a warning can wait for the working day. The annotation `runbook` is the place
+# in the manual that says what to do. The rules work with any job name, but each cluster needs a job or a namespace of
+# its own.
+groups:
+  - name: quorate-members
+    rules:
+      - alert: QuorateMemberUnhealthy
+        expr: quorate_server_unhealthy == 1 unless quorate_server_stalled == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Writes hang on a member that still accepts clients.
+          description: >-
+            The disk of {{ $labels.instance }} hangs, or a majority of the members does not store entries. Run
+            "quorate ctl doctor" before you stop any member.
+          runbook: docs/slow-members.md#a-disk-that-hangs
+
+      - alert: QuorateMemberStalled
+        expr: quorate_server_stalled == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member refuses its clients, because its disk hangs.
+          description: >-
+            {{ $labels.instance }} cannot apply entries. The other members serve, but the cluster tolerates one failure
+            less. Repair or replace the disk; a restart does not help.
+          runbook: docs/slow-members.md#a-disk-that-hangs
+
+      # Each member reports on all members. A delay of 100 ms misses the default heartbeats.
+      - alert: QuorateMemberSlow
+        expr: max by (namespace, job, member, cause) (quorate_member_delay_seconds > 0.1 and quorate_member_slow == 1)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A member is much slower than the others.
+          description: >-
+            The {{ $labels.cause }} of member {{ $labels.member }} delays requests by {{ $value | humanizeDuration }}.
+            "quorate ctl doctor" names the member and the remedy.
+          runbook: docs/slow-members.md#finding-the-slow-member
+
+      - alert: QuorateMemberBusy
+        expr: histogram_quantile(0.9, rate(quorate_event_loop_wait_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Requests wait for the event loop of a member.
+          description: >-
+            On {{ $labels.instance }}, a tenth of the requests wait for {{ $value | humanizeDuration }} or longer. Check
+            its CPU limit, and find expensive requests with "quorate ctl top".
+          runbook: docs/slow-members.md#finding-the-slow-member
+
+  - name: quorate-data
+    rules:
+      - alert: QuorateTwoHistories
+        expr: count by (namespace, job) (quorate_cluster_other_instance_info == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Members with the same cluster id have different histories.
+          description: >-
+            The members of {{ $labels.job }} form groups that exchange no data, so clients may see different keys.
+            Delete nothing, and check first whether all volumes are mounted.
+          runbook: docs/recovery.md#two-histories
+
+      # The autopilot usually ends this alarm by itself.
+      - alert: QuorateDataDiffers
+        expr: max by (namespace, job, server_id) (etcd_debugging_server_alarms{alarm_type="CORRUPT"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: The alarm CORRUPT blocks all writes.
+          description: >-
+            The members of {{ $labels.job }} have different keys. Replace the member that "quorate ctl doctor" names,
+            and run "quorate ctl alarm disarm".
+          runbook: docs/troubleshooting.md#disk-and-quota
+
+      - alert: QuorateMemberRepaired
+        expr: time() - quorate_autopilot_repaired_timestamp_seconds < 24 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: The autopilot has replaced the damaged files of a member.
+          description: >-
+            {{ $labels.instance }} was repaired {{ $value | humanizeDuration }} ago. Its log has the reason. Check its
+            disk, and the space that the old files take.
+          runbook: docs/autopilot.md#members
+
+      - alert: QuorateFilesHealed
+        expr: time() - quorate_healed_timestamp_seconds < 24 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: A member has healed damaged files.
+          description: >-
+            {{ $labels.instance }} healed its files {{ $value | humanizeDuration }} ago, and no write is lost. Unless a
+            power cut explains the damage, replace the disk.
+          runbook: docs/disks.md#bad-disks-and-power-cuts
+
+      - alert: QuorateDiskDamaged
+        expr: quorate_scrub_findings > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The scrubber has found damage on the disk of a member.
+          description: >-
+            The {{ $labels.place }} of {{ $labels.instance }} had damage in {{ $value }} place(s), and no write is lost.
+            Unless a power cut explains the damage, replace the disk.
+          runbook: docs/disks.md#the-scrubber
+
+  - name: quorate-resources
+    rules:
+      - alert: QuorateKeyMemoryLow
+        expr: quorate_memory_index_bytes / (quorate_memory_index_limit_bytes > 0) >= 0.5 < 0.95
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A member may lack the memory to install a snapshot.
+          description: >-
+            The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Raise
+            the memory limit of all members, or delete keys and compact.
+          runbook: docs/memory.md#how-much-a-member-needs
+
+      - alert: QuorateKeyMemoryFull
+        expr: quorate_memory_index_bytes / (quorate_memory_index_limit_bytes > 0) >= 0.95
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A member rejects new keys and leases, or soon will.
+          description: >-
+            The keys and leases of {{ $labels.instance }} use {{ $value | humanizePercentage }} of their memory. Raise
+            the memory limit of all members, or delete keys and compact.
+          runbook: docs/memory.md#how-much-a-member-needs
+
+      - alert: QuorateWriteLimitNear
+        expr: max by (namespace, job, name, resource) (quorate_limit_usage / quorate_limit_max) >= 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A write limit is almost used up.
+          description: >-
+            The limit {{ $labels.name }} is at {{ $value | humanizePercentage }} of its {{ $labels.resource }}. Delete
+            keys, or raise the limit on all members.
+          runbook: docs/limits.md#set-a-limit
+
+      - alert: QuorateWritesRejected
+        expr: sum by (namespace, job, name, resource) (rate(quorate_limit_exceeded_total{mode="enforce"}[2m])) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A write limit keeps rejecting writes.
+          description: >-
+            The limit {{ $labels.name }} rejects {{ $value | printf "%.2f" }} writes a second for its
+            {{ $labels.resource }}. The log line "a write exceeds a limit" names the client.
+          runbook: docs/limits.md#a-rejected-write
+
+  # The warning begins 30 days before the end, or in the last fifth of a short lifetime. The critical alert takes over in
+  # the last quarter of that time.
+  - name: quorate-certificates
+    rules:
+      - alert: QuorateCertificateEndsSoon
+        expr: |
+          quorate_certificate_expiry_timestamp_seconds - time()
+            <= quorate_certificate_expiry_timestamp_seconds - quorate_certificate_warning_timestamp_seconds
+            > (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_warning_timestamp_seconds) / 4
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate is due for renewal.
+          description: >-
+            The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
+            expires in {{ $value | humanizeDuration }}. Run "quorate cert renew", or ask its issuer.
+          runbook: docs/production.md#certificates
+
+      - alert: QuorateCertificateEndsVerySoon
+        expr: |
+          quorate_certificate_expiry_timestamp_seconds - time()
+            <= (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_warning_timestamp_seconds) / 4
+            > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate is about to expire.
+          description: >-
+            The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
+            expires in {{ $value | humanizeDuration }}. Run "quorate cert renew", or ask its issuer.
+          runbook: docs/production.md#certificates
+
+      - alert: QuorateCertificateExpired
+        expr: time() - quorate_certificate_expiry_timestamp_seconds >= 0
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate has expired.
+          description: >-
+            The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
+            expired {{ $value | humanizeDuration }} ago. Open connections still work, so renew it before any restart.
+          runbook: docs/production.md#certificates
+
+  - name: quorate-backup
+    rules:
+      - alert: QuorateBackupOld
+        expr: quorate_backup_lag_seconds > 60
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: The backup lacks recent changes.
+          description: >-
+            The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old. The job's log and its path
+            /health give the reason.
+          runbook: docs/backup.md#monitoring
+
+      # The first line finds a target that does not respond. The others find a job whose target has disappeared, as a
+      # deleted pod does. After a job is removed on purpose, silence this alert for a week.
+      - alert: QuorateBackupDown
+        expr: |
+          count by (namespace, job) (up == 0 and last_over_time(quorate_backup_healthy[7d]))
+          or (
+            count by (namespace, job) (last_over_time(quorate_backup_healthy[7d]))
+            unless count by (namespace, job) (quorate_backup_healthy)
+          )
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: A backup job has stopped.
+          description: Prometheus gets no metrics from a backup job of {{ $labels.job }}. Start the job, and read its log.
+          runbook: docs/backup.md#run-the-job
+
+      - alert: QuorateBackupIncomplete
+        expr: quorate_backup_losses > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Earlier moments of the backup cannot be restored.
+          description: >-
+            The backup of {{ $labels.instance }} has {{ $value }} missing or unreadable part(s). Run
+            "quorate backup verify --all", and find out what deletes or damages the files.
+          runbook: docs/backup.md#check-the-backup
