@@ -55,6 +55,10 @@ export class BackupJob {
     return this.child.exit;
   }
 
+  get metricsAddress(): string {
+    return `127.0.0.1:${this.port}`;
+  }
+
   get log(): string {
     return this.child.log;
   }
@@ -67,7 +71,7 @@ export class BackupJob {
   async health(): Promise<JobHealth | undefined> {
     try {
       const signal = AbortSignal.timeout(healthTimeoutMs);
-      const response = await fetch(`http://127.0.0.1:${this.port}/health`, { signal });
+      const response = await fetch(`http://${this.metricsAddress}/health`, { signal });
       return { ...((await response.json()) as JobHealth), httpStatus: response.status };
     } catch {
       return undefined;

@@ -24,6 +24,7 @@ import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
+import { runMonitoringSuite } from './monitoring/suite.ts';
 import type { Options } from './options.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
 import { runReplicaSuite } from './replica/suite.ts';
@@ -76,6 +77,7 @@ export const suites = {
   tls: byDefault(runTlsSuite),
   tracing: byDefault(runTracingSuite),
   dashboard: slow(runDashboardSuite),
+  monitoring: slow(runMonitoringSuite),
   deploy: slow(runDeploySuite),
   kubernetes: slow(runKubernetesSuite),
   'backup-kubernetes': slow(runBackupKubernetesSuite),

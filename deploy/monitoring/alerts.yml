@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: A member is much slower than the others.
           description: >-
-            The {{ $labels.cause }} of member {{ $labels.member }} delays requests by {{ $value | humanizeDuration }}.
+            Member {{ $labels.member }} delays requests by {{ $value | humanizeDuration }} (cause: {{ $labels.cause }}).
             "quorate ctl doctor" names the member and the remedy.
           runbook: docs/slow-members.md#finding-the-slow-member
 
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: Members with the same cluster id have different histories.
           description: >-
-            The members of {{ $labels.job }} form groups that exchange no data, so clients may see different keys.
+            Members of the job {{ $labels.job }} form groups that exchange no data, so clients may see different keys.
             Delete nothing, and check first whether all volumes are mounted.
           runbook: docs/recovery.md#two-histories
 
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: The alarm CORRUPT blocks all writes.
           description: >-
-            The members of {{ $labels.job }} have different keys. Replace the member that "quorate ctl doctor" names,
+            Members of the job {{ $labels.job }} have different keys. Replace the member that "quorate ctl doctor" names,
             and run "quorate ctl alarm disarm".
           runbook: docs/troubleshooting.md#disk-and-quota
 
@@ -85,7 +85,7 @@ groups:
           description: >-
             {{ $labels.instance }} was repaired {{ $value | humanizeDuration }} ago. Its log has the reason. Check its
             disk, and the space that the old files take.
-          runbook: docs/autopilot.md#members
+          runbook: docs/autopilot.md#monitoring
 
       - alert: QuorateFilesHealed
         expr: time() - quorate_healed_timestamp_seconds < 24 * 3600
@@ -195,15 +195,16 @@ groups:
 
   - name: quorate-backup
     rules:
+      # The job also counts as unhealthy while it has no snapshot, or cannot save the users.
       - alert: QuorateBackupOld
-        expr: quorate_backup_lag_seconds > 60
+        expr: quorate_backup_lag_seconds and quorate_backup_healthy == 0
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: The backup lacks recent changes.
           description: >-
-            The backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old. The job's log and its path
-            /health give the reason.
+            The backup job {{ $labels.instance }} is not healthy, and its saved changes are
+            {{ $value | humanizeDuration }} old. Its log and its path /health give the reason.
           runbook: docs/backup.md#monitoring
 
       # The first line finds a target that does not respond. The others find a job whose target has disappeared, as a

@@ -36,7 +36,8 @@ export function metricsPage() {
     '## Member',
     wrap(`A member serves these metrics at \`/metrics\`.
       \`grpc_server_handling_seconds\` needs \`--metrics=extensive\`.
-      [Running Quorate](../operations.md) says which metrics to alert on.`),
+      [Running Quorate](../operations.md#monitor) has alert rules and a Grafana dashboard. The series of another member end
+      when that member is removed.`),
     metricTable(member),
     '### With `--autopilot`',
     metricTable(autopilot),

@@ -26,6 +26,7 @@ export interface LeafOptions {
   readonly hosts?: readonly string[];
   readonly usages?: readonly ('server' | 'client')[];
   readonly isExpired?: boolean;
+  readonly lifetime?: { readonly fromMs: number; readonly toMs: number } | undefined;
   /** The serial number in hexadecimal. */
   readonly serialNumber?: string;
 }
@@ -78,8 +79,8 @@ export class CertificateAuthority {
       publicKey: keys.publicKey,
       signingKey: this.keys.privateKey,
       signingAlgorithm: algorithm,
-      notBefore: new Date(Date.now() - dayMs),
-      notAfter: new Date(notAfter),
+      notBefore: new Date(options.lifetime?.fromMs ?? Date.now() - dayMs),
+      notAfter: new Date(options.lifetime?.toMs ?? notAfter),
       ...(options.serialNumber === undefined ? {} : { serialNumber: options.serialNumber }),
       extensions: [
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),

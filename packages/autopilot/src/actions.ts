@@ -45,6 +45,14 @@ export class ActionLog {
     metrics
       .gauge('quorate_autopilot_last_action_timestamp_seconds', 'The time of the last action.', { action })
       .set(clock.wallMs() / 1000);
+    if (action === 'repair') this.showRepair(clock.wallMs());
+  }
+
+  /** Shows the time of the last repair, which outlasts a restart, unlike the counts of the actions. */
+  showRepair(timeMs: number): void {
+    const help =
+      'The time at which this member has last moved its damaged files aside for a repair; 0 if it never has.';
+    this.deps.metrics.gauge('quorate_autopilot_repaired_timestamp_seconds', help).set(timeMs / 1000);
   }
 
   /** Logs a lasting condition at most every ten seconds. `text` must be a constant. */

@@ -25,6 +25,18 @@ export interface Clock {
    * have filled.
    */
   defer(callback: () => void): void;
+  /** Implements {@link timeIo} for a clock whose event loop can be late. */
+  readonly timeIo?: ((operation: Promise<unknown>) => Promise<number>) | undefined;
+}
+
+/**
+ * Waits for a single write or sync that has just begun. Returns the milliseconds that the disk has taken, without the
+ * time in which the result has waited for the event loop.
+ */
+export function timeIo(clock: Pick<Clock, 'nowMs' | 'timeIo'>, operation: Promise<unknown>): Promise<number> {
+  if (clock.timeIo !== undefined) return clock.timeIo(operation);
+  const startMs = clock.nowMs();
+  return operation.then(() => clock.nowMs() - startMs);
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   isFileAt,
   parentOf,
   readUint16LE,
+  timeIo,
 } from '@quorate/base';
 import { type CheckReport, checkPages } from './check.ts';
 import type { CheckedCommits } from './checked-commits.ts';
@@ -366,7 +367,7 @@ export class Database {
     const spill = new Spill(transaction, slice, this.pageBuffers);
     await spill.root(transaction.root());
     await this.checked?.addPages(spill.pages, slice);
-    await writePages(this.pager.file, this.pageSize, spill.pages);
+    await writePages(this.clock, this.pager.file, this.pageSize, spill.pages);
     this.pagesWritten(spill, transaction.highWaterMark);
   }
 
@@ -396,16 +397,16 @@ export class Database {
     const meta = change?.meta ?? plain;
     const spilledMs = this.clock.nowMs();
     const saved = change && checked?.save(change);
-    await writePages(file, pageSize, spill.pages).finally(() => saved);
+    let writeMs = await writePages(this.clock, file, pageSize, spill.pages).finally(() => saved);
     const which = (transaction.txid % 2) as 0 | 1;
     const bytes = allocateUnsafe(pageSize);
     encodeMeta(meta, which, bytes, 0);
     // Write and sync are separate calls: a combined one may run on the event loop and block it while the disk is busy.
-    if (!this.isReplaced) await file.write([bytes], which * pageSize);
-    await file.datasync();
+    if (!this.isReplaced) writeMs += await timeIo(this.clock, file.write([bytes], which * pageSize));
+    writeMs += await timeIo(this.clock, file.datasync());
     const { rebalanceMs } = spill;
     const spillMs = spilledMs - startMs - rebalanceMs;
-    this.lastCommitTimes = { rebalanceMs, spillMs, writeMs: this.clock.nowMs() - spilledMs };
+    this.lastCommitTimes = { rebalanceMs, spillMs, writeMs };
     if (change !== undefined) checked?.committed(change);
     this.publish(transaction, meta, freelist?.slots ?? 0, spill);
   }

@@ -1,4 +1,4 @@
-import type { DiskFile } from '@quorate/base';
+import { type Clock, type DiskFile, timeIo } from '@quorate/base';
 import { appendJoined } from './page-buffers.ts';
 
 /** Limits how many bytes and buffers one write call gets. */
@@ -14,9 +14,18 @@ export interface NewPage {
   readonly value?: Uint8Array;
 }
 
-/** Writes pages to the file, adjacent ones in one call, and makes them durable. */
-export async function writePages(file: DiskFile, pageSize: number, pages: readonly NewPage[]): Promise<void> {
-  if (pages.length === 0) return;
+/**
+ * Writes pages to the file, adjacent ones in one call, and makes them durable.
+ * @returns the milliseconds that the disk has taken
+ */
+export async function writePages(
+  clock: Clock,
+  file: DiskFile,
+  pageSize: number,
+  pages: readonly NewPage[],
+): Promise<number> {
+  if (pages.length === 0) return 0;
+  let diskMs = 0;
   const sorted = [...pages].sort((a, b) => a.id - b.id);
   const zeros = new Uint8Array(pageSize);
   for (let i = 0; i < sorted.length; ) {
@@ -41,7 +50,7 @@ export async function writePages(file: DiskFile, pageSize: number, pages: readon
       size < writeBytesMax &&
       run.length < writeBuffersMax
     );
-    await file.write(run, start);
+    diskMs += await timeIo(clock, file.write(run, start));
   }
-  await file.datasync();
+  return diskMs + (await timeIo(clock, file.datasync()));
 }

@@ -347,6 +347,28 @@ const slow = (member: number, cause: string, seconds: number) =>
   slowMembersOf(`quorate_member_slow{cause="${cause}",member="${member}"} 1
 quorate_member_delay_seconds{cause="${cause}",member="${member}"} ${seconds}`);
 
+test('a busy member gets advice about its load and not about its disk', () => {
+  const waits = (bound: number, count: number) =>
+    new Map([
+      [bound / 2, 0],
+      [bound, count],
+      [Number.POSITIVE_INFINITY, count],
+    ]);
+  const busy = (bound: number, earlier: number, more = {}) => [
+    responder(1n, { loopWait: waits(bound, 2000), ...more }, { loopWait: waits(bound, earlier) }),
+    ...all({}, [2n, 3n]),
+  ];
+  assert.deepEqual(codesOf(busy(0.008, 1900)), []);
+  assert.deepEqual(codesOf(busy(0.032, 1900)), ['note event-loop-slow 1']);
+  assert.deepEqual(codesOf(busy(0.512, 1900)), ['warning event-loop-slow 1']);
+  const syncs = (bound: number) => busy(0.512, 2000, { walFsync: waits(bound, 2000) });
+  assert.deepEqual(codesOf(syncs(0.032)), ['note event-loop-slow 1']);
+  assert.deepEqual(codesOf(syncs(0.256)), ['warning disk-slow 1', 'note event-loop-slow 1']);
+  assert.deepEqual(commandsOf(busy(0.512, 1900)), ['c1:1 top']);
+  assert.deepEqual(codesOf(busy(0.512, 2000)), ['note event-loop-slow 1']);
+  assert.deepEqual(codesOf(busy(0.512, 1900, { slowMembers: slow(1, 'event-loop', 0.4) })), ['warning member-slow 1']);
+});
+
 test('a slow member is named once with its cause, also if only its peers report it', () => {
   const far = examine(all({ slowMembers: slow(3, 'network', 0.08) }));
   assert.deepEqual(codes(far), ['note member-slow 3']);

@@ -78,6 +78,8 @@ export interface MetricsDetails {
   readonly keys: number;
   readonly walFsync: Buckets;
   readonly backendCommit: Buckets;
+  /** The waits for the event loop. etcd has none. */
+  readonly loopWait?: Buckets;
   readonly slowMembers: readonly SlowMember[];
 }
 

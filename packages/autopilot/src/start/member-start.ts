@@ -55,10 +55,21 @@ export class MemberStart {
    */
   async open<Member>(found: DirectoryState, openMember: OpenMember<Member>): Promise<Member> {
     const { journal, deps, options, client, diagnosis, log } = this;
-    const outcome = await this.useFiles(await this.finishRepair(found), openMember);
+    const state = await this.finishRepair(found);
+    await this.showLastRepair();
+    const outcome = await this.useFiles(state, openMember);
     if ('member' in outcome) return outcome.member;
     const search = new PlaceSearch({ ...deps, client, diagnosis, journal, log }, options, outcome.damage);
     return openMember(await search.run(outcome.failure));
+  }
+
+  /** A time in the future comes from a wrong clock or an unreadable journal, and would count as recent for ever. */
+  private async showLastRepair(): Promise<void> {
+    const timesMs = await this.journal.load().then(
+      (repairs) => repairs.timesMs,
+      () => [],
+    );
+    this.log.showRepair(timesMs.findLast((timeMs) => timeMs <= this.deps.clock.wallMs()) ?? 0);
   }
 
   private async finishRepair(state: DirectoryState): Promise<DirectoryState> {

@@ -4,3 +4,4 @@ export * from './node-disk.ts';
 export * from './node-random.ts';
 export * from './socket-internals.ts';
 export * from './try-write.ts';
+export * from './uses-v8.ts';

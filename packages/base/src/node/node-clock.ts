@@ -2,6 +2,8 @@ import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { Clock, Timer, Timing } from '@quorate/base';
 import { ApproximateTimers } from './approximate-timers.ts';
+import { timeThreadPool } from './time-io.ts';
+import { usesV8 } from './uses-v8.ts';
 
 /** The longest delay of a Node.js timer (24.8 days). Node.js runs a timer with a longer delay after 1 ms. */
 const delayMsMax = 2 ** 31 - 1;
@@ -17,6 +19,7 @@ const { now } = Date;
 export class NodeClock implements Clock {
   /** It is called before a late timer runs, with the time at which the timer was due. */
   onLateTimer: (dueMs: number) => void = () => {};
+  readonly timeIo: Clock['timeIo'] = usesV8 ? timeThreadPool : undefined;
   private readonly approximate = new ApproximateTimers(this);
 
   nowMs(): number {

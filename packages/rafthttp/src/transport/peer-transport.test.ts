@@ -509,8 +509,8 @@ describe('the connection state of a peer', () => {
     await clock.settleAsync();
     assert.equal(one.transport.activeSince(b), undefined);
     for (const id of ['a', 'b']) assert.deepEqual(network.openStreams(`/raft/stream/msgapp/${id}`), []);
-    assert.equal(value(one, 'etcd_network_known_peers{Local="a",Remote="b"}'), '0');
-    assert.equal(value(one, 'etcd_network_active_peers{Local="a",Remote="b"}'), '0');
+    assert.equal(value(one, 'etcd_network_known_peers{Local="a",Remote="b"}'), undefined);
+    assert.equal(value(one, 'etcd_network_active_peers{Local="a",Remote="b"}'), undefined);
   });
 
   test('new URLs are used from the next attempt on', async () => {

@@ -119,9 +119,9 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     this.remotes.get(id)?.stop();
     this.remotes.delete(id);
     logger.info('starting remote peer', { 'remote-peer-id': id });
+    metrics.known(id).set(1);
     const peer = new Peer(this.context, id, validUrls, (message) => this.receive(message));
     this.peers.set(id, peer);
-    metrics.known(id).set(1);
     logger.info('added remote peer', {
       'local-member-id': local.memberId,
       'remote-peer-id': id,
@@ -137,7 +137,9 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     const { local, logger, metrics } = this.context;
     this.stopPeer(peer);
     this.peers.delete(id);
+    // A registry that cannot remove series keeps this value.
     metrics.known(id).set(0);
+    metrics.remove(id);
     logger.info('removed remote peer', { 'local-member-id': local.memberId, 'removed-remote-peer-id': id });
   }
 

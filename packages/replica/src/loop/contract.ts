@@ -9,6 +9,8 @@ export interface EntryLog {
   append(hardState: HardState | undefined, entries: readonly Entry[]): void;
   /** Makes everything appended so far durable. When it rejects, the member must stop. */
   sync(): Promise<void>;
+  /** The total time that finished syncs have waited for the event loop. */
+  readonly loopWaitMs?: number;
 }
 
 export interface AppliedRequest<Result> {

@@ -7,8 +7,10 @@ export interface LogWriterDeps {
   readonly log: EntryLog;
   /** Everything that these messages depend on is durable. */
   readonly deliver: (messages: readonly Message[]) => void;
-  /** A sync has ended, and its messages are delivered. */
-  readonly onSynced: (tookMs: number) => void;
+  /**
+   * A sync has ended, and its messages are delivered. `waitMs` is the part of the time that the event loop has caused.
+   */
+  readonly onSynced: (tookMs: number, waitMs: number) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -75,11 +77,13 @@ export class LogWriter {
     if (batch === undefined) return;
     const sinceMs = clock.nowMs();
     this.syncSinceMs = sinceMs;
+    const waitedMs = log.loopWaitMs ?? 0;
     const finish = () => {
+      const [tookMs, waitMs] = [clock.nowMs() - sinceMs, (log.loopWaitMs ?? 0) - waitedMs];
       this.unsyncedBytes -= batch.bytes;
       this.startSync();
       deliver(batch.messages);
-      onSynced(clock.nowMs() - sinceMs);
+      onSynced(tookMs, waitMs);
     };
     log.sync().then(finish).catch(onFatal);
   }

@@ -111,7 +111,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     const { role, restore, successors } = this;
     const onFatal = (error: unknown) => this.fail(error);
     const deliver = (messages: readonly Message[]) => this.deliver(messages);
-    this.writer = new LogWriter({ clock, log, deliver, onSynced: (tookMs) => this.handleSynced(tookMs), onFatal });
+    this.writer = new LogWriter({ clock, log, deliver, onSynced: this.handleSynced.bind(this), onFatal });
     const candidacy = new Candidacy(
       { clock, isRestoring: () => restore.isActive, leaderlessSinceMs: () => role.leaderlessSinceMs },
       options.electionMs,
@@ -355,8 +355,8 @@ export class ReplicaLoop<Result, Failure, Author> {
     for (const message of messages) if (message.to === this.id) this.deps.node.step(message);
   }
 
-  private handleSynced(tookMs: number): void {
-    this.ticker.synced(tookMs);
+  private handleSynced(tookMs: number, waitMs: number): void {
+    this.ticker.synced(tookMs, waitMs);
     if (this.state === 'idle') this.state = 'scheduled';
     this.turn();
   }

@@ -76,8 +76,8 @@ export class Ticker {
     this.timer = undefined;
   }
 
-  synced(tookMs: number): void {
-    this.meter.synced(tookMs);
+  synced(tookMs: number, waitMs: number): void {
+    this.meter.synced(tookMs - waitMs, waitMs);
     this.elections.synced(this.deps.clock.nowMs(), tookMs);
   }
 

@@ -39,3 +39,11 @@ test('a sync that takes too long is reported once, and the next one again', () =
   for (let now = 1700; now <= 3000; now += 100) watchdog.tick(now, 1650);
   assert.deepEqual(stalls, ['disk 1100', 'disk 1050']);
 });
+
+test('a blocked event loop does not blame the disk, unless the sync is still in flight afterwards', () => {
+  const { stalls, watchdog } = watch();
+  watchdog.tick(2_500, 50);
+  assert.deepEqual([stalls, watchdog.isDiskStalled], [['loop 2500'], false]);
+  watchdog.tick(2_600, 50);
+  assert.deepEqual(stalls, ['loop 2500', 'disk 2550']);
+});

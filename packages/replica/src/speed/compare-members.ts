@@ -52,7 +52,9 @@ export function slowCauses(member: MemberSpeed, all: readonly MemberSpeed[], ele
   const others = all.filter(({ id }) => id !== member.id);
   return causes.filter((cause) => {
     const ms = member.delaysMs[cause];
-    const faster = others.filter(({ delaysMs }) => isClearlySlower(ms, delaysMs[cause], electionMs));
+    // A busy member measures too little for its disk, and counts the rest for its event loop.
+    const atMostMs = ({ delaysMs }: MemberSpeed) => delaysMs[cause] + (cause === 'disk' ? delaysMs['event-loop'] : 0);
+    const faster = others.filter((other) => isClearlySlower(ms, atMostMs(other), electionMs));
     return Number.isFinite(ms) && faster.length > 0 && 2 * faster.length >= others.length;
   });
 }

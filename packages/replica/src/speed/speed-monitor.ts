@@ -200,14 +200,17 @@ export class SpeedMonitor {
   }
 
   private show(speeds: readonly MemberSpeed[]): void {
-    const { clock, logger, nameOf } = this.deps;
+    const { clock, logger, metrics, members, nameOf } = this.deps;
     const { electionMs } = this.options;
     const findings = speeds.flatMap((one) => slowCauses(one, speeds, electionMs).map((cause) => `${one.id} ${cause}`));
     const slow = this.slow.update(findings, clock.nowMs());
     for (const { id } of speeds) if (!this.gauges.has(id)) this.gauges.set(id, this.makeGauges(id));
     for (const [id, gauges] of this.gauges) {
       const speed = speeds.find((one) => one.id === id);
-      if (speed === undefined) this.gauges.delete(id);
+      if (speed === undefined && !members().some((member) => member.id === id)) {
+        this.gauges.delete(id);
+        metrics.removeSeries?.('member', nameOf(id));
+      }
       for (const gauge of gauges) {
         const { cause } = gauge;
         const ms = speed?.delaysMs[cause] ?? 0;

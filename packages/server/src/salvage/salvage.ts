@@ -163,9 +163,19 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   const isFlagSuspect = lacksChecksums && route.checkpoint?.source.isSuspect === true && !evidence.provesAuthOff;
   const wasEnabled = isFlagSuspect || (evidence.authIndex > 0 && (lacksChecksums || state.index === undefined));
   const auth = secureAuth(deps, backend, { mayBeOn, wasEnabled });
-  removeAlarms(backend);
+  const hadCorruptAlarm = removeAlarms(backend);
   const revision = doubts.driftsAfter ?? state.revision;
-  const facts = { state, counts, auth, end, revision, lacksChecksums, mayLackBeginning, notes: sources.notes };
+  const facts = {
+    state,
+    counts,
+    auth,
+    end,
+    revision,
+    lacksChecksums,
+    mayLackBeginning,
+    hadCorruptAlarm,
+    notes: sources.notes,
+  };
   const losses = describeSalvage(facts);
   for (const { first, last } of doubts.lost) await report.append(reportLine({ kind: 'revisions', first, last }));
   const summary = { keys: counts.live, revision, end, hasChecksums: !lacksChecksums, losses };
@@ -175,7 +185,12 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
     losses,
     keys: counts.live,
     lastRecordRevision: counts.lastRecord,
-    highestRevision: Math.max(state.revision, route.history.lastSeen),
+    highestRevision: Math.max(
+      state.revision,
+      route.history.lastSeen,
+      sources.restoredRevision,
+      evidence.compactedRevision,
+    ),
     memberId: sources.logs[0]?.metadata?.nodeId,
     areMembersUncertain: evidence.changesMembers || doubts.damagedBuckets.has(BucketId.members),
   };

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/node';
+import { NodeClock, NodeDisk, NodeRandom, sha1, sha256, usesV8 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -22,11 +22,13 @@ import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
 import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
+import { CertificateMonitor } from './certificate-monitor.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { withContainerLimit } from './container-limit.ts';
 import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
-import { HeapGuard, usesV8 } from './heap-guard.ts';
+import { HeapGuard } from './heap-guard.ts';
+import { monitorHeap } from './heap-metrics.ts';
 import { hostResolver } from './host-resolver.ts';
 import { makeHttpServices } from './http-services.ts';
 import { readJoinToken } from './join-token.ts';
@@ -97,6 +99,7 @@ async function openAndServe(
     clientUrlsOf(resolvedConfig),
     resolvedConfig.listenMetricsUrls,
   );
+  cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
   const clients = cleanup.add(
     await ClientListeners.open(
       { ...platform, tls, connectionsMax, headerBytesMax: memory.headerBytes },
@@ -173,6 +176,7 @@ async function openAndServe(
 
 function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: CleanupStack): void {
   cleanup.add(monitorLoopDelay(metrics, clock), (stop) => stop());
+  if (usesV8) cleanup.add(monitorHeap(metrics), (stop) => stop());
   registerProcessMetrics(metrics);
   registerAbsentParts(metrics);
   exportDroppedLines(metrics, 'main', logger);

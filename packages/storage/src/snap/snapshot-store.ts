@@ -6,6 +6,7 @@ import {
   messageOf,
   type Random,
   SequentialWriter,
+  timeIo,
 } from '@quorate/base';
 import { freeInSteps } from '@quorate/bbolt';
 import { purgeFiles, removeFiles } from '../datadir/purge-files.ts';
@@ -78,21 +79,21 @@ export class SnapshotStore {
     if (index === 0) return;
     const startMs = clock.nowMs();
     const bytes = encodeSnapshotFile(snapshot);
-    const encodedMs = clock.nowMs();
-    this.encodeSeconds.observe((encodedMs - startMs) / 1000);
+    this.encodeSeconds.observe((clock.nowMs() - startMs) / 1000);
     const path = `${this.directory}/${snapshotName(term, index)}`;
     const file = await disk.open(path, { write: true, create: true, mode: 0o666 });
+    let diskMs = 0;
     try {
       await file.truncate(0);
-      await file.write([bytes], 0);
-      await file.sync();
+      diskMs += await timeIo(clock, file.write([bytes], 0));
+      diskMs += await timeIo(clock, file.sync());
       await file.close();
     } catch (error) {
       await this.discard(file);
       throw error;
     }
     await disk.syncDirectory(this.directory);
-    this.syncSeconds.observe((clock.nowMs() - encodedMs) / 1000);
+    this.syncSeconds.observe(diskMs / 1000);
     this.saveSeconds.observe((clock.nowMs() - startMs) / 1000);
   }
 
@@ -162,9 +163,7 @@ export class SnapshotStore {
           size += chunk.length;
         }
       });
-      const syncMs = clock.nowMs();
-      await file.sync();
-      this.databaseSyncSeconds.observe((clock.nowMs() - syncMs) / 1000);
+      this.databaseSyncSeconds.observe((await timeIo(clock, file.sync())) / 1000);
       await file.close();
       const path = `${this.directory}/${databaseName(index)}`;
       if (await disk.exists(path)) await disk.remove(file.path);

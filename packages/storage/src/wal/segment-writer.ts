@@ -1,4 +1,4 @@
-import type { Clock, Disk, DiskFile, Histogram, Logger } from '@quorate/base';
+import { type Clock, type Disk, type DiskFile, type Histogram, type Logger, timeIo } from '@quorate/base';
 import { type SegmentCut, type Slab, slabChunks } from './record-encoder.ts';
 import { parseSegmentName, type SegmentName, segmentName } from './segment-name.ts';
 import { SegmentPipeline } from './segment-pipeline.ts';
@@ -28,6 +28,8 @@ export interface SegmentWriterOptions {
 export class SegmentWriter {
   /** Lists the open segments in ascending order. Records go to the last one. */
   readonly segments: OpenSegment[];
+  /** The total time that finished syncs have waited for the event loop. */
+  loopWaitMs = 0;
   private readonly disk: Disk;
   private readonly clock: Clock;
   private readonly logger: Logger;
@@ -90,13 +92,13 @@ export class SegmentWriter {
     const pendingZeros = this.filler?.reserve(position, this.position);
     if (pendingZeros !== undefined) await pendingZeros;
     if (!sync || this.options.unsafeNoSync) return this.file.write(records, position);
-    const startMs = this.clock.nowMs();
-    await this.file.writeAndDatasync(records, position);
-    this.observeSync(startMs);
+    await this.timeSync(this.file.writeAndDatasync(records, position));
   }
 
-  private observeSync(startMs: number): void {
-    const tookMs = this.clock.nowMs() - startMs;
+  private async timeSync(sync: Promise<void>): Promise<void> {
+    const startMs = this.clock.nowMs();
+    const tookMs = await timeIo(this.clock, sync);
+    this.loopWaitMs += this.clock.nowMs() - startMs - tookMs;
     this.syncSeconds.observe(tookMs / 1000);
     if (tookMs > slowSyncMs) {
       this.logger.warn('slow fdatasync', { took: `${tookMs}ms`, 'expected-duration': `${slowSyncMs}ms` });
@@ -104,10 +106,7 @@ export class SegmentWriter {
   }
 
   private async sync(): Promise<void> {
-    if (this.options.unsafeNoSync) return;
-    const startMs = this.clock.nowMs();
-    await this.file.datasync();
-    this.observeSync(startMs);
+    if (!this.options.unsafeNoSync) await this.timeSync(this.file.datasync());
   }
 
   /** Cuts the file after its last record, as etcd does with a finished segment. */
@@ -131,9 +130,7 @@ export class SegmentWriter {
     await this.writeRecords(records, true);
     const name = segmentName(cut.sequence, cut.index);
     await this.disk.rename(path, `${directory}/${name}`);
-    const startMs = this.clock.nowMs();
-    await this.disk.syncDirectory(directory);
-    this.observeSync(startMs);
+    await this.timeSync(this.disk.syncDirectory(directory));
     this.segments.push({ name, sequence: cut.sequence, index: cut.index, file });
     this.logger.info('created a new WAL segment', { path: `${directory}/${name}` });
   }

@@ -365,6 +365,11 @@ export class Wal {
     return this.queued;
   }
 
+  /** The total time that finished syncs have waited for the event loop. */
+  get loopWaitMs(): number {
+    return this.writer.loopWaitMs;
+  }
+
   /** Does the same as {@link sync}, but also resolves after {@link close} has written all records. */
   whenDurable(): Promise<void> {
     return this.isClosedIntact ? resolved : this.sync();

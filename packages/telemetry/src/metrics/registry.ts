@@ -108,10 +108,24 @@ export class MetricsRegistry implements Metrics {
     return this.cell(name, help, 'histogram', labels, () => new HistogramCell(bucketBounds)) as HistogramCell;
   }
 
+  removeSeries(label: string, value: string): void {
+    for (const [name, { cells }] of this.families) {
+      for (const [key, { labels }] of cells)
+        if (labels.some(([one, is]) => one === label && is === value)) cells.delete(key);
+      // The protobuf format allows no family without a series.
+      if (cells.size === 0) this.families.delete(name);
+    }
+  }
+
   /** Returns the histogram with this name and without labels, if it exists. */
   findHistogram(name: string): HistogramCell | undefined {
     const cell = this.families.get(name)?.cells.get('')?.cell;
     return cell instanceof HistogramCell ? cell : undefined;
+  }
+
+  /** Removes all series with this name. */
+  removeFamily(name: string): void {
+    this.families.delete(name);
   }
 
   /**
