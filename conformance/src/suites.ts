@@ -24,6 +24,7 @@ import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
+import { runMonitoringSuite } from './monitoring/suite.ts';
 import type { Options } from './options.ts';
 import { runProductionSuite } from './production/suite.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
@@ -78,6 +79,7 @@ export const suites = {
   tracing: byDefault(runTracingSuite),
   dashboard: slow(runDashboardSuite),
   production: slow(runProductionSuite),
+  monitoring: slow(runMonitoringSuite),
   deploy: slow(runDeploySuite),
   kubernetes: slow(runKubernetesSuite),
   'backup-kubernetes': slow(runBackupKubernetesSuite),

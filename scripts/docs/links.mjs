@@ -20,7 +20,7 @@ export function withoutCode(text) {
 }
 
 /** Returns the anchors of a page. GitHub numbers the repetitions of a heading. @param {string} text */
-function anchorsOf(text) {
+export function anchorsOf(text) {
   /** @type {Set<string>} */
   const anchors = new Set();
   for (const [, heading] of text.replace(fencedCode, '').matchAll(/^#{1,6} +(.+?)(?: +#+)?\s*$/gm)) {

@@ -3,6 +3,7 @@ type Explanation = readonly [pattern: RegExp, reason: string];
 /** Metrics that only one server has, with the reason. */
 export const explained: readonly Explanation[] = [
   [/^go_/, 'runtime metrics of Go'],
+  [/^nodejs_/, 'runtime metrics of Node.js'],
   [/^quorate_/, 'metrics of Quorate'],
 ];
 

@@ -30,6 +30,8 @@ export interface Metrics {
     bucketBounds: readonly number[],
     labels?: Readonly<Record<string, string>>,
   ): Histogram;
+  /** Removes the series of all metrics that have this value of a label, for example those of a removed member. */
+  removeSeries?(label: string, value: string): void;
 }
 
 /** Records nothing. */

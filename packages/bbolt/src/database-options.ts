@@ -57,6 +57,6 @@ export interface CommitTimes {
   readonly rebalanceMs: number;
   /** The time for encoding changed nodes as new pages. */
   readonly spillMs: number;
-  /** The time for writing the pages and syncing the file. */
+  /** The time that the disk has taken to write the pages and to sync the file. */
   readonly writeMs: number;
 }

@@ -7,6 +7,7 @@ import { checkDamage } from './checks/damage.ts';
 import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
 import { checkDivergentEntries } from './checks/divergent-entries.ts';
+import { checkEventLoops } from './checks/event-loop.ts';
 import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkMemory } from './checks/memory.ts';
@@ -53,6 +54,7 @@ const memberChecks: readonly Check[] = [
   checkMemory,
   checkStalls,
   checkSpeed,
+  checkEventLoops,
   checkDisks,
   checkDamage,
   checkVersions,

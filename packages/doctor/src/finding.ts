@@ -35,6 +35,7 @@ export const findingCodes = [
   'disk-damaged',
   'member-lagging',
   'member-slow',
+  'event-loop-slow',
   'disk-slow',
   'certificate-expiring',
   'endpoint-unreachable',

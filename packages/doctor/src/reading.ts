@@ -39,6 +39,7 @@ const names = {
   healedSeconds: 'quorate_healed_timestamp_seconds',
   walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
   backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
+  loopWait: 'quorate_event_loop_wait_seconds_bucket',
 } as const;
 
 /** The fields of the response to Status that the doctor uses. */
@@ -137,6 +138,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),
+      loopWait: bucketsOf(samples.get(names.loopWait)),
       slowMembers: slowMembersOf(text),
     },
   };

@@ -1,9 +1,9 @@
-import { type Buckets, quantileBetween } from '@quorate/base';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, step } from '../finding.ts';
 import { metricsOf, type Responder } from '../observations.ts';
 import { type Context, failuresOf, skippedFor } from './context.ts';
 import { hasSlowDisk, successors } from './data.ts';
+import { latencyMs, type Period } from './latency.ts';
 
 /**
  * A note begins at the latency that etcd recommends to stay below. A warning begins where the default heartbeats are
@@ -14,32 +14,22 @@ const histograms = [
   { name: 'backendCommit', title: 'backend commit', noteMs: 25, warningMs: 250 },
 ] as const;
 
-/**
- * The histograms count since the start of the member, which hides a recent change. The median of the examination shows
- * that.
- */
-const periods = [
+const periods: readonly Period[] = [
   { isRecent: true, quantile: 0.5, countMin: 5, title: 'median now' },
   { isRecent: false, quantile: 0.99, countMin: 100, title: 'p99 since its start' },
-] as const;
-
-const noBuckets: Buckets = new Map();
-const countOf = (buckets: Buckets): number => buckets.get(Number.POSITIVE_INFINITY) ?? 0;
+];
 
 interface Slowness {
   readonly text: string;
   readonly isWarning: boolean;
 }
 
-function slownessOf({ now, before }: Responder): Slowness[] {
+function slownessOf(responder: Responder): Slowness[] {
   return histograms.flatMap(({ name, title, noteMs, warningMs }) => {
-    const last = metricsOf(now)?.[name] ?? noBuckets;
-    const measured = periods.map((period) => {
-      const first = period.isRecent ? ((before && metricsOf(before)?.[name]) ?? last) : noBuckets;
-      const hasEnough = countOf(last) - countOf(first) >= period.countMin;
-      return { period, ms: hasEnough ? 1000 * (quantileBetween(first, last, period.quantile) ?? 0) : 0 };
-    });
+    const measured = periods.map((period) => ({ period, ms: latencyMs(responder, name, period) }));
     const { period, ms } = measured.reduce((worst, one) => (one.ms > worst.ms ? one : worst));
+    // A member that waits for a processor also waits for it in its syncs.
+    if (ms <= warningMs && ms <= latencyMs(responder, 'loopWait', period)) return [];
     return ms > noteMs ? [{ text: `${title} ${Math.round(ms)} ms (${period.title})`, isWarning: ms > warningMs }] : [];
   });
 }

@@ -10,6 +10,7 @@ export function renamed(metrics: Metrics): Metrics {
     counter: (name, ...rest) => metrics.counter(replicaName(name), ...rest),
     gauge: (name, ...rest) => metrics.gauge(replicaName(name), ...rest),
     histogram: (name, ...rest) => metrics.histogram(replicaName(name), ...rest),
+    removeSeries: (label, value) => metrics.removeSeries?.(label, value),
   };
 }
 

@@ -32,3 +32,13 @@ test('the delay of the event loop is the mean wait of a request during the last 
     assert.equal(meter.delays(0).loopMs, loopMs, `${ticksMs}`);
   }
 });
+
+test('the wait of syncs counts for the event loop and not for the disk, and ends after the load', () => {
+  const meter = new SpeedMeter(100);
+  for (let i = 0; i < 4; i++) meter.synced(2, 30);
+  assert.deepEqual(meter.delays(0), { diskMs: 2, loopMs: 0 });
+  meter.synced(2, 30);
+  assert.deepEqual(meter.delays(0), { diskMs: 2, loopMs: 30 });
+  for (const ms of times(50, 100)) meter.ticked(ms);
+  assert.deepEqual(meter.delays(0), { diskMs: 2, loopMs: 0 });
+});

@@ -37,12 +37,14 @@ export class Watchdog {
     const elapsedMs = nowMs - this.lastTickMs;
     this.lastTickMs = nowMs;
     const syncMs = syncSinceMs === undefined ? 0 : nowMs - syncSinceMs;
+    // The sync may have ended while the event loop was blocked. The next tick shows whether it has.
+    const blockedMs = Math.max(0, elapsedMs - heartbeatMs);
     if (syncMs <= electionMs) this.isDiskStalled = false;
-    else if (!this.isDiskStalled) {
+    else if (!this.isDiskStalled && syncMs - blockedMs > electionMs) {
       this.isDiskStalled = true;
       onStall('disk', syncMs);
     }
-    if (elapsedMs - heartbeatMs <= electionMs) return 1;
+    if (blockedMs <= electionMs) return 1;
     onStall('loop', elapsedMs);
     return sharesProcess ? 1 : Math.floor(elapsedMs / heartbeatMs);
   }

@@ -26,6 +26,8 @@ test('a member is slow if a delay is twice as long as that of half of the others
     [{ disk: 300 }, [{ disk: 151 }, { disk: 151 }], []],
     [{ disk: 300 }, [{ disk: 150 }, { disk: 300 }], ['disk']],
     [{ disk: 300 }, [{}, { disk: 300 }, { disk: 300 }], []],
+    // The busy member may have the same disk.
+    [{ disk: 25 }, [{ disk: 1, loop: 30 }, { disk: 25 }], []],
     [{ network: Infinity }, [{}, {}], []],
     [{ disk: 300 }, [], []],
   ];

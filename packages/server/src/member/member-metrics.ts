@@ -1,6 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import type { Gauge } from '@quorate/base';
-import type { MvccStore } from '@quorate/state-machine';
+import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import { featureGates } from '../config/flag-table.ts';
@@ -13,6 +13,7 @@ interface MeasuredMember {
   readonly memberId: bigint;
   readonly config: { readonly featureGates: ReadonlyMap<string, boolean> };
   readonly store: MvccStore;
+  readonly cluster: Pick<Cluster, 'removedIds'>;
   readonly serving: Pick<ServingState, 'kind'>;
   hasLeader(): boolean;
   isLeader(): boolean;
@@ -47,7 +48,7 @@ export function registerMemberMetrics(
     .set(1);
   showFeatures(metrics, member.config.featureGates);
   const showVersion = clusterVersionGauge(metrics);
-  const showAlarms = alarmGauges(metrics);
+  const showAlarms = alarmGauges(metrics, member);
   metrics.onScrape(() => {
     showVersion(member.clusterVersion());
     showAlarms(alarms());
@@ -138,16 +139,27 @@ function showFeatures(metrics: MetricsRegistry, enabled: ReadonlyMap<string, boo
   }
 }
 
-/** Sets the gauge of each active alarm to 1, and that of each disarmed one to 0. */
-function alarmGauges(metrics: MetricsRegistry): (alarms: readonly etcdserverpb.AlarmMember[]) => void {
-  const seen = new Set<Gauge>();
+/**
+ * Sets the gauge of each active alarm to 1, and that of each disarmed one to 0. A removed member keeps only its active
+ * alarms.
+ */
+function alarmGauges(
+  metrics: MetricsRegistry,
+  { cluster, memberId }: MeasuredMember,
+): (alarms: readonly etcdserverpb.AlarmMember[]) => void {
+  const seen = new Map<Gauge, bigint>();
   return (alarms) => {
-    for (const gauge of seen) gauge.set(0);
-    for (const { memberId, alarm } of alarms) {
-      const labels = { server_id: memberId.toString(16), alarm_type: alarmName(alarm) };
+    for (const [gauge, id] of seen) {
+      gauge.set(0);
+      if (id === memberId || ![...cluster.removedIds].includes(id)) continue;
+      metrics.removeSeries('server_id', id.toString(16));
+      seen.delete(gauge);
+    }
+    for (const { memberId: id, alarm } of alarms) {
+      const labels = { server_id: id.toString(16), alarm_type: alarmName(alarm) };
       const help = '1 while this alarm of this member is active, and 0 after it was disarmed.';
       const gauge = metrics.gauge('etcd_debugging_server_alarms', help, labels);
-      seen.add(gauge);
+      seen.set(gauge, id);
       gauge.set(1);
     }
   };

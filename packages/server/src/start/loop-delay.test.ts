@@ -4,16 +4,17 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { ComputedDelays } from './loop-delay.ts';
 
+const noHistogram = { observe() {} };
 const quantilesOf = (delays: ComputedDelays) => [0.5, 0.99, 1].map((share) => Math.round(delays.quantileMs(share)));
 
 test('an idle event loop has no delay', () => {
-  const delays = new ComputedDelays(0);
+  const delays = new ComputedDelays(0, noHistogram);
   for (let ms = 101; ms < 10_000; ms += 100) delays.addTurn(ms, ms + 0.2);
   assert.deepEqual(quantilesOf(delays), [0, 0, 0]);
 });
 
 test('one long turn of an idle event loop shows only in the maximum, until the next scrape', () => {
-  const delays = new ComputedDelays(0);
+  const delays = new ComputedDelays(0, noHistogram);
   delays.addTurn(5_005, 5_085);
   assert.deepEqual(quantilesOf(delays), [0, 0, 75]);
   delays.reset();
@@ -21,9 +22,33 @@ test('one long turn of an idle event loop shows only in the maximum, until the n
 });
 
 test('an event loop that is always busy has the delay of one turn, not of all turns', () => {
-  const delays = new ComputedDelays(0);
+  const delays = new ComputedDelays(0, noHistogram);
   for (let ms = 0; ms < 10_000; ms += 30) delays.addTurn(ms, ms + 30);
   assert.deepEqual(quantilesOf(delays), [20, 20, 20]);
+});
+
+test('the histogram weighs a block or a suspension by its length, however long it is', () => {
+  for (const [blockMs, isSuspended] of [
+    [1_000, false],
+    [1_000, true],
+    [3_600_000, true],
+  ] as const) {
+    const sum = { calls: 0, count: 0, seconds: 0 };
+    const observe = (seconds: number, count = 1) => {
+      sum.calls++;
+      sum.count += count;
+      sum.seconds += seconds * count;
+    };
+    const delays = new ComputedDelays(0, { observe });
+    if (isSuspended) {
+      delays.addTurn(2 * blockMs, 2 * blockMs);
+      delays.addSuspension(blockMs);
+    } else delays.addTurn(blockMs, 2 * blockMs);
+    delays.reset();
+    // Half of the requests arrive during the block, and wait for half of it.
+    assert.ok(Math.abs((1000 * sum.seconds) / sum.count / (blockMs / 4) - 1) < 0.03);
+    assert.ok(sum.calls <= 101);
+  }
 });
 
 /** Runs `trouble` in a process that measures its event loop. The trouble calls `report` when it is over. */
@@ -35,7 +60,7 @@ async function longestDelayMs(trouble: string): Promise<number> {
     const clock = new NodeClock();
     let scrape, seconds;
     const gauge = () => ({ set: (value) => (seconds = value) });
-    monitorLoopDelay({ gauge, onScrape: (callback) => (scrape = callback) }, clock);
+    monitorLoopDelay({ gauge, histogram: () => ({ observe() {} }), onScrape: (callback) => (scrape = callback) }, clock);
     const report = () => clock.defer(() => (scrape(), console.log(String(seconds * 1000))));
     ${trouble}`;
   return Number((await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])).stdout);

@@ -46,8 +46,8 @@ export const durability = [
     edits: [
       edit(
         'wal/segment-writer.js',
-        'await this.file.writeAndDatasync(records, position);',
-        'await this.file.writeAndDatasync(records, position).catch(() => this.file.datasync());',
+        'this.file.writeAndDatasync(records, position)',
+        'this.file.writeAndDatasync(records, position).catch(() => this.file.datasync())',
       ),
     ],
   },
@@ -116,7 +116,7 @@ export const durability = [
     name: 'new log segment without a synced directory',
     why: 'A power loss removes the new segment file, with all its acknowledged entries.',
     seeds: 20,
-    edits: [edit('wal/segment-writer.js', 'await this.disk.syncDirectory(directory);', '')],
+    edits: [edit('wal/segment-writer.js', 'await this.timeSync(this.disk.syncDirectory(directory));', '')],
   },
   {
     name: 'opened log is not synced',
@@ -142,15 +142,13 @@ export const durability = [
     name: 'meta page is written before its pages are synced',
     why: 'The data pages and the meta page share one sync, so the disk may store the meta page first. After a power loss, the meta page refers to pages with old content.',
     seeds: 150,
-    edits: [edit('dist/write-pages.js', 'await file.datasync();', '')],
+    edits: [edit('dist/write-pages.js', '(await timeIo(clock, file.datasync()))', '0')],
   },
   {
     name: 'database commit without a sync',
     why: 'After a snapshot, the member deletes old log entries. A power loss then removes the writes of these entries from the database too.',
     seeds: 50,
-    edits: [
-      edit('bbolt/dist/database.js', 'await file.datasync();\n        const { rebalanceMs }', 'const { rebalanceMs }'),
-    ],
+    edits: [edit('bbolt/dist/database.js', 'writeMs += await timeIo(this.clock, file.datasync());', '')],
   },
   {
     name: 'defragmentation commits an old index',

@@ -14,13 +14,7 @@ export const snapshots = [
     why: 'A power loss corrupts the database of the received snapshot.',
     seeds: 20,
     script: 'lagging-member',
-    edits: [
-      edit(
-        'snap/snapshot-store.js',
-        'const syncMs = clock.nowMs();\n            await file.sync();',
-        'const syncMs = clock.nowMs();',
-      ),
-    ],
+    edits: [edit('snap/snapshot-store.js', '(await timeIo(clock, file.sync())) / 1000', '0')],
   },
   {
     name: 'snapshot is acknowledged before it is durable',

@@ -139,6 +139,9 @@ export class ClusterInstance {
     if (id === undefined) return;
     const help =
       'Always 1. The label has the instance id, a random id that tells apart clusters with the same cluster id.';
-    this.deps.metrics.gauge('quorate_cluster_instance', help, { instance: id }).set(1);
+    const { metrics } = this.deps;
+    metrics.gauge('quorate_cluster_instance_info', help, { instance_id: id }).set(1);
+    const oldHelp = 'The same as quorate_cluster_instance_info. Prometheus renames the label to exported_instance.';
+    metrics.gauge('quorate_cluster_instance', oldHelp, { instance: id }).set(1);
   }
 }

@@ -53,9 +53,13 @@ export class OtherHistories {
   private export(members: readonly OtherMember[], value: number): void {
     const help =
       '1 for each peer that has the same cluster id but a different instance id, and so a different history.';
+    const oldHelp =
+      'The same as quorate_cluster_other_instance_info. Prometheus renames the label instance to exported_instance.';
+    const { metrics } = this.deps;
     for (const { url, instance } of members) {
-      const labels = { peer_url: url, instance: instance.id ?? '' };
-      this.deps.metrics.gauge('quorate_cluster_other_instance', help, labels).set(value);
+      const id = instance.id ?? '';
+      metrics.gauge('quorate_cluster_other_instance_info', help, { peer_url: url, instance_id: id }).set(value);
+      metrics.gauge('quorate_cluster_other_instance', oldHelp, { peer_url: url, instance: id }).set(value);
     }
   }
 }

@@ -1,0 +1,277 @@
+import assert from 'node:assert/strict';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { sleep, slowDisk, waitUntil } from '@quorate/harness';
+import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files.ts';
+import { commonInstance } from '../autopilot/history-scenarios.ts';
+import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
+import type { Scenario } from '../autopilot/scenario.ts';
+import { ctl, idOf, initialCluster, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { repeatDuring } from './repeat-during.ts';
+import type { WatchedSite } from './watched-site.ts';
+
+const on = ({ endpoint }: Machine) => ({ instance: endpoint });
+
+/** Starts three members without the autopilot, and Prometheus. The first of the returned members leads. */
+async function watchThree(site: WatchedSite, ...flags: readonly string[]): Promise<Three> {
+  const machines = await site.addThree(flags);
+  await startAll(machines);
+  await ctl(
+    machines[0],
+    `--endpoints=${machines[1].endpoint},${machines[2].endpoint}`,
+    'move-leader',
+    await idOf(machines[0]),
+  );
+  await site.watch();
+  return machines;
+}
+
+/** Returns a step of a light load. */
+const putAt =
+  (machine: Machine, value = 'value') =>
+  async () => {
+    await machine.call('KV.Put', { key: Buffer.from('key'), value: Buffer.from(value) });
+    await sleep(50);
+  };
+
+async function withSlowDisk(machine: Machine, delayMs: number, work: () => Promise<void>): Promise<void> {
+  const end = await slowDisk(machine.server ?? assert.fail(), delayMs);
+  await work().finally(end);
+}
+
+const slowMembers: readonly Scenario<WatchedSite>[] = [
+  {
+    name: 'a disk hangs',
+    async run(site) {
+      const [leader, follower] = await watchThree(site);
+      await withSlowDisk(follower, 10 * TIMEOUT_MS, async () => {
+        await repeatDuring([putAt(leader)], () => site.expectAlert('QuorateMemberUnhealthy', on(follower)));
+        const large = putAt(leader, 'x'.repeat(1_000_000));
+        await repeatDuring([large], () => site.expectAlert('QuorateMemberStalled', on(follower)));
+      });
+      await site.expectEnd('QuorateMemberStalled');
+      await site.expectEnd('QuorateMemberUnhealthy');
+      await site.expectNoOthers('QuorateMemberSlow');
+    },
+  },
+  {
+    name: 'a disk is slow, and its member is removed',
+    async run(site) {
+      const [leader, follower] = await watchThree(site);
+      const member = await idOf(follower);
+      await repeatDuring([putAt(leader)], () =>
+        withSlowDisk(follower, 300, async () => {
+          await site.expectAlert('QuorateMemberSlow', { member, cause: 'disk' });
+          const median = `histogram_quantile(0.5, rate(etcd_disk_wal_fsync_duration_seconds_bucket[10s]))`;
+          const slow = await site.prometheus.query(`${median} > 0.256 < 0.512`);
+          assert.deepEqual(
+            slow.map(({ metric }) => metric.instance),
+            [follower.endpoint],
+          );
+          await ctl(leader, 'member', 'remove', member);
+        }),
+      );
+      await site.expectEnd('QuorateMemberSlow');
+      const series = ['To', 'From', 'Remote', 'member', 'server_id'].map((label) => `count({${label}="${member}"})`);
+      const isGone = async () => (await site.prometheus.query(series.join(' or '))).length === 0;
+      await waitUntil('the end of the series of the member', TIMEOUT_MS, isGone, 250);
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a member is throttled',
+    async run(site) {
+      const [leader, follower] = await watchThree(site);
+      // A CPU limit stops a process in the same way.
+      const throttle = async () => {
+        follower.server?.child.signal('SIGSTOP');
+        await sleep(700);
+        follower.server?.child.signal('SIGCONT');
+        await sleep(500);
+      };
+      await repeatDuring([putAt(leader), throttle], async () => {
+        await site.expectAlert('QuorateMemberSlow', { member: await idOf(follower), cause: 'event-loop' });
+        await site.expectAlert('QuorateMemberBusy', on(follower));
+      });
+      await site.expectEnd('QuorateMemberBusy');
+      await site.expectEnd('QuorateMemberSlow');
+      await site.expectNoOthers();
+    },
+  },
+];
+
+const damagedData: readonly Scenario<WatchedSite>[] = [
+  {
+    name: 'members boot without their volumes, and one gets its volume back',
+    async run(site) {
+      const machines = await site.found();
+      const [first] = machines;
+      await first.put('key', 'real');
+      await commonInstance(machines);
+      await site.watch();
+      await site.expectAlert('QuorateTwoHistories', { job: 'members' }, async () => {
+        await stopAll(machines);
+        for (const machine of machines) unmount(machine);
+        await startAll(machines);
+        await first.put('key', 'from the empty cluster');
+        await commonInstance(machines);
+        await first.kill();
+        mount(first);
+        first.start();
+      });
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a value changes on one member',
+    async run(site) {
+      const [, follower] = await watchThree(site, '--corrupt-check-time=2s');
+      await follower.put('key', 'a rotting value');
+      await site.expectAlert('QuorateDataDiffers', { server_id: await idOf(follower) }, async () => {
+        await follower.stop();
+        rotValue(follower, 'a rotting value');
+        follower.start();
+      });
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'the autopilot repairs a member',
+    async run(site) {
+      const machines = await site.found();
+      const [machine] = machines;
+      await machine.put('key', 'value');
+      await site.watch();
+      await site.expectAlert('QuorateMemberRepaired', on(machine), async () => {
+        await machine.stop();
+        damageFiles(machine);
+        machine.start();
+      });
+      await whenWhole(machines);
+      await machine.stop();
+      await site.expectEnd('QuorateMemberRepaired');
+      await site.expectAlert('QuorateMemberRepaired', on(machine), () => machine.start());
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'the database and the log of a single member rot',
+    async run(site) {
+      const machine = await site.startSingle('--scrub-interval=2s');
+      await machine.put('key', 'value');
+      await site.watch();
+      await site.expectAlert('QuorateFilesHealed', on(machine), async () => {
+        await machine.stop();
+        writeFileSync(`${machine.dataDir}/member/snap/db`, Buffer.alloc(8192, 0xff), { flag: 'r+' });
+        machine.start();
+      });
+      await site.expectAlert('QuorateDiskDamaged', { ...on(machine), place: 'log' }, async () => {
+        await machine.put('key', 'rotting');
+        await machine.put('key', 'later');
+        const path = `${walOf(machine)}/0000000000000000-0000000000000000.wal`;
+        const log = readFileSync(path);
+        writeFileSync(path, log.subarray(0, log.indexOf('rotting') + 1).fill('R', log.indexOf('rotting')), {
+          flag: 'r+',
+        });
+      });
+      await site.expectNoOthers();
+    },
+  },
+];
+
+const resources: readonly Scenario<WatchedSite>[] = [
+  {
+    name: 'keys fill the memory',
+    async run(site) {
+      const machine = await site.startSingle('--memory-limit=128MiB');
+      await site.watch();
+      let keys = 0;
+      const newPut = () => ({ request_put: { key: Buffer.from(`${keys++}`.padEnd(1000, 'k')) } });
+      const fillTo = async (share: number) => {
+        const limit = (await machine.metric('quorate_memory_index_limit_bytes')) ?? assert.fail();
+        while (((await machine.metric('quorate_memory_index_bytes')) ?? 0) < share * limit) {
+          const result = await machine.call('KV.Txn', { success: Array.from({ length: 100 }, newPut) }, TIMEOUT_MS);
+          assert.ok(result.ok, JSON.stringify(result));
+        }
+      };
+      await site.expectAlert('QuorateKeyMemoryLow', on(machine), () => fillTo(0.55));
+      await site.expectAlert('QuorateKeyMemoryFull', on(machine), () => fillTo(0.97));
+      await site.expectEnd('QuorateKeyMemoryLow');
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a program reaches its write limit',
+    async run(site) {
+      const machine = await site.startSingle('--write-limits=name=events prefix=k keys=10 mode=enforce');
+      await site.watch();
+      const limit = { name: 'events', resource: 'keys' };
+      await site.expectAlert('QuorateWriteLimitNear', limit, async () => {
+        for (let i = 0; i < 9; i++) await machine.put(`k${i}`, '');
+      });
+      await site.expectNoOthers();
+      await machine.put('k9', '');
+      await repeatDuring([putAt(machine)], () => site.expectAlert('QuorateWritesRejected', limit));
+      await site.expectEnd('QuorateWritesRejected');
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a certificate expires',
+    async run(site) {
+      const machine = await site.add();
+      // The warning has begun, and lasts for 80 seconds.
+      const lifetime = { fromMs: Date.now() - 320_000, toMs: Date.now() + 80_000 };
+      machine.flags = [initialCluster([machine]), ...(await site.tlsFlags(machine, lifetime))];
+      await startAll([machine]);
+      await site.watch();
+      const labels = { ...on(machine), use: 'client' };
+      await site.expectAlert('QuorateCertificateEndsSoon', labels);
+      await site.expectNoOthers();
+      await site.expectAlert('QuorateCertificateEndsVerySoon', labels);
+      await site.expectEnd('QuorateCertificateEndsSoon');
+      await site.expectAlert('QuorateCertificateExpired', labels);
+      await site.writeCertificate(machine);
+      await site.expectEnd('QuorateCertificateExpired');
+      await site.expectNoOthers();
+    },
+  },
+];
+
+const backups: readonly Scenario<WatchedSite>[] = [
+  {
+    name: 'a backup job loses its cluster, ends, and disappears',
+    async run(site) {
+      const machine = await site.startSingle();
+      const job = await site.startJob(machine);
+      await job.whenSaved(1);
+      await site.watch(job);
+      await site.expectAlert('QuorateBackupOld', { job: 'saver' }, () => machine.stop());
+      machine.start();
+      await site.expectEnd('QuorateBackupOld');
+      await site.expectAlert('QuorateBackupDown', { job: 'saver' }, () => job.kill());
+      // Kubernetes replaces a pod by one with another address.
+      const next = await site.startJob(machine);
+      site.prometheus.setJobs({ saver: [next.metricsAddress] });
+      await site.expectEnd('QuorateBackupDown');
+      await site.expectAlert('QuorateBackupDown', { job: 'saver' }, () => site.prometheus.setJobs({}));
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a file of the backup is deleted',
+    async run(site) {
+      const machine = await site.startSingle();
+      const job = await site.startJob(machine);
+      const { timeline } = await job.whenSaved(1);
+      await site.watch(job);
+      await site.expectAlert('QuorateBackupIncomplete', { job: 'saver' }, async () => {
+        for (const path of site.target.snapshots(timeline)) rmSync(path);
+        await machine.put('key', 'value');
+      });
+      await site.expectNoOthers();
+    },
+  },
+];
+
+/** Each scenario causes real faults, and waits for their alerts. */
+export const faultScenarios = [slowMembers, damagedData, resources, backups].flat();

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { pbkdf2 } from 'node:crypto';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { timeThreadPool } from './time-io.ts';
+
+/** Blocks the event loop without using a processor. */
+const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+
+/** Measures some work in the thread pool. With `turnMs`, each turn of the event loop takes that time. */
+async function measure(iterations: number, turnMs?: number) {
+  const startMs = performance.now();
+  const turnsMs = [startMs];
+  let immediate: NodeJS.Immediate | undefined;
+  const turn = () => {
+    block(turnMs ?? 0);
+    turnsMs.push(performance.now());
+    immediate = setImmediate(turn);
+  };
+  const measured = timeThreadPool(promisify(pbkdf2)('', '', iterations, 32, 'sha256'));
+  if (turnMs !== undefined) turn();
+  const tookMs = await measured;
+  const elapsedMs = performance.now() - startMs;
+  clearImmediate(immediate);
+  return { tookMs, elapsedMs, turnEndsMs: turnsMs.map((ms) => ms - startMs) };
+}
+
+test('the time in which a result waits for a blocked event loop does not count', async () => {
+  const { tookMs, elapsedMs } = await measure(1, 100);
+  assert.ok(elapsedMs - tookMs >= 99, `${tookMs} of ${elapsedMs} ms`);
+});
+
+test('a slow operation shows although the event loop is never idle', async () => {
+  const { tookMs, turnEndsMs } = await measure(200_000, 1);
+  assert.ok(turnEndsMs.length > 5 && tookMs >= (turnEndsMs.at(-4) as number), `${tookMs} ms in ${turnEndsMs}`);
+});
+
+test('an idle event loop measures the whole operation', async () => {
+  const { tookMs, elapsedMs } = await measure(200_000);
+  assert.ok(tookMs > elapsedMs / 2, `${tookMs} of ${elapsedMs} ms`);
+});
+
+test('a failed operation rejects', () => assert.rejects(timeThreadPool(Promise.reject(new RangeError())), RangeError));
