@@ -10,7 +10,7 @@ import { scratchDir } from '@quorate/harness';
 const skip = process.platform === 'win32';
 
 const installed =
-  'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script pgrep busybox go node';
+  'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script pgrep busybox go helm node';
 
 /** @param {Record<string, string | undefined>} stubs the shell code of programs by their names; undefined if missing */
 function runCi(stubs) {
@@ -46,6 +46,7 @@ test("CI fails when etcd's tests cannot be built", { skip }, () => {
 test('CI fails when a step in the background fails', { skip }, () => {
   for (const word of ['--replica', 'playground', 'mistakes'])
     assert.equal(runCi({ node: `case $* in *${word}*) exit 7 ;; esac` }).status, 7, word);
+  assert.equal(runCi({ helm: undefined, micromamba: 'exit 7' }).status, 7);
 });
 
 test('only the steps that use a registry load extra authorities', { skip }, () => {

@@ -10,7 +10,7 @@
 export function withVersion(text, from, to) {
   const escaped = from.replaceAll('.', '\\.');
   const places = new RegExp(
-    `("version": "|"(?:@quorate/[\\w-]+|quorate)": "|quorateVersion = '|node-quorate/)${escaped}(?=["'])`,
+    `("version": "|\\nversion: "|"(?:@quorate/[\\w-]+|quorate)": "|quorateVersion = '|node-quorate/)${escaped}(?=["'])`,
     'g',
   );
   return text.replace(places, (_, before) => `${before}${to}`);

@@ -52,7 +52,10 @@ if (changelog === undefined)
   fail(`CHANGELOG.md needs a section \`## ${version} (unreleased)\` that says what has changed`);
 
 writeFileSync(join(root, 'CHANGELOG.md'), changelog);
-for (const path of run('git', 'ls-files', '*package.json', '*version.ts', '*client-options.ts').trim().split('\n')) {
+const versioned = ['*package.json', '*version.ts', '*client-options.ts', '*Chart.yaml'];
+for (const path of run('git', 'ls-files', ...versioned)
+  .trim()
+  .split('\n')) {
   const text = readFileSync(join(root, path), 'utf8');
   writeFileSync(join(root, path), withVersion(text, current, version));
 }

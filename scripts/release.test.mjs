@@ -11,6 +11,7 @@ test('a release changes the versions of our packages only', () => {
     "quorateVersion = '0.2.0'; // 0.1.0",
   );
   assert.equal(withVersion("'grpc-node-quorate/0.1.0'", '0.1.0', '1.0.0'), "'grpc-node-quorate/1.0.0'");
+  assert.equal(withVersion('name: quorate\nversion: "0.1.0"', '0.1.0', '1.0.0'), 'name: quorate\nversion: "1.0.0"');
 });
 
 test('a release dates its section of the changelog, which must say something', () => {

@@ -1,8 +1,10 @@
 # Saves a snapshot every six hours, and keeps those of seven days. continuous-backup.yaml loses less.
+# `npm run manifests` makes this file from deploy/helm/quorate/templates/snapshots.yaml.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: quorate-backup
+  annotations: { helm.sh/resource-policy: keep }
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -24,11 +26,15 @@ spec:
         spec:
           restartPolicy: OnFailure
           automountServiceAccountToken: false
+          # A service whose name begins with "etcd" would add variables that look like settings.
+          enableServiceLinks: false
           securityContext:
+            fsGroup: 65532
+            runAsGroup: 65532
             runAsNonRoot: true
             runAsUser: 65532
-            fsGroup: 65532
-            seccompProfile: { type: RuntimeDefault }
+            seccompProfile:
+              type: RuntimeDefault
           containers:
             - name: backup
               image: quorate

@@ -1,8 +1,10 @@
 # Saves every change within a second, and keeps seven days. See docs/backup.md.
+# `npm run manifests` makes this file from deploy/helm/quorate/templates/continuous-backup.yaml.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: quorate-continuous-backup
+  annotations: { helm.sh/resource-policy: keep }
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -39,17 +41,25 @@ spec:
       # The job may need 25 seconds after SIGTERM to save its last changes.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
+      # A service whose name begins with "etcd" would add variables that look like settings.
+      enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: backup
           image: quorate
-          # For S3, use --to=s3://BUCKET/PREFIX, and give the variables AWS_… from a secret.
-          args: [backup, run, --to=/backup, "--listen-metrics=:9379"]
+          args:
+            - backup
+            - run
+            # For S3, use --to=s3://BUCKET/PREFIX, and give the variables AWS_… from a secret.
+            - "--to=/backup"
+            - "--listen-metrics=:9379"
           ports:
             - { name: metrics, containerPort: 9379 }
           env:
@@ -61,7 +71,9 @@ spec:
           readinessProbe:
             httpGet: { path: /health, port: metrics }
           resources:
-            requests: { cpu: 100m, memory: 256Mi }
+            requests:
+              cpu: 100m
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

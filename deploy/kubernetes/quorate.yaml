@@ -1,4 +1,15 @@
-# Three members with TLS between them and for clients. docs/deployment.md has the steps, and what the secret contains.
+# Three members with TLS between them and for clients. docs/deployment.md has the steps.
+# `npm run manifests` makes this file from deploy/helm/quorate/templates/members.yaml.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: quorate
+spec:
+  # Only one member may be missing.
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: quorate }
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -37,16 +48,6 @@ spec:
   ports:
     - { name: metrics, port: 2381 }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: quorate
-spec:
-  # One of three members may be missing.
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: quorate }
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -57,22 +58,28 @@ spec:
   replicas: 3
   # No member is ready before a majority runs, so all pods must start together.
   podManagementPolicy: Parallel
-  # A rolling update ignores the disruption budget, and deletes a member even while another one is down. update.sh replaces the pods instead.
+  # A rolling update ignores the disruption budget, and deletes a member even while another one is down.
+  # update.sh or the job of the chart replaces the pods instead.
   # The null removes the field from a StatefulSet that has had rolling updates.
   updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: { app: quorate }
   template:
     metadata:
-      labels: { app: quorate }
+      labels:
+        app: quorate
     spec:
       terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      # A service whose name begins with "etcd" would add variables that look like settings.
+      enableServiceLinks: false
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: { type: RuntimeDefault }
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -100,7 +107,7 @@ spec:
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
             - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(ETCD_NAME).quorate-members:2379" }
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "https://$(ETCD_NAME).quorate-members:2380" }
-            # Further replicas join these three, so the list never changes.
+            # Further replicas join these members, so they are not in the list.
             - name: ETCD_INITIAL_CLUSTER
               value: quorate-0=https://quorate-0.quorate-members:2380,quorate-1=https://quorate-1.quorate-members:2380,quorate-2=https://quorate-2.quorate-members:2380
             - { name: ETCD_CERT_FILE, value: /tls/tls.crt }
@@ -111,6 +118,8 @@ spec:
             - { name: ETCD_PEER_KEY_FILE, value: /tls/tls.key }
             - { name: ETCD_PEER_TRUSTED_CA_FILE, value: /tls/ca.crt }
             - { name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true" }
+            # All members share one certificate. The certificate of a client lacks this name, even if it has the same CA.
+            - { name: ETCD_PEER_CERT_ALLOWED_HOSTNAME, value: quorate-0.quorate-members }
             # With these, `kubectl exec POD -- etcdctl …` needs no flags.
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/tls.crt }
@@ -120,6 +129,7 @@ spec:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2
             failureThreshold: 900
+          # A member is ready only when it is a voter and has applied all committed entries.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5
@@ -129,11 +139,14 @@ spec:
             failureThreshold: 6
             timeoutSeconds: 10
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
-            limits: { memory: 2Gi }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 512Mi
           securityContext:
-            readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }

@@ -1,6 +1,6 @@
 // Checks the rules of the manifests that their schemas do not express. The suite `kubernetes` shows their effect.
 import assert from 'node:assert/strict';
-import { allOf, firstOf, podOf, portOf, readDeployFile } from './settings.ts';
+import { allOf, expandContainer, firstOf, podOf, portOf, readDeployFile } from './settings.ts';
 
 /** The continuous backup may need this long after SIGTERM to save its last changes. */
 const backupStopSecondsMax = 25;
@@ -28,6 +28,36 @@ export function checkUpdateRules(): void {
   // A rolling update deletes a member while another member is down. The null removes it from an existing StatefulSet.
   assert.deepEqual(updateStrategy, { type: 'OnDelete', rollingUpdate: null });
   assert.deepEqual(firstOf('PodDisruptionBudget').spec, { maxUnavailable: 1, selector });
+}
+
+/** Kubernetes refuses a change of most of these fields, and a change of the others loses the data or the members. */
+export function checkFixedFields(): void {
+  const claim = (storage: string) => ({ accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } });
+  const [set, backup] = [firstOf('StatefulSet'), firstOf('Deployment')];
+  const { ETCD_DATA_DIR, ETCD_INITIAL_ADVERTISE_PEER_URLS } = expandContainer(
+    podOf(set).containers[0],
+    'POD',
+    '',
+  ).environment;
+  assert.deepEqual(
+    [set.metadata.name, set.spec.serviceName, set.spec.selector, ETCD_DATA_DIR, ETCD_INITIAL_ADVERTISE_PEER_URLS],
+    [
+      'quorate',
+      'quorate-members',
+      { matchLabels: { app: 'quorate' } },
+      '/var/lib/quorate/data',
+      'https://POD.quorate-members:2380',
+    ],
+  );
+  assert.deepEqual(set.spec.volumeClaimTemplates, [{ metadata: { name: 'data' }, spec: claim('10Gi') }]);
+  assert.deepEqual(backup.spec.selector, { matchLabels: { app: 'quorate-continuous-backup' } });
+  assert.deepEqual(
+    Object.fromEntries(allOf('PersistentVolumeClaim').map(({ metadata, spec }) => [metadata.name, spec])),
+    {
+      'quorate-backup': claim('50Gi'),
+      'quorate-continuous-backup': claim('100Gi'),
+    },
+  );
 }
 
 export function checkMetricsServices(): void {

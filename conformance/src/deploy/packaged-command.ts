@@ -4,7 +4,7 @@ import { cpSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { repositoryDir } from '@quorate/harness';
 import { type DeploySite, withOnly } from './deploy-site.ts';
-import { deployFile, readDeployFile, readDockerfile } from './settings.ts';
+import { chartFolder, deployFile, readDeployFile, readDockerfile } from './settings.ts';
 
 /** `npm run package` builds this file. */
 export const packagedCommand = join(repositoryDir, 'dist', 'bin', 'quorate');
@@ -46,6 +46,9 @@ export async function checkImage(site: DeploySite): Promise<void> {
     await site.run('sh', '-ec', `cd source; ${step.replace(/(?<=[ =])\/(tmp|quorate)\b/g, site.path('$1'))}`);
   symlinkSync('entrypoint.sh', join(image, 'quorate'));
   for (const tool of ['ctl', 'utl']) await site.run(join(image, 'quorate'), tool, 'version');
+  // The jobs of the chart import the client from the image.
+  cpSync(join(chartFolder, 'job'), join(image, 'job'), { recursive: true });
+  await site.run(process.execPath, join(image, 'job', 'users.mjs'));
   await site.run('sh', '-ec', `chmod 755 . quorate; chown ${user} data`);
   const member = `mount --bind ${data} ${data}; mount -o remount,bind,ro /
     exec setpriv --reuid=${user.replace(':', ' --regid=')} --clear-groups ${image}/quorate --name=default`;

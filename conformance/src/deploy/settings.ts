@@ -14,19 +14,28 @@ export type Probe = {
 export type VolumeMount = { name: string; mountPath: string; readOnly?: boolean };
 
 export interface Container extends Partial<Record<`${'startup' | 'readiness' | 'liveness'}Probe`, Probe>> {
+  name: string;
   image: string;
   command?: string[];
   args?: string[];
-  env: { name: string; value?: string }[];
+  env?: { name: string; value?: string }[];
   ports: { name: string; containerPort: number }[];
   volumeMounts: VolumeMount[];
   securityContext?: Record<string, unknown>;
 }
 
+export interface Volume {
+  name: string;
+  secret?: { secretName: string; optional?: boolean; items?: { key: string; path: string }[] };
+  configMap?: { name: string };
+  persistentVolumeClaim?: { claimName: string };
+}
+
 export interface PodSpec {
   containers: [Container];
   initContainers?: Container[];
-  volumes: { name: string; secret?: { secretName: string } }[];
+  volumes: Volume[];
+  restartPolicy?: string;
   securityContext: Record<string, unknown>;
   terminationGracePeriodSeconds?: number;
 }
@@ -45,6 +54,8 @@ export interface Specs {
   CronJob: { jobTemplate: { spec: Workload } };
   Service: { selector: Environment; ports: [{ port: number }]; clusterIP?: string; publishNotReadyAddresses?: boolean };
   PodDisruptionBudget: object;
+  PersistentVolumeClaim: object;
+  PrometheusRule: object;
 }
 
 type Kind = keyof Specs;
@@ -54,8 +65,11 @@ export const deployFile = (name: string) => join(repositoryDir, 'deploy', name);
 export const readDeployFile = (name: string) => readFileSync(deployFile(name), 'utf8');
 export const manifestFiles = ['quorate', 'backup', 'continuous-backup'].map((name) => `kubernetes/${name}.yaml`);
 
-export const readManifest = (name: string): Resource<Kind>[] =>
-  parseAllDocuments(readDeployFile(name)).map((document) => document.toJS());
+export const chartFolder = deployFile('helm/quorate');
+
+export const parseManifest = (text: string): Resource<Kind>[] =>
+  parseAllDocuments(text).flatMap((document) => document.toJS() ?? []);
+export const readManifest = (name: string) => parseManifest(readDeployFile(name));
 export const allOf = <K extends Kind>(kind: K, resources = manifestFiles.flatMap(readManifest)) =>
   resources.filter((resource) => resource.kind === kind) as Resource<K>[];
 export const firstOf = <K extends Kind>(kind: K, resources?: Resource<Kind>[]) =>
@@ -69,9 +83,10 @@ export const portOf = ({ ports }: Container, port: string | number) =>
   ports.find(({ name }) => name === port)?.containerPort ?? port;
 
 /** Returns the environment and the command of a container in a pod, as Kubernetes expands them. */
-export function expandContainer({ env, command, args = [] }: Container, pod: string, entryPoint: string) {
+export function expandContainer({ env = [], command, args = [] }: Container, pod: string, entryPoint: string) {
   const environment: Environment = {};
-  const expand = (text: string) => text.replace(/\$\((\w+)\)/g, (_, name) => environment[name] ?? '');
+  const expand = (text: string) =>
+    text.replace(/\$\$|\$\((\w+)\)/g, (_, name) => (name === undefined ? '$' : (environment[name] ?? '')));
   for (const { name, value } of env) environment[name] = value === undefined ? pod : expand(value);
   return { environment, command: [...(command ?? [entryPoint]), ...args].map(expand) };
 }

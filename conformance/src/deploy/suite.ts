@@ -1,9 +1,11 @@
 import { run, scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
+import { checkChartOutput, checkChartPackage, checkManifestsAreCurrent, checkRefusedValues } from './chart.ts';
 import { type DeploySite, runOnSites } from './deploy-site.ts';
 import {
   checkBackupLifecycle,
+  checkFixedFields,
   checkLongStart,
   checkMetricsServices,
   checkPodSecurity,
@@ -29,6 +31,11 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
     ['the services for metrics', checkMetricsServices],
     ['the time for a long start', checkLongStart],
     ['the probes and the end of the continuous backup', checkBackupLifecycle],
+    ['the fields that an installation cannot change', checkFixedFields],
+    ['the chart makes the manifests', checkManifestsAreCurrent, 'helm version'],
+    ['the chart passes `helm lint`, and keeps the text of its values', checkChartOutput, 'helm version'],
+    ['the chart refuses values that cannot work', checkRefusedValues, 'helm version'],
+    ['the chart has the alerts and the dashboard after `helm package`', checkChartPackage, 'helm version'],
     ['the units of systemd', checkUnits, 'systemd-analyze --version'],
     ['the commands of the image', checkImageCommands],
     ['the steps of the image', checkImage, 'unshare --mount wget --version && ip -Version'],

@@ -10,7 +10,8 @@ type PodObject = ApiObject & { spec: PodSpec; status: { conditions?: { status: s
 type SetObject = { metadata: { generation: number }; status: { observedGeneration: number } };
 
 const kubectlFlags = ['--kubeconfig=kubeconfig', '--cache-dir=cache', '--namespace=restricted'];
-const controllers = 'statefulset,disruption,serviceaccount,deployment,replicaset,job,endpointslice,garbagecollector';
+export const controllers =
+  'statefulset,pvc-protection,disruption,serviceaccount,deployment,replicaset,job,endpointslice,garbagecollector';
 
 export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 120_000, isTrue, 100);
 

@@ -76,6 +76,18 @@ export async function checkControllers(site: DeploySite): Promise<void> {
     await finishUpdate(startUpdate(), 'quorate:2');
     assert.deepEqual((await memberIds()).slice(1), others);
   });
+  await step('update.sh stops no member while a former replica may still be a member', async () => {
+    await apply((spec) => Object.assign(spec, { replicas: 4 }));
+    await until('a fourth pod', async () => (await members()).length === 4);
+    await applyImage('quorate:3');
+    await whenThreePods();
+    const [before, update] = [await memberIds(), startUpdate()];
+    assert.equal(await update.exited, 1);
+    assert.match(update.stderr, /delete the claim data-quorate-3/);
+    assert.deepEqual(await memberIds(), before);
+    await kubectl('delete', 'persistentvolumeclaim', 'data-quorate-3');
+    await finishUpdate(startUpdate(), 'quorate:3');
+  });
   await step('all pods are deleted, and start together again', async () => {
     await kubectl('delete', 'pods', '--selector=app=quorate', '--wait=false');
     await startMembers();

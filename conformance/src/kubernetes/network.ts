@@ -41,7 +41,7 @@ export async function createNetwork(site: DeploySite, dnsDelayMs: number) {
   }
 
   /** Passes each connection on to a ready pod, as kube-proxy does. Returns the URL of the service. */
-  async function startService(pods: readonly Pod[]): Promise<string> {
+  async function startService(pods: readonly Pod[], ...moreNames: string[]): Promise<string> {
     const { metadata, spec } = allOf('Service').find(({ spec }) => spec.clusterIP !== 'None') ?? assert.fail();
     const [{ port }] = spec.ports;
     let turn = 0;
@@ -55,7 +55,8 @@ export async function createNetwork(site: DeploySite, dnsDelayMs: number) {
       void pod.child.exited.then(() => client.destroy());
     });
     await once(server.listen(port, serviceAddress), 'listening');
-    dns.records.add({ name: `${metadata.name}.${domain}`, address: serviceAddress });
+    for (const name of [metadata.name, ...moreNames])
+      dns.records.add({ name: `${name}.${domain}`, address: serviceAddress });
     return `https://${metadata.name}:${port}`;
   }
 

@@ -48,10 +48,11 @@ export class Pod {
   /** Returns the reason for a restart. */
   private async probe(): Promise<string> {
     const [{ child }, { startupProbe, readinessProbe, livenessProbe }] = [this, this.settings.spec.containers[0]];
-    if (!(await this.verdicts(child, startupProbe).next()).value) return 'the startup probe failed';
+    if (startupProbe && !(await this.verdicts(child, startupProbe).next()).value) return 'the startup probe failed';
     void (async () => {
       for await (const isUp of this.verdicts(child, readinessProbe)) this.isReady = isUp;
     })();
+    if (livenessProbe === undefined) return `exit ${await child.exited}`;
     for await (const isUp of this.verdicts(child, livenessProbe)) if (!isUp) break;
     return 'the liveness probe failed';
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import type { DeploySite } from '../deploy/deploy-site.ts';
-import { allOf, expandContainer, firstOf, type VolumeMount } from '../deploy/settings.ts';
-import { createContainer, type Mount } from './container.ts';
+import { allOf, firstOf, type VolumeMount } from '../deploy/settings.ts';
+import { type Mount, prepareClaim, preparePod } from './container.ts';
 import { domain } from './dns.ts';
 import type { Network } from './network.ts';
 import { Pod } from './pod.ts';
@@ -26,23 +26,14 @@ export function createStatefulSet(site: DeploySite, network: Network) {
     if (secret !== undefined) return [mode, site.path('secrets', secret), mountPath];
     const isClaimed = setSpec.volumeClaimTemplates.some((claim) => claim.metadata.name === name);
     assert.ok(isClaimed, `the volume ${name} has no claim`);
-    // The kubelet gives all files of a volume to the group each time that it mounts the volume.
-    const script = `mkdir -p "$0"; chgrp -R ${spec.securityContext.fsGroup} "$0"; chmod -R g+rwX "$0"`;
-    await site.run('sh', '-ec', script, `${volumesOf(ordinal)}/${name}`);
-    return [mode, `${volumesOf(ordinal)}/${name}`, mountPath];
+    return [mode, await prepareClaim(site, `${volumesOf(ordinal)}/${name}`, spec), mountPath];
   }
 
   async function create(ordinal: number, entryPoint = 'quorate'): Promise<void> {
     const name = `${metadata.name}-${ordinal}`;
     const fullName = `${name}.${setSpec.serviceName}.${domain}`;
-    const { namespace, address, detach } = await network.attach(fullName);
-    const { environment, command } = expandContainer(spec.containers[0], name, entryPoint);
     const volumes = await Promise.all(spec.containers[0].volumeMounts.map((mount) => prepareMount(mount, ordinal)));
-    const hosts = `127.0.0.1 localhost\n${address} ${fullName} ${name}\n`;
-    const enter = createContainer(`${namespace}-root`, { hosts, volumes, environment, user: spec.securityContext });
-    const start = () => site.spawn(name, 'nsenter', `--net=${namespace}`, ...enter, ...command);
-    const exec = (...words: string[]) => site.run('nsenter', `--net=${namespace}`, ...enter, ...words);
-    pods[ordinal] = new Pod({ name, address, spec, start, exec, detach });
+    pods[ordinal] = new Pod(await preparePod(site, network, { name, fullName, spec, volumes, entryPoint }));
     history.push(pods[ordinal]);
   }
 

@@ -1,0 +1,126 @@
+// Checks the Helm chart without a cluster. The suite `kubernetes` installs it.
+import assert from 'node:assert/strict';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryDir, run } from '@quorate/harness';
+import { parse } from 'yaml';
+import type { DeploySite } from './deploy-site.ts';
+import { chartFolder, expandContainer, firstOf, parseManifest, podOf, readDeployFile } from './settings.ts';
+
+const image = { repository: 'quorate' };
+const withSecret = { image, tls: { secretName: 'tls' } };
+const rootPassword = { secretName: 'root' };
+const enabled = { enabled: true };
+const text = `a: "b" 'c' $(ETCD_NAME) $$ {{ d }} #e\n- f`;
+
+/** These values turn on all objects and all optional fields, for a release whose name is `etcd-quorate`. */
+export const allValues = {
+  image: { repository: 'registry.example:5000/quorate', tag: '1.0', pullPolicy: 'Always', pullSecrets: ['123'] },
+  replicas: 5,
+  storage: { className: 'fast' },
+  env: { ETCD_QUOTA_BACKEND_BYTES: 8589934592, ETCD_INITIAL_CLUSTER_TOKEN: text, ETCD_SHUTDOWN_DELAY: '1s' },
+  extraVolumes: [{ name: 'jwt', secret: { secretName: 'jwt' } }],
+  extraVolumeMounts: [{ name: 'jwt', mountPath: '/jwt' }],
+  tls: { certManager: { ...enabled, issuerRef: { kind: 'ClusterIssuer', name: 'ca' }, dnsNames: ['*.kv.example'] } },
+  joinToken: { secretName: 'join' },
+  auth: {
+    ...enabled,
+    rootPassword,
+    users: [{ name: text, password: { secretName: 'app' }, roles: ['app'] }, { name: 'web' }],
+    roles: [{ name: 'app', permissions: [{ type: 'read', prefix: text }] }],
+  },
+  backup: {
+    ...enabled,
+    to: 's3://backups/$(HOME) #1?sse=AES256',
+    retention: '30d',
+    recipients: ['age1abc'],
+    env: { AWS_REGION: 'eu-west-1' },
+    envSecretName: 's3',
+    serviceAccountName: 'backup',
+  },
+  snapshots: enabled,
+  monitoring: {
+    labels: { release: 'prometheus' },
+    serviceMonitor: enabled,
+    prometheusRule: enabled,
+    dashboard: enabled,
+  },
+  podLabels: { team: 'storage' },
+  podAnnotations: { note: text },
+  priorityClassName: 'high',
+  topologySpreadConstraints: [{ maxSkew: 1, topologyKey: 'zone', whenUnsatisfiable: 'ScheduleAnyway' }],
+  nodeSelector: { disk: 'ssd' },
+  tolerations: [{ key: 'storage', operator: 'Exists' }],
+  podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+};
+export const valuesWithoutTls = { image, replicas: 1, tls: { enabled: false }, joinToken: { secretName: 'join' } };
+
+const withUsers = (auth: object) => ({ auth: { ...enabled, rootPassword, ...auth } });
+const refusals: [object, RegExp][] = [
+  [{ image: {} }, /Set image.repository/],
+  [{ tls: {} }, /The members need a certificate/],
+  [{ replicas: 2 }, /replicas cannot be 2/],
+  [{ replicas: 0 }, /replicas.*(minimum|greater)/],
+  [{ replicaCount: 5 }, /replicaCount/],
+  [{ fullnameOverride: '1st' }, /must begin with a letter/],
+  [{ resources: { limits: { memory: '512m' } } }, /at least 128Mi/],
+  [{ resources: { limits: { memory: '100Mi' } } }, /at least 128Mi/],
+  [{ tls: { enabled: false } }, /need a token to join/],
+  [{ tls: { enabled: false, secretName: 'tls' } }, /tls.enabled is false/],
+  [{ tls: { secretName: 'tls', certManager: enabled } }, /the chart names the secrets/],
+  [{ tls: { secretName: 'tls', certManager: { issuerRef: { name: 'ca' } } } }, /need tls.certManager.enabled/],
+  [{ auth: enabled }, /needs auth.rootPassword.secretName/],
+  [{ auth: { users: [{ name: 'app' }] } }, /need auth.enabled/],
+  [withUsers({ rootPassword: 'secret' }), /rootPassword.*object/],
+  [withUsers({ users: [{ name: 'root' }] }), /the user "root" is built in/],
+  [withUsers({ roles: [{ name: 'app' }, { name: 'app' }] }), /the role "app" .* listed twice/],
+  [withUsers({ users: [{ name: 'app', roles: ['typo'] }] }), /auth.roles does not list/],
+  [{ ...valuesWithoutTls, ...withUsers({ users: [{ name: 'app' }] }) }, /needs a password/],
+  [{ env: { ETCD_FORCE_NEW_CLUSTER: true } }, /conflicts with the settings/],
+  [{ backup: { env: { AWS_SECRET_ACCESS_KEY: 'secret' } } }, /would be readable/],
+  [{ backup: { to: '/backup' } }, /backup.to.*pattern/],
+  [{ podLabels: { app: 'other' } }, /cannot have the label app/],
+];
+
+/** Writes the values to a file, and returns the flag for it. */
+export function valuesFlag(site: DeploySite, values: object): string {
+  writeFileSync(site.path('values.json'), JSON.stringify(values));
+  return `--values=${site.path('values.json')}`;
+}
+
+export const templateWords = (chart = chartFolder) => ['template', 'etcd', chart, '--kube-version=1.34.0'];
+const render = async (site: DeploySite, chart?: string) =>
+  parseManifest(await site.run('helm', ...templateWords(chart), valuesFlag(site, allValues)));
+
+export const checkManifestsAreCurrent = (site: DeploySite) =>
+  site.run(process.execPath, join(repositoryDir, 'scripts', 'manifests.mjs'), '--check');
+
+export async function checkChartOutput(site: DeploySite): Promise<void> {
+  for (const values of [withSecret, valuesWithoutTls, allValues])
+    await site.run('helm', 'lint', '--strict', '--kube-version=1.34.0', chartFolder, valuesFlag(site, values));
+  const resources = await render(site);
+  const expand = (kind: 'StatefulSet' | 'Deployment') =>
+    expandContainer(podOf(firstOf(kind, resources)).containers[0], 'pod', 'quorate');
+  const { ETCD_INITIAL_CLUSTER_TOKEN, ETCD_QUOTA_BACKEND_BYTES } = expand('StatefulSet').environment;
+  assert.deepEqual([ETCD_INITIAL_CLUSTER_TOKEN, ETCD_QUOTA_BACKEND_BYTES], [text, '8589934592']);
+  assert.equal(expand('Deployment').command[3], `--to=${allValues.backup.to}`);
+}
+
+export async function checkRefusedValues(site: DeploySite): Promise<void> {
+  for (const [values, message] of refusals) {
+    const { exit, stderr } = await run('helm', [...templateWords(), valuesFlag(site, { ...withSecret, ...values })]);
+    assert.equal(exit, 1, `the chart accepts ${JSON.stringify(values)}`);
+    assert.match(stderr, message);
+  }
+}
+
+export async function checkChartPackage(site: DeploySite): Promise<void> {
+  await site.run('helm', 'package', chartFolder, '--destination=packed');
+  const resources = await render(site, site.path('packed', ...readdirSync(site.path('packed'))));
+  assert.deepEqual(resources, await render(site));
+  assert.deepEqual(firstOf('PrometheusRule', resources).spec, parse(readDeployFile('monitoring/alerts.yml')));
+  const files = Object.assign({}, ...resources.map((resource) => ('data' in resource ? resource.data : {})));
+  assert.equal(files['quorate.json'], readDeployFile('monitoring/dashboard.json'));
+  for (const name of readdirSync(join(chartFolder, 'job')))
+    assert.equal(files[name], readDeployFile(`helm/quorate/job/${name}`));
+}

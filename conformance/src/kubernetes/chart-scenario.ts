@@ -1,0 +1,18 @@
+// Installs and upgrades the chart with a real helm, kube-apiserver and kube-controller-manager, and with real members.
+// The arguments are the definitions of the custom resources.
+import assert from 'node:assert/strict';
+import { DeploySite } from '../deploy/deploy-site.ts';
+import { startChartCluster } from './chart-cluster.ts';
+import { checkCertManager, checkObjects, checkWithoutTls } from './chart-installs.ts';
+import { checkUpgrades } from './chart-upgrades.ts';
+import { step } from './step.ts';
+
+assert.equal(process.pid, 1, 'this program changes the network and the mounts; start it with `npm run kubernetes`');
+process.umask(0o022);
+const site = new DeploySite(process.cwd());
+const cluster = await step('Kubernetes starts', () => startChartCluster(site, process.argv.slice(2)));
+process.on('uncaughtExceptionMonitor', () => {
+  for (const { log } of cluster.kubelet.jobs.slice(-3)) console.log(`-- a job\n${log}`);
+});
+for (const check of [checkObjects, checkCertManager, checkWithoutTls, checkUpgrades]) await check(cluster);
+process.exit(0);

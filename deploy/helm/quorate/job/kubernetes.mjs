@@ -1,0 +1,42 @@
+// Calls the API of Kubernetes with the service account of the pod.
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { text } from 'node:stream/consumers';
+import { PermanentError } from './retry.mjs';
+
+const readAccount = (name) => readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
+
+/** Returns the object, or undefined for the statuses in `tolerated`. */
+async function call(method, group, path, tolerated, body) {
+  const sent = request({
+    method,
+    host: process.env.KUBERNETES_SERVICE_HOST,
+    port: process.env.KUBERNETES_SERVICE_PORT,
+    path: `${group}/namespaces/${readAccount('namespace')}/${path}`,
+    ca: readAccount('ca.crt'),
+    // The kubelet renews the token.
+    headers: { authorization: `Bearer ${readAccount('token')}`, 'content-type': 'application/json' },
+    signal: AbortSignal.timeout(10_000),
+  });
+  const [response] = await once(sent.on('error', () => {}).end(JSON.stringify(body)), 'response');
+  const [status, content] = [response.statusCode, await text(response)];
+  if (status < 300) return JSON.parse(content);
+  if (tolerated.includes(status)) return undefined;
+  throw new (status === 401 ? PermanentError : Error)(`${method} ${path}: ${status} ${content}`);
+}
+
+export const getStatefulSet = (name) => call('GET', '/apis/apps/v1', `statefulsets/${name}`, [404]);
+export const getPod = (name) => call('GET', '/api/v1', `pods/${name}`, [404]);
+export const deleteClaim = (name) => call('DELETE', '/api/v1', `persistentvolumeclaims/${name}`, [404]);
+
+/** Returns false if the disruption budget refuses, or if the pod has been replaced in the meantime. */
+export async function evict({ metadata: { name, uid } }) {
+  const eviction = {
+    apiVersion: 'policy/v1',
+    kind: 'Eviction',
+    metadata: { name },
+    deleteOptions: { preconditions: { uid } },
+  };
+  return (await call('POST', '/api/v1', `pods/${name}/eviction`, [404, 409, 429], eviction)) !== undefined;
+}

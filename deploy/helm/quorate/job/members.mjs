@@ -1,0 +1,113 @@
+// Replaces and removes members. The disruption budget counts pods, and learns of a failure only after several probes.
+// So this file also asks each member whether it is ready, and asks the cluster which members it has.
+import { isIPv6 } from 'node:net';
+import { podNames } from './cluster.mjs';
+import { deleteClaim, evict, getPod, getStatefulSet } from './kubernetes.mjs';
+import { PermanentError } from './retry.mjs';
+
+/**
+ * @typedef {import('./cluster.mjs').Settings} Settings
+ * @typedef {import('./cluster.mjs').WithClient} WithClient
+ */
+
+const isReported = (pod) => pod.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
+
+async function isReady(pod) {
+  if (pod === undefined || pod.metadata.deletionTimestamp !== undefined || !isReported(pod)) return false;
+  const { podIP } = pod.status;
+  const url = `http://${isIPv6(podIP) ? `[${podIP}]` : podIP}:2381/readyz`;
+  const response = await fetch(url, { signal: AbortSignal.timeout(2_000) }).catch(() => undefined);
+  await response?.body?.cancel();
+  return response?.ok === true;
+}
+
+/**
+ * Returns the pods that the values want, and the reason to wait if some of them are not ready.
+ * @param {Settings} settings
+ */
+async function inspectPods(settings) {
+  const names = podNames(settings);
+  const pods = await Promise.all(names.map(getPod));
+  const readiness = await Promise.all(pods.map(isReady));
+  const down = names.filter((_, ordinal) => !readiness[ordinal]);
+  const waiting = down.length === 0 ? undefined : `Waiting for ${down.join(', ')} to respond with 200 on :2381/readyz.`;
+  return { pods: pods.filter(Boolean), waiting };
+}
+
+/**
+ * Removes the last member whose pod the values do not want. Returns undefined if there is none.
+ * @param {import('./cluster.mjs').Client} client
+ * @param {Settings} settings
+ */
+async function removeSurplusMember(client, { name, replicas }) {
+  const host = new RegExp(`//${name}-(\\d+)\\.${name}-members:`);
+  const members = (await client.cluster.members()).map((member) => ({
+    ...member,
+    ordinal: Number(host.exec(member.peerUrls[0])?.[1]),
+  }));
+  const stranger = members.find(({ ordinal, isLearner }) => Number.isNaN(ordinal) && !isLearner);
+  if (stranger !== undefined)
+    throw new PermanentError(
+      `The member ${stranger.id.toString(16)} at ${stranger.peerUrls} is no pod of this release, so the job cannot ` +
+        'tell whether it is ready. Remove it with `etcdctl member remove`.',
+    );
+  const [last] = members.filter(({ ordinal }) => ordinal >= replicas).sort((a, b) => b.ordinal - a.ordinal);
+  if (last === undefined) return undefined;
+  await client.cluster.remove(last.id);
+  // A later pod of this name could not start with the data of a removed member.
+  await deleteClaim(`data-${name}-${last.ordinal}`);
+  return `Removed the member ${name}-${last.ordinal} and its volume.`;
+}
+
+/**
+ * Removes members before the StatefulSet deletes all their pods at once. Returns the reason to wait, if there is one.
+ * @param {Settings} settings
+ * @param {WithClient} asRoot
+ */
+export async function shrinkCluster(settings, asRoot) {
+  const set = await getStatefulSet(settings.name);
+  if (set === undefined || set.spec.replicas <= settings.replicas) return undefined;
+  return (await inspectPods(settings)).waiting ?? asRoot((client) => removeSurplusMember(client, settings));
+}
+
+/**
+ * Returns a step that replaces at most one outdated pod. It has finished when all pods are up to date and ready.
+ * @param {Settings} settings
+ * @param {WithClient} asRoot
+ */
+export function replaceMembers(settings, asRoot) {
+  const { name, replicas, stableSeconds } = settings;
+  /** @type {number | undefined} */
+  let readySinceMs;
+
+  async function replace(pod, advice = '') {
+    if (!(await evict(pod))) return `Waiting for the disruption budget to release ${pod.metadata.name}.${advice}`;
+    readySinceMs = undefined;
+    return `Replacing ${pod.metadata.name}.`;
+  }
+
+  return async () => {
+    const set = await getStatefulSet(name);
+    if (set?.spec.replicas !== replicas)
+      throw new PermanentError(`The StatefulSet ${name} no longer has ${replicas} replicas. Run the upgrade again.`);
+    if (set.status.observedGeneration !== set.metadata.generation)
+      return 'Waiting for Kubernetes to notice the change.';
+    const { pods, waiting } = await inspectPods(settings);
+    readySinceMs = waiting === undefined ? (readySinceMs ?? performance.now()) : undefined;
+    const outdated = pods.filter(
+      ({ metadata }) =>
+        metadata.labels['controller-revision-hash'] !== set.status.updateRevision &&
+        metadata.deletionTimestamp === undefined,
+    );
+    // A member that is not ready comes first, because the change may be its repair.
+    const broken = outdated.find((pod) => !isReported(pod));
+    if (broken !== undefined)
+      return replace(broken, ' If the change repairs several members that are down, delete their pods yourself.');
+    if (readySinceMs === undefined) return waiting;
+    if (performance.now() - readySinceMs < 1000 * stableSeconds) return 'Waiting for all members to stay ready.';
+    const removal = await asRoot((client) => removeSurplusMember(client, settings));
+    if (removal !== undefined || outdated.length === 0) return removal;
+    // The cluster may have taken seconds to respond.
+    return (await inspectPods(settings)).waiting ?? replace(outdated[0]);
+  };
+}

@@ -1,0 +1,49 @@
+{{- if .Values.snapshots.enabled }}
+{{- $name := printf "%s-backup" (include "quorate.name" .) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $name }}
+  annotations: { helm.sh/resource-policy: keep }
+spec: {{- include "quorate.claimSpec" .Values.snapshots.storage | nindent 2 }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ $name }}
+spec:
+  schedule: {{ quote .Values.snapshots.schedule }}
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      # A job that hangs would otherwise prevent all later ones.
+      activeDeadlineSeconds: 3600
+      template:
+        spec:
+          restartPolicy: OnFailure
+          automountServiceAccountToken: false
+          {{- include "quorate.pod" . | nindent 10 }}
+          containers:
+            - name: backup
+              {{- include "quorate.image" . | nindent 14 }}
+              # Each pod of the job has a name of its own. Old files go only after a new one is saved.
+              command:
+                - sh
+                - -ec
+                - |
+                  etcdctl snapshot save /backup/$(POD_NAME).db
+                  find /backup/ -maxdepth 1 -type f -name '{{ $name }}-*.db*' -mtime +{{ sub .Values.snapshots.retentionDays 1 }} -delete
+              env:
+                - name: POD_NAME
+                  valueFrom: { fieldRef: { fieldPath: metadata.name } }
+                {{- include "quorate.clientEnv" . | nindent 16 }}
+              {{- include "quorate.containerSecurity" . | nindent 14 }}
+              volumeMounts:
+                - { name: backup, mountPath: /backup }
+                {{- include "quorate.clientMounts" . | trim | nindent 16 }}
+          volumes:
+            - name: backup
+              persistentVolumeClaim: { claimName: {{ $name }} }
+            {{- include "quorate.clientVolumes" . | trim | nindent 12 }}
+{{- end }}
