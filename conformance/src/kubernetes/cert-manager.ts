@@ -1,7 +1,7 @@
 // Stands in for cert-manager: it issues each Certificate once, with the names and usages that the object lists.
 import { existsSync, readFileSync } from 'node:fs';
 import type { DeploySite } from '../deploy/deploy-site.ts';
-import type { ApiList, ApiObject, HttpsClient } from './https-client.ts';
+import { type ApiList, type ApiObject, type HttpsClient, patientMs } from './https-client.ts';
 
 type Issuer = ApiObject & { spec: { ca?: { secretName: string } } };
 type Certificate = {
@@ -28,7 +28,7 @@ export function issue(site: DeploySite, name: string, subject: string, extension
 /** Creates the secrets of the certificates whose issuers are ready. */
 export async function issueCertificates(site: DeploySite, api: HttpsClient): Promise<void> {
   const list = async <Item>(resource: string) =>
-    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/namespaces/default/${resource}`)).items;
+    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/namespaces/default/${resource}`, undefined, patientMs)).items;
   const issuers = await list<Issuer>('issuers');
   const isIssued = (name: string) => existsSync(site.path(`${name}.crt`));
   for (const { spec } of await list<Certificate>('certificates')) {

@@ -21,13 +21,15 @@ export async function startChartCluster(site: DeploySite, definitions: string[])
   await site.run('cp', 'tls.crt', 'ca.crt');
   const flags = [`--advertise-address=${dnsAddress}`, '--bind-address=0.0.0.0', '--authorization-mode=RBAC'];
   const { api } = await startApiServer(site, `http://${(await site.startSingle()).endpoint}`, flags);
-  startControllers(site, api, controllers);
+  startControllers(site, api, controllers.replace('endpointslice,', ''));
   Object.assign(process.env, { KUBECONFIG: site.path('kubeconfig'), KUBECACHEDIR: site.path('cache') });
   const kubectl = (...args: string[]) => site.run('kubectl', ...args);
   const levels = ['enforce', 'warn'].map((mode) => `pod-security.kubernetes.io/${mode}=restricted`);
   await kubectl('label', 'namespace', 'default', ...levels);
   await kubectl('create', ...definitions.map((file) => `--filename=${file}`));
   await kubectl('wait', '--for=condition=Established', 'customresourcedefinitions', '--all');
+  // kube-apiserver refuses the first list of a new resource, and kubectl retries it.
+  await kubectl('get', 'issuers,certificates');
   const kubelet = startKubelet(site, network, api);
   await network.startService(kubelet.members, 'etcd-quorate');
   void (async () => {

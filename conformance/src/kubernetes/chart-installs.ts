@@ -49,7 +49,7 @@ export async function checkCertManager(cluster: ChartCluster): Promise<void> {
   };
   await step('one install with --wait has cert-manager, users, both backups and the monitoring', async () => {
     await setSecret('root', { password: `${rootPassword}\r\n` });
-    const notes = await upgrade('etcd', values, '--wait=legacy');
+    const notes = await upgrade('etcd', values, '--wait');
     assert.match(notes, /https:\/\/etcd-quorate.default.svc:2379.*the issuer etcd-quorate-client-ca/s);
     await assert.rejects(etcdctl('put', 'key', 'value'), /permission denied/);
     await etcdctl(`--user=root:${rootPassword}`, 'put', 'key', 'value');

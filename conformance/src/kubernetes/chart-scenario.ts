@@ -1,5 +1,5 @@
 // Installs and upgrades the chart with a real helm, kube-apiserver and kube-controller-manager, and with real members.
-// The arguments are the definitions of the custom resources.
+// The arguments are `installs` or `upgrades`, and the definitions of the custom resources.
 import assert from 'node:assert/strict';
 import { DeploySite } from '../deploy/deploy-site.ts';
 import { startChartCluster } from './chart-cluster.ts';
@@ -10,9 +10,11 @@ import { step } from './step.ts';
 assert.equal(process.pid, 1, 'this program changes the network and the mounts; start it with `npm run kubernetes`');
 process.umask(0o022);
 const site = new DeploySite(process.cwd());
-const cluster = await step('Kubernetes starts', () => startChartCluster(site, process.argv.slice(2)));
+const [part, ...definitions] = process.argv.slice(2);
+const cluster = await step('Kubernetes starts', () => startChartCluster(site, definitions));
 process.on('uncaughtExceptionMonitor', () => {
   for (const { log } of cluster.kubelet.jobs.slice(-3)) console.log(`-- a job\n${log}`);
 });
-for (const check of [checkObjects, checkCertManager, checkWithoutTls, checkUpgrades]) await check(cluster);
+const checks = part === 'installs' ? [checkObjects, checkCertManager, checkWithoutTls] : [checkUpgrades];
+for (const check of checks) await check(cluster);
 process.exit(0);

@@ -54,8 +54,9 @@ async function checkAdoption(cluster: ChartCluster): Promise<void> {
     assert.deepEqual(await stopsOf(firstThree, update), allThree);
   });
   await step('Helm takes the objects over, and stops no member', async () => {
+    const forceFlags = (await site.run('helm', 'version', '--short')).startsWith('v3.') ? [] : ['--force-conflicts'];
     assert.deepEqual(
-      await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', '--force-conflicts')),
+      await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...forceFlags)),
       [],
     );
   });

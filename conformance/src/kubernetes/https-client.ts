@@ -9,6 +9,9 @@ export type ApiObject = { metadata: { name: string; uid: string; resourceVersion
 export type ApiList<Item = ApiObject> = { items: Item[]; metadata: { resourceVersion: string } };
 export type Watch = { events: { type: string; object: ApiObject & Record<string, unknown> }[]; hasEnded: boolean };
 
+/** The timeout for a call that must survive a busy machine. */
+export const patientMs = 300_000;
+
 /** Sends JSON to kube-apiserver or to a member, with the certificates in a folder. */
 export class HttpsClient {
   readonly url: string;

@@ -7,7 +7,7 @@ import type { DeploySite } from '../deploy/deploy-site.ts';
 import type { PodSpec, Volume } from '../deploy/settings.ts';
 import { type Mount, prepareClaim, preparePod } from './container.ts';
 import { dnsAddress, domain } from './dns.ts';
-import type { ApiList, ApiObject, HttpsClient } from './https-client.ts';
+import { type ApiList, type ApiObject, type HttpsClient, patientMs } from './https-client.ts';
 import type { Network } from './network.ts';
 import { Pod } from './pod.ts';
 
@@ -131,12 +131,12 @@ export function startKubelet(site: DeploySite, network: Network, api: HttpsClien
       if (volumes !== undefined) await runContainer(pod, volumes);
     }
     // Kubernetes deletes a pod that has ended without the kubelet.
-    await send('DELETE', `pods/${name}?gracePeriodSeconds=0`, { preconditions: { uid } }).catch(() => {});
+    await send('DELETE', `pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } }).catch(() => {});
   }
 
   void (async () => {
     for (; ; await sleep(pollMs)) {
-      const { items } = await api.call<ApiList<PodObject>>(`${base}/pods`);
+      const { items } = await api.call<ApiList<PodObject>>(`${base}/pods`, undefined, patientMs);
       const living = items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
       for (const uid of known) if (!living.some(({ metadata }) => metadata.uid === uid)) deleted.add(uid);
       for (const pod of living.filter(({ metadata }) => !known.has(metadata.uid))) {

@@ -52,7 +52,7 @@ const wipe = (name: string, ordinal: number, how: 'delete' | 'lose') =>
     await set.create(ordinal);
   });
 
-/** Follows "Fewer members" of docs/deployment.md. */
+/** Follows "Without Helm" of docs/deployment.md. */
 async function shrinkTo(replicas: number): Promise<void> {
   const [{ name }, { exec }] = [set.pod(replicas).settings, set.pod(0).settings];
   await set.scale(replicas);

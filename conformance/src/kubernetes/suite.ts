@@ -30,7 +30,7 @@ function runScenario(site: DeploySite, { dnsSeconds }: Options): Promise<void> {
 }
 
 /** The scenario has no network, so this function downloads the definitions of the custom resources for it. */
-async function runChartScenario(site: DeploySite): Promise<void> {
+async function runChartScenario(site: DeploySite, part: string): Promise<void> {
   for (const program of ['helm', 'kubectl', 'go']) assert.ok(onPath(program), `${program} is not on the PATH`);
   const download = async (module: string): Promise<string> =>
     JSON.parse(await site.run('go', 'mod', 'download', '-json', module)).Dir;
@@ -39,6 +39,7 @@ async function runChartScenario(site: DeploySite): Promise<void> {
   await runInNamespaces(
     site,
     'chart-scenario.js',
+    part,
     ...['certificates', 'issuers'].map((name) => `${certManager}/deploy/crds/cert-manager.io_${name}.yaml`),
     ...['servicemonitors', 'prometheusrules'].map(
       (name) => `${operator}/example/prometheus-operator-crd/monitoring.coreos.com_${name}.yaml`,
@@ -53,7 +54,10 @@ export function runKubernetesSuite(options: Options, report: Report): Promise<vo
     { name: 'load', run: checkGreedyTenant },
     { name: 'limit', run: checkWriteLimit },
     { name: 'scenario', run: runScenario },
-    { name: 'chart', run: runChartScenario },
+    ...['installs', 'upgrades'].map((part) => ({
+      name: `chart ${part}`,
+      run: (site: DeploySite) => runChartScenario(site, part),
+    })),
   ];
   return runOnSites(parts, options, report);
 }

@@ -147,6 +147,7 @@ podAnnotations: {}
 priorityClassName: ""
 # Empty means that the members prefer different nodes.
 affinity: {}
+# The chart adds the labelSelector.
 topologySpreadConstraints: []
 
 # These values apply to all pods.

@@ -17,7 +17,7 @@ const rootPassword = () => readPassword('/root-password/password', auth.rootPass
 /** @type {import('./cluster.mjs').WithClient} */
 const asRoot = (use) => connectAs(settings, auth.enabled ? { user: 'root', password: rootPassword() } : undefined, use);
 
-if (process.argv[2] === 'prepare') await retry(() => shrinkCluster(settings, asRoot));
+if (process.argv[2] === 'prepare') await retry(shrinkCluster(settings, asRoot));
 else {
   await retry(replaceMembers(settings, asRoot));
   if (auth.enabled) await retry(() => asRoot((client) => applyUsers(client, settings, rootPassword())));

@@ -38,8 +38,9 @@ async function inspectPods(settings) {
  * Removes the last member whose pod the values do not want. Returns undefined if there is none.
  * @param {import('./cluster.mjs').Client} client
  * @param {Settings} settings
+ * @param {Set<number>} leaving has the ordinals whose removal has begun, because a removal may succeed without a response
  */
-async function removeSurplusMember(client, { name, replicas }) {
+async function removeSurplusMember(client, { name, replicas }, leaving) {
   const host = new RegExp(`//${name}-(\\d+)\\.${name}-members:`);
   const members = (await client.cluster.members()).map((member) => ({
     ...member,
@@ -51,23 +52,32 @@ async function removeSurplusMember(client, { name, replicas }) {
       `The member ${stranger.id.toString(16)} at ${stranger.peerUrls} is no pod of this release, so the job cannot ` +
         'tell whether it is ready. Remove it with `etcdctl member remove`.',
     );
+  const gone = [...leaving].find((ordinal) => !members.some((member) => member.ordinal === ordinal));
+  if (gone !== undefined) {
+    // A later pod of this name could not start with the data of a removed member.
+    await deleteClaim(`data-${name}-${gone}`);
+    leaving.delete(gone);
+    return `Removed the member ${name}-${gone} and its volume.`;
+  }
   const [last] = members.filter(({ ordinal }) => ordinal >= replicas).sort((a, b) => b.ordinal - a.ordinal);
   if (last === undefined) return undefined;
+  leaving.add(last.ordinal);
   await client.cluster.remove(last.id);
-  // A later pod of this name could not start with the data of a removed member.
-  await deleteClaim(`data-${name}-${last.ordinal}`);
-  return `Removed the member ${name}-${last.ordinal} and its volume.`;
+  return `Removing the member ${name}-${last.ordinal}.`;
 }
 
 /**
- * Removes members before the StatefulSet deletes all their pods at once. Returns the reason to wait, if there is one.
+ * Returns a step that removes at most one member. It runs before the StatefulSet deletes all surplus pods at once.
  * @param {Settings} settings
  * @param {WithClient} asRoot
  */
-export async function shrinkCluster(settings, asRoot) {
-  const set = await getStatefulSet(settings.name);
-  if (set === undefined || set.spec.replicas <= settings.replicas) return undefined;
-  return (await inspectPods(settings)).waiting ?? asRoot((client) => removeSurplusMember(client, settings));
+export function shrinkCluster(settings, asRoot) {
+  const leaving = new Set();
+  return async () => {
+    const set = await getStatefulSet(settings.name);
+    if (set === undefined || set.spec.replicas <= settings.replicas) return undefined;
+    return (await inspectPods(settings)).waiting ?? asRoot((client) => removeSurplusMember(client, settings, leaving));
+  };
 }
 
 /**
@@ -77,6 +87,7 @@ export async function shrinkCluster(settings, asRoot) {
  */
 export function replaceMembers(settings, asRoot) {
   const { name, replicas, stableSeconds } = settings;
+  const leaving = new Set();
   /** @type {number | undefined} */
   let readySinceMs;
 
@@ -105,7 +116,7 @@ export function replaceMembers(settings, asRoot) {
       return replace(broken, ' If the change repairs several members that are down, delete their pods yourself.');
     if (readySinceMs === undefined) return waiting;
     if (performance.now() - readySinceMs < 1000 * stableSeconds) return 'Waiting for all members to stay ready.';
-    const removal = await asRoot((client) => removeSurplusMember(client, settings));
+    const removal = await asRoot((client) => removeSurplusMember(client, settings, leaving));
     if (removal !== undefined || outdated.length === 0) return removal;
     // The cluster may have taken seconds to respond.
     return (await inspectPods(settings)).waiting ?? replace(outdated[0]);

@@ -115,6 +115,9 @@ resources:
   secret:
     secretName: {{ quote .Values.auth.rootPassword.secretName }}
     items: [{ key: {{ quote .Values.auth.rootPassword.key }}, path: password }]
+    {{- if .isOptional }}
+    optional: true
+    {{- end }}
 {{- end }}
 {{- end }}
 

@@ -89,7 +89,10 @@ spec:
       priorityClassName: {{ quote . }}
       {{- end }}
       {{- with .Values.topologySpreadConstraints }}
-      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      topologySpreadConstraints:
+        {{- range . }}
+        - {{- merge (deepCopy .) (dict "labelSelector" (dict "matchLabels" (dict "app" $name))) | toYaml | nindent 10 }}
+        {{- end }}
       {{- end }}
       affinity:
         {{- with .Values.affinity }}

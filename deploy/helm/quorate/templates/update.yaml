@@ -1,49 +1,54 @@
 {{- /* The jobs that Helm runs before and after a change. Their program is in the folder `job`. */}}
 {{- $name := include "quorate.name" . }}
+{{- $replicas := int .Values.replicas }}
+{{- $pods := list }}
+{{- range until $replicas }}
+{{- $pods = append $pods (printf "%s-%d" $name .) }}
+{{- end }}
+{{- $surplusClaims := list }}
+{{- range untilStep $replicas 9 1 }}
+{{- $surplusClaims = append $surplusClaims (printf "data-%s-%d" $name .) }}
+{{- end }}
+{{- $settings := dict "name" $name "replicas" .Values.replicas "hasTls" .Values.tls.enabled "stableSeconds" .Values.update.stableSeconds "auth" .Values.auth }}
+{{- range $job, $hooks := dict "prepare" "pre-upgrade,pre-rollback" "update" "post-install,post-upgrade,post-rollback" }}
+{{- $isFirst := eq $job "prepare" }}
+{{- $users := ternary list $.Values.auth.users $isFirst }}
+{{- $hook := dict "helm.sh/hook" $hooks "helm.sh/hook-weight" "-1" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- $metadata := dict "name" (printf "%s-%s" $name $job) }}
+{{- /* Argo CD runs the first job even before the first install, so that job can rely on no object of the release. */}}
+{{- if $isFirst }}
+{{- $_ := set $metadata "annotations" $hook }}
+{{- end }}
+---
 apiVersion: v1
 kind: ServiceAccount
-metadata:
-  name: {{ $name }}-update
+metadata: {{- toYaml $metadata | nindent 2 }}
 ---
-# The first job of an upgrade still has the role of the previous release, so the role names all possible members.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata:
-  name: {{ $name }}-update
+metadata: {{- toYaml $metadata | nindent 2 }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get] }
-  - apiGroups: [""]
-    resources: [pods]
-    resourceNames: [{{ range until 9 }}{{ $name }}-{{ . }}, {{ end }}]
-    verbs: [get]
-  - apiGroups: [""]
-    resources: [pods/eviction]
-    resourceNames: [{{ range until 9 }}{{ $name }}-{{ . }}, {{ end }}]
-    verbs: [create]
-  - apiGroups: [""]
-    resources: [persistentvolumeclaims]
-    resourceNames: [{{ range untilStep 1 9 1 }}data-{{ $name }}-{{ . }}, {{ end }}]
-    verbs: [delete]
+  - { apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [get] }
+  {{- if not $isFirst }}
+  - { apiGroups: [""], resources: [pods/eviction], resourceNames: {{ toJson $pods }}, verbs: [create] }
+  {{- end }}
+  {{- with $surplusClaims }}
+  - { apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ toJson . }}, verbs: [delete] }
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata:
-  name: {{ $name }}-update
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-update }
+metadata: {{- toYaml $metadata | nindent 2 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $metadata.name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}-update, namespace: {{ quote .Release.Namespace }} }
-{{- $settings := dict "name" $name "replicas" .Values.replicas "hasTls" .Values.tls.enabled "stableSeconds" .Values.update.stableSeconds "auth" .Values.auth }}
-{{- range $job, $hooks := dict "prepare" "pre-upgrade,pre-rollback" "update" "post-install,post-upgrade,post-rollback" }}
-{{- $users := ternary $.Values.auth.users list (eq $job "update") }}
+  - { kind: ServiceAccount, name: {{ $metadata.name }}, namespace: {{ quote $.Release.Namespace }} }
 ---
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}-{{ $job }}
-  annotations:
-    helm.sh/hook: {{ $hooks }}
-    helm.sh/hook-weight: "-1"
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  name: {{ $metadata.name }}
+  annotations: {{- toYaml $hook | nindent 4 }}
 data:
   settings.json: {{ toJson $settings | quote }}
   {{- ($.Files.Glob "job/*.mjs").AsConfig | nindent 2 }}
@@ -51,7 +56,7 @@ data:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-{{ $job }}
+  name: {{ $metadata.name }}
   annotations:
     helm.sh/hook: {{ $hooks }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -65,7 +70,7 @@ spec:
   template:
     spec:
       restartPolicy: Never
-      serviceAccountName: {{ $name }}-update
+      serviceAccountName: {{ $metadata.name }}
       {{- include "quorate.pod" $ | nindent 6 }}
       containers:
         - name: {{ $job }}
@@ -86,9 +91,8 @@ spec:
             {{- end }}
       volumes:
         - name: job
-          configMap: { name: {{ $name }}-{{ $job }} }
-        {{- /* cert-manager issues a new certificate only after the first job. */}}
-        {{- include "quorate.clientVolumes" (dict "Values" $.Values "Release" $.Release "isOptional" (and (eq $job "prepare") $.Values.tls.certManager.enabled)) | trim | nindent 8 }}
+          configMap: { name: {{ $metadata.name }} }
+        {{- include "quorate.clientVolumes" (dict "Values" $.Values "Release" $.Release "isOptional" $isFirst) | trim | nindent 8 }}
         {{- range $index, $user := $users }}
         {{- with .password }}
         - name: user-{{ $index }}
