@@ -33,7 +33,7 @@ export async function startChartCluster(site: DeploySite, definitions: string[])
   const kubelet = startKubelet(site, network, api);
   await network.startService(kubelet.members, 'etcd-quorate');
   void (async () => {
-    for (; ; await sleep(1000)) await issueCertificates(site, api);
+    for (; ; await sleep(3000)) await issueCertificates(site, api);
   })();
 
   const startHelm = (...args: string[]) => site.spawn('helm', 'helm', ...args, '--timeout=10m');

@@ -1,4 +1,4 @@
-// Stands in for the scheduler and the kubelet: it runs each pod of the namespace `default`, and reports its state.
+// Stands in for the scheduler, the storage and the kubelet: it runs each pod of the namespace `default`, and reports its state.
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +15,11 @@ type PodObject = ApiObject & {
   metadata: { deletionTimestamp?: string };
   spec: PodSpec & { subdomain?: string; serviceAccountName: string };
 };
+type Claim = ApiObject & { status: { phase: string } };
 type WithData = { data: Record<string, string> };
 
 const base = '/api/v1/namespaces/default';
-const pollMs = 250;
+const pollMs = 1000;
 
 export function startKubelet(site: DeploySite, network: Network, api: HttpsClient) {
   /** All pods of members that have existed. */
@@ -38,6 +39,9 @@ export function startKubelet(site: DeploySite, network: Network, api: HttpsClien
         body,
       )
     ).resume();
+
+  const patchStatus = (path: string, status: object) =>
+    send('PATCH', `${path}/status`, { status }, 'application/merge-patch+json');
 
   async function filesOf({ secret, configMap }: Volume, { spec }: PodObject): Promise<Record<string, string>> {
     if (configMap !== undefined) return (await api.call<WithData>(`${base}/configmaps/${configMap.name}`)).data;
@@ -81,13 +85,7 @@ export function startKubelet(site: DeploySite, network: Network, api: HttpsClien
   async function runContainer({ metadata: { name, uid }, spec }: PodObject, volumes: Mount[]): Promise<void> {
     const fullName = `${name}.${spec.subdomain ?? 'pods'}.${domain}`;
     const settings = await preparePod(site, network, { name, fullName, spec, volumes });
-    const report = (status: object) =>
-      send(
-        'PATCH',
-        `pods/${name}/status`,
-        { status: { podIP: settings.address, ...status } },
-        'application/merge-patch+json',
-      );
+    const report = (status: object) => patchStatus(`pods/${name}`, { podIP: settings.address, ...status });
     if (spec.restartPolicy !== 'Always') {
       const child = settings.start();
       jobs.push(child);
@@ -134,9 +132,17 @@ export function startKubelet(site: DeploySite, network: Network, api: HttpsClien
     await send('DELETE', `pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } }).catch(() => {});
   }
 
+  /** `helm --wait` waits until the claims are bound. */
+  async function bindClaims(): Promise<void> {
+    const { items } = await api.call<ApiList<Claim>>(`${base}/persistentvolumeclaims`, undefined, patientMs);
+    for (const { metadata, status } of items)
+      if (status.phase === 'Pending') await patchStatus(`persistentvolumeclaims/${metadata.name}`, { phase: 'Bound' });
+  }
+
   void (async () => {
     for (; ; await sleep(pollMs)) {
       const { items } = await api.call<ApiList<PodObject>>(`${base}/pods`, undefined, patientMs);
+      await bindClaims();
       const living = items.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
       for (const uid of known) if (!living.some(({ metadata }) => metadata.uid === uid)) deleted.add(uid);
       for (const pod of living.filter(({ metadata }) => !known.has(metadata.uid))) {

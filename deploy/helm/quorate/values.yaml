@@ -117,6 +117,7 @@ backup:
     requests: { cpu: 100m, memory: 256Mi }
 
 # A CronJob that saves snapshots to a volume, which `helm uninstall` keeps. The continuous backup loses less.
+# If the storage class binds a volume only at its first use, `helm --wait` waits for the first snapshot.
 snapshots:
   enabled: false
   schedule: "0 */6 * * *"
