@@ -68,5 +68,9 @@ export async function startChartCluster(site: DeploySite, definitions: string[])
     return kubelet.stops.map(({ name }) => name);
   }
 
-  return { site, kubelet, kubectl, startHelm, startUpgrade, upgrade, setSecret, whenJobLogs, stopsOf };
+  /** Runs etcdctl in the pod of a member. */
+  const etcdctlIn = (pod: string, ...args: string[]) =>
+    kubelet.member(pod).settings.exec('etcdctl', '--dial-timeout=1m', '--command-timeout=1m', ...args);
+
+  return { site, etcdctlIn, kubelet, kubectl, startHelm, startUpgrade, upgrade, setSecret, whenJobLogs, stopsOf };
 }

@@ -35,8 +35,8 @@ export async function checkObjects({ site, kubectl }: ChartCluster): Promise<voi
 }
 
 export async function checkCertManager(cluster: ChartCluster): Promise<void> {
-  const { site, kubelet, kubectl, upgrade, startUpgrade, setSecret, whenJobLogs, stopsOf } = cluster;
-  const etcdctl = (...args: string[]) => kubelet.member('etcd-quorate-0').settings.exec('etcdctl', ...args);
+  const { site, kubectl, upgrade, startUpgrade, setSecret, whenJobLogs, stopsOf } = cluster;
+  const etcdctl = (...args: string[]) => cluster.etcdctlIn('etcd-quorate-0', ...args);
   const rootPassword = `r00t $HOME "'ä`;
   const values = {
     image: { repository: 'quorate' },
@@ -91,7 +91,7 @@ export async function checkCertManager(cluster: ChartCluster): Promise<void> {
 
 export async function checkWithoutTls(cluster: ChartCluster): Promise<void> {
   const { kubelet, upgrade, startUpgrade, setSecret, whenJobLogs, stopsOf } = cluster;
-  const etcdctl = (...args: string[]) => kubelet.member('etcd-quorate-0').settings.exec('etcdctl', ...args);
+  const etcdctl = (...args: string[]) => cluster.etcdctlIn('etcd-quorate-0', ...args);
   const values = { ...valuesWithoutTls, update };
   await step('an upgrade repairs a single member without TLS that has never started', async () => {
     await setSecret('join', { token: 'sixteen characters' });

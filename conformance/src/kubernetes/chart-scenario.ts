@@ -15,6 +15,6 @@ const cluster = await step('Kubernetes starts', () => startChartCluster(site, de
 process.on('uncaughtExceptionMonitor', () => {
   for (const { log } of cluster.kubelet.jobs.slice(-3)) console.log(`-- a job\n${log}`);
 });
-const checks = part === 'installs' ? [checkObjects, checkCertManager, checkWithoutTls] : [checkUpgrades];
+const checks = part === 'installs' ? [checkWithoutTls, checkCertManager, checkObjects] : [checkUpgrades];
 for (const check of checks) await check(cluster);
 process.exit(0);

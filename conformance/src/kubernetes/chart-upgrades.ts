@@ -21,8 +21,8 @@ const plain = {
 const rootPassword = { secretName: 'root' };
 const auth = { ...enabled, rootPassword };
 
-const etcdctl = ({ kubelet }: ChartCluster, ...args: string[]) =>
-  kubelet.member('quorate-0').settings.exec('etcdctl', ...args);
+const etcdctl = ({ etcdctlIn }: ChartCluster, ...args: string[]) =>
+  etcdctlIn('quorate-0', ...args);
 
 export async function checkUpgrades(cluster: ChartCluster): Promise<void> {
   await checkAdoption(cluster);
