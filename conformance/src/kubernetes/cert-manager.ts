@@ -28,7 +28,8 @@ export function issue(site: DeploySite, name: string, subject: string, extension
 /** Creates the secrets of the certificates whose issuers are ready. */
 export async function issueCertificates(site: DeploySite, api: HttpsClient): Promise<void> {
   const list = async <Item>(resource: string) =>
-    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/namespaces/default/${resource}`, undefined, patientMs)).items;
+    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/namespaces/default/${resource}`, undefined, patientMs))
+      .items;
   const issuers = await list<Issuer>('issuers');
   const isIssued = (name: string) => existsSync(site.path(`${name}.crt`));
   for (const { spec } of await list<Certificate>('certificates')) {

@@ -21,8 +21,7 @@ const plain = {
 const rootPassword = { secretName: 'root' };
 const auth = { ...enabled, rootPassword };
 
-const etcdctl = ({ etcdctlIn }: ChartCluster, ...args: string[]) =>
-  etcdctlIn('quorate-0', ...args);
+const etcdctl = ({ etcdctlIn }: ChartCluster, ...args: string[]) => etcdctlIn('quorate-0', ...args);
 
 export async function checkUpgrades(cluster: ChartCluster): Promise<void> {
   await checkAdoption(cluster);
@@ -55,10 +54,7 @@ async function checkAdoption(cluster: ChartCluster): Promise<void> {
   });
   await step('Helm takes the objects over, and stops no member', async () => {
     const forceFlags = (await site.run('helm', 'version', '--short')).startsWith('v3.') ? [] : ['--force-conflicts'];
-    assert.deepEqual(
-      await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...forceFlags)),
-      [],
-    );
+    assert.deepEqual(await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...forceFlags)), []);
   });
 }
 

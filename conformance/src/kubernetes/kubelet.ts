@@ -1,4 +1,5 @@
-// Stands in for the scheduler, the storage and the kubelet: it runs each pod of the namespace `default`, and reports its state.
+// Stands in for the scheduler, the storage and the kubelet: it runs each pod of the namespace `default`, and reports
+// its state.
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

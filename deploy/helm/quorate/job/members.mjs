@@ -38,7 +38,8 @@ async function inspectPods(settings) {
  * Removes the last member whose pod the values do not want. Returns undefined if there is none.
  * @param {import('./cluster.mjs').Client} client
  * @param {Settings} settings
- * @param {Set<number>} leaving has the ordinals whose removal has begun, because a removal may succeed without a response
+ * @param {Set<number>} leaving has the ordinals whose removal has begun, because a removal may succeed without a
+ * response
  */
 async function removeSurplusMember(client, { name, replicas }, leaving) {
   const host = new RegExp(`//${name}-(\\d+)\\.${name}-members:`);
