@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
 import { copyFile, layoutOf, listHealings } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -137,6 +137,16 @@ test('a change of the members is in the database long before the next checkpoint
   await member.stop();
 });
 
+test('a member commits half a megabyte long before the next checkpoint', { timeout: 10_000 }, async () => {
+  const member = await (await new Machine().write(1)).start();
+  const { backend } = member.store;
+  await until(() => backend.pendingBytes() === 0);
+  await put(member, 'large', 'x'.repeat(600_000));
+  await until(() => backend.pendingBytes() === 0);
+  assert.equal(backend.protection?.mark.index, backend.consistentIndex);
+  await member.stop();
+});
+
 test('damage in entries that the database has does not stop a member, and a damaged end of the log does', async () => {
   const machine = await new Machine().write(70);
   await machine.flip('log', 60);
@@ -170,6 +180,19 @@ test('the scrubber finds a damaged page that nobody reads', async () => {
   const member = await machine.start('--scrub-interval=20ms');
   await machine.flip('database', 30);
   await assert.rejects(machine.failure.promise, /does not match its checksum/);
+  await member.stop();
+});
+
+test('the scrubber counts a block of the log that the device cannot read as damage', async () => {
+  const machine = await new Machine().write(1);
+  const member = await machine.start('--scrub-interval=20ms');
+  const open = machine.disk.open.bind(machine.disk);
+  machine.disk.open = async (path, options) => {
+    const file = await open(path, options);
+    if (path.endsWith('.wal')) file.readUncached = () => Promise.reject(new CodedError('io/EIO', 'input/output error'));
+    return file;
+  };
+  await until(() => /found damage in the log.*saved snapshot to disk/s.test(machine.lines.join('\n')));
   await member.stop();
 });
 
