@@ -154,7 +154,7 @@ groups:
           runbook: docs/limits.md#a-rejected-write
 
   # The warning begins 30 days before the end, or in the last fifth of a short lifetime. The critical alert takes over in
-  # the last quarter of that time.
+  # the last quarter of that time. No member verifies a certificate of --peer-auto-tls, so its end is not critical.
   - name: quorate-certificates
     rules:
       - alert: QuorateCertificateEndsSoon
@@ -168,11 +168,11 @@ groups:
           description: >-
             The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
             expires in {{ $value | humanizeDuration }}. Run "quorate cert renew", or ask its issuer.
-          runbook: docs/production.md#certificates
+          runbook: docs/production.md#renew-certificates
 
       - alert: QuorateCertificateEndsVerySoon
         expr: |
-          quorate_certificate_expiry_timestamp_seconds - time()
+          quorate_certificate_expiry_timestamp_seconds{use!="peer-auto"} - time()
             <= (quorate_certificate_expiry_timestamp_seconds - quorate_certificate_warning_timestamp_seconds) / 4
             > 0
         labels: { severity: critical }
@@ -181,17 +181,17 @@ groups:
           description: >-
             The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
             expires in {{ $value | humanizeDuration }}. Run "quorate cert renew", or ask its issuer.
-          runbook: docs/production.md#certificates
+          runbook: docs/production.md#renew-certificates
 
       - alert: QuorateCertificateExpired
-        expr: time() - quorate_certificate_expiry_timestamp_seconds >= 0
+        expr: time() - quorate_certificate_expiry_timestamp_seconds{use!="peer-auto"} >= 0
         labels: { severity: critical }
         annotations:
           summary: A certificate has expired.
           description: >-
             The {{ $labels.use }} certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }}
             expired {{ $value | humanizeDuration }} ago. Open connections still work, so renew it before any restart.
-          runbook: docs/production.md#certificates
+          runbook: docs/production.md#renew-certificates
 
   - name: quorate-backup
     rules:
