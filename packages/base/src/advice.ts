@@ -1,4 +1,6 @@
 const startMember = 'Is the member running? Name its client address with --endpoints.';
+// Bundlers keep a table that has a template, even if the program does not use the table.
+const startListener = `Nothing listens there. ${startMember}`;
 const nameDirectory = 'The path leads to a file. Name a directory.';
 const useMemberId = 'Use the hexadecimal ID in the first column of "member list".';
 const memberExists = 'A member already has this peer URL. "member list" shows that member.';
@@ -47,7 +49,7 @@ export const advice = {
     'The directory has keys of the v2 API, which Quorate lacks. Start etcd again with --enable-v2 and --snapshot-count=1, copy these keys to the v3 API, and delete them. Then write any v3 key twice.',
   'membership/too-many-learners': reduceLearners,
   // Connections. If endpoints fail for different reasons, the first of these rows counts.
-  'connection/refused': `Nothing listens there. ${startMember}`,
+  'connection/refused': startListener,
   'connection/all-refused': startMember,
   'connection/unknown-host': 'The name of the host is unknown. Check --endpoints.',
   'connection/no-route': 'The host does not respond. Check --endpoints and the firewall.',
