@@ -1,13 +1,4 @@
-import {
-  type Clock,
-  CodedError,
-  type Damage,
-  type Disk,
-  findDamage,
-  hasCode,
-  isUnreadable,
-  type Logger,
-} from '@quorate/base';
+import { type Clock, CodedError, type Damage, type Disk, findDamage, hasCode, type Logger } from '@quorate/base';
 import { LogStatusFile } from '@quorate/replica/core';
 import {
   type BackendView,
@@ -16,12 +7,13 @@ import {
   hasMemberData,
   inspectDatabase,
   readInstanceRecord,
+  scanWal,
   segmentName,
-  visitWal,
 } from '@quorate/storage';
 import { checkDatabase, staleLogError } from './damage-errors.ts';
 import { type Join, type Progress, RecoveryFile } from './recovery-file.ts';
 import { RepairJournal } from './repair-journal.ts';
+import { TolerantDisk } from './tolerant-disk.ts';
 
 export interface InspectionDeps {
   readonly disk: Disk;
@@ -132,7 +124,8 @@ async function endsWithRestore(deps: InspectionDeps, { wal }: DataDirectoryLayou
   let snapshotIndex = 0;
   let lastIndex = 0;
   try {
-    await visitWal(deps, wal, 0, (record) => {
+    // Damage can hide the entries of a leader, so the search continues after it.
+    await scanWal({ ...deps, disk: new TolerantDisk(deps.disk) }, wal, (record) => {
       if (record.kind !== 'entry' && record.kind !== 'snapshot') return;
       const { index, term } = record.kind === 'entry' ? record.entry : record.snapshot;
       if (term > bootstrapTerm) throw hasGrown;
@@ -141,8 +134,8 @@ async function endsWithRestore(deps: InspectionDeps, { wal }: DataDirectoryLayou
     });
   } catch (error) {
     if (error === hasGrown) return false;
-    // A crash can tear the end of the log. The start reports other damage.
-    if (findDamage(error) === undefined && !isUnreadable(error)) throw error;
+    // The start reports the damage.
+    if (findDamage(error) === undefined) throw error;
   }
   return snapshotIndex > 0 && lastIndex <= snapshotIndex;
 }
