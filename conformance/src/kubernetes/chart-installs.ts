@@ -15,7 +15,7 @@ const anyMember = /^etcd-quorate-/;
 
 async function uninstall({ site, kubectl }: ChartCluster): Promise<string> {
   await site.run('helm', 'uninstall', 'etcd');
-  await kubectl('delete', 'jobs,pods', '--all');
+  await kubectl('delete', 'jobs,pods,configmaps', '--all');
   return kubectl('delete', 'persistentvolumeclaims', '--all', '--output=name');
 }
 

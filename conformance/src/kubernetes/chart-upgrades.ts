@@ -53,8 +53,9 @@ async function checkAdoption(cluster: ChartCluster): Promise<void> {
     assert.deepEqual(await stopsOf(firstThree, update), allThree);
   });
   await step('Helm takes the objects over, and stops no member', async () => {
-    const forceFlags = (await site.run('helm', 'version', '--short')).startsWith('v3.') ? [] : ['--force-conflicts'];
-    assert.deepEqual(await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...forceFlags)), []);
+    // With server-side apply, each later change would conflict with the fields that kubectl has set.
+    const flags = (await site.run('helm', 'version', '--short')).startsWith('v3.') ? [] : ['--server-side=false'];
+    assert.deepEqual(await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...flags)), []);
   });
 }
 
