@@ -11,6 +11,7 @@ import { sleep, waitUntil } from '@quorate/harness';
 const timeoutMs = 180_000;
 /** The load leaves processor time for the members and the commands, which share the machine. */
 const pauseFactor = 3;
+const writesInFlight = 16;
 
 export const filesOf = (folder: string) => ({
   ca: join(folder, 'ca.crt'),
@@ -30,7 +31,8 @@ export class Load {
   addWriter(urls: readonly string[], options: Parameters<typeof connect>[1]): this {
     const client = connect(urls, { ...options, timeoutMs, connectTimeoutMs: timeoutMs });
     this.clients.push(client);
-    return this.add(() => client.put(`load/${this.counts.reduce((a, b) => a + b) % 100}`, 'value'));
+    for (let i = 0; i < writesInFlight; i++) this.add(() => client.put(`load/${i}`, 'value'));
+    return this;
   }
 
   /** Makes a new handshake for each request and never retries, so that a single rejected connection shows. */
