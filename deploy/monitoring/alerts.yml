@@ -193,6 +193,16 @@ groups:
             expired {{ $value | humanizeDuration }} ago. Open connections still work, so renew it before any restart.
           runbook: docs/production.md#renew-certificates
 
+      - alert: QuorateUserCertificateEndsSoon
+        expr: min by (namespace, job) (quorate_certificate_user_expiry_timestamp_seconds) - time()
+        labels: { severity: warning }
+        annotations:
+          summary: A client has missed the renewal of its certificate.
+          description: >-
+            A client of the job {{ $labels.job }} connects with a certificate that expires in
+            {{ $value | humanizeDuration }}. "quorate ctl doctor" names it.
+          runbook: docs/production.md#renew-certificates
+
   - name: quorate-backup
     rules:
       # The job also counts as unhealthy while it has no snapshot, or cannot save the users.
@@ -207,11 +217,13 @@ groups:
             {{ $value | humanizeDuration }} old. Its log and its path /health give the reason.
           runbook: docs/backup.md#monitoring
 
-      # The first line finds a target that does not respond. The others find a job whose target has disappeared, as a
-      # deleted pod does. After a job is removed on purpose, silence this alert for a week.
+      # The first two lines find a target that does not respond. Only its name tells of a job that has never run. The
+      # other lines find a job whose target has disappeared, as a deleted pod does. After a job is removed on purpose,
+      # silence this alert for a week.
       - alert: QuorateBackupDown
         expr: |
           count by (namespace, job) (up == 0 and last_over_time(quorate_backup_healthy[7d]))
+          or count by (namespace, job) (up{job=~"(.*/)?quorate-backup|.*-continuous-backup"} == 0)
           or (
             count by (namespace, job) (last_over_time(quorate_backup_healthy[7d]))
             unless count by (namespace, job) (quorate_backup_healthy)
@@ -219,7 +231,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: A backup job has stopped.
+          summary: A backup job does not run.
           description: Prometheus gets no metrics from a backup job of {{ $labels.job }}. Start the job, and read its log.
           runbook: docs/backup.md#run-the-job
 

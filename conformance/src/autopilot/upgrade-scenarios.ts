@@ -63,9 +63,10 @@ async function upgrade(site: Site, programOf: (machines: Three) => Program): Pro
     await swap(machines, first, current);
     await swap(machines, first, earlier);
     for (const machine of [second, third]) await swap(machines, machine, current);
+    // Both are undefined, unless the earlier program has instance ids too.
     assert.equal(
       await instanceOf(second),
-      undefined,
+      await instanceOf(first),
       'a member that runs the earlier program may have an id in its directory',
     );
     await swap(machines, first, current);

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { sleep, slowDisk, waitUntil } from '@quorate/harness';
+import { connect } from '@quorate/client';
+import { freePort, sleep, slowDisk, waitUntil } from '@quorate/harness';
 import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files.ts';
 import { commonInstance } from '../autopilot/history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
 import { ctl, idOf, initialCluster, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
 import type { WatchedSite } from './watched-site.ts';
 
@@ -235,6 +237,31 @@ const resources: readonly Scenario<WatchedSite>[] = [
       await site.expectNoOthers();
     },
   },
+  {
+    name: 'a client connects with a certificate that ends soon',
+    async run(site) {
+      const [machine, port] = [await site.add(), await freePort()];
+      const authority = await CertificateAuthority.create(site.directory, 'ca');
+      const [server, ca] = [await authority.issue('server'), authority.file];
+      machine.flags = [
+        initialCluster([machine]),
+        `--listen-client-urls=http://${machine.endpoint},https://127.0.0.1:${port}`,
+        ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`, `--trusted-ca-file=${ca}`, '--client-cert-auth'],
+      ];
+      await startAll([machine]);
+      await site.watch();
+      const connectWith = async (lifetime?: LeafOptions['lifetime']) => {
+        const { cert, key } = await authority.issue('app', { lifetime });
+        const client = connect(`https://127.0.0.1:${port}`, { tls: { ca, cert, key } });
+        await client.get('key').finally(() => client.close());
+      };
+      const lifetime = { fromMs: Date.now() - 100 * TIMEOUT_MS, toMs: Date.now() + 10 * TIMEOUT_MS };
+      await site.expectAlert('QuorateUserCertificateEndsSoon', { job: 'members' }, () => connectWith(lifetime));
+      await connectWith();
+      await site.expectEnd('QuorateUserCertificateEndsSoon');
+      await site.expectNoOthers();
+    },
+  },
 ];
 
 const backups: readonly Scenario<WatchedSite>[] = [
@@ -254,6 +281,16 @@ const backups: readonly Scenario<WatchedSite>[] = [
       site.prometheus.setJobs({ saver: [next.metricsAddress] });
       await site.expectEnd('QuorateBackupDown');
       await site.expectAlert('QuorateBackupDown', { job: 'saver' }, () => site.prometheus.setJobs({}));
+      await site.expectNoOthers();
+    },
+  },
+  {
+    name: 'a backup job has never started',
+    async run(site) {
+      await site.startSingle();
+      await site.watch();
+      const jobs = { 'quorate-backup': [`127.0.0.1:${await freePort()}`] };
+      await site.expectAlert('QuorateBackupDown', { job: 'quorate-backup' }, () => site.prometheus.setJobs(jobs));
       await site.expectNoOthers();
     },
   },

@@ -63,6 +63,7 @@ export class Machines {
       .replace(' --data-dir=/var/lib/quorate', '')
       .replace('cert create', `cert create ${folders}`)
       .replace(/cert (check|to-https|replace-ca (switch|finish))/g, '$& --timeout=60s')
+      .replace('--listen-metrics=:9379', '--listen-metrics=127.0.0.1:0')
       .replaceAll('/var/backups/etcd', this.path('backup'));
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { appendFileSync, rmSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
-import { commandOf, serverProgram, toolProgram, waitUntil } from '@quorate/harness';
+import { commandOf, freePort, serverProgram, toolProgram, waitUntil } from '@quorate/harness';
 import type { Scenario } from '../autopilot/scenario.ts';
 import type { Report } from '../support/report.ts';
 import { filesOf, Load } from './load.ts';
@@ -97,7 +98,10 @@ async function checkEtcd(machines: Machines, page: Page): Promise<void> {
   await machines.add('m3', hasIpv6 ? '[::1]' : '127.0.0.1');
   machines.program = commandOf(serverProgram('etcd37'));
   const etcdctl = commandOf(toolProgram('etcdctl', '3.7'));
-  await machines.run(`${page.take('Certificates')}\n${page.take('Start')}`);
+  await machines.run(page.take('Certificates'));
+  const httpUrls = `listen-client-http-urls: https://127.0.0.1:${await freePort()}\n`;
+  appendFileSync(machines.path('cluster/members/m2/quorate.yaml'), httpUrls);
+  await machines.run(page.take('Start'));
   await allReady(machines);
   await machines.run(`${page.take('Users')}\n${page.take('Users', 1)}`);
   await checkUsers(machines);
@@ -151,4 +155,8 @@ async function checkMove(machines: Machines, page: Page, report: Report): Promis
   assert.doesNotMatch(await machines.run('quorate ctl member list\nquorate cert check'), /http\b/);
   assert.equal(await machines.run('quorate ctl get old --print-value-only'), '1\n');
   await machines.refuse(`${curl} ${plainUrls[0]}/version`, closed);
+  // The member that has moved first replaces itself, although the others have changed their URLs since.
+  await machines.member('m1').stop();
+  rmSync(machines.path('m1', 'data'), { recursive: true });
+  await machines.run('ssh root@m1 systemctl restart quorate');
 }

@@ -1,6 +1,9 @@
-/** A certificate or a CA in the TLS files of a member. */
+/** A certificate or a CA in the TLS files of a member, or a client's certificate that expires soon. */
 export interface MemberCertificate {
-  /** It is `client` or `peer`, with `-ca` for the CA file and `-auto` for a certificate that the member has made. */
+  /**
+   * It is `client` or `peer`, with `-ca` for the CA file and `-auto` for a certificate that the member has made. It is
+   * `user` for the certificate of a client.
+   */
   readonly use: string;
   readonly file: string;
   readonly subject: string;

@@ -1,13 +1,21 @@
 import { createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { Validity } from '@quorate/base';
-import { type Issuer, issuerOf, normalizeCertificates, problemOfPair, writeCertificate } from '@quorate/tls/node';
+import { attempt, type Validity } from '@quorate/base';
+import {
+  type Issuer,
+  isCertificate,
+  issuerOf,
+  normalizeCertificates,
+  problemOfPair,
+  readPem,
+  writeCertificate,
+} from '@quorate/tls/node';
 import { durationOf } from '../backup/times.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
-import type { Authority, Port } from './cluster-record.ts';
+import { type Authority, type Port, ports } from './cluster-record.ts';
 
 export const clockSkewMs = 3_600_000;
 const validityMsMin = 10_000;
@@ -78,12 +86,37 @@ export async function broughtAuthority(
   if (!certificate.ca) throw badArguments(`${certFile} is not the certificate of a CA that may sign certificates`);
   const { asymmetricKeyType: type = '' } = certificate.publicKey;
   if (!['ec', 'rsa', 'ed25519'].includes(type)) throw badArguments(`${keyFile} is not an EC, RSA or Ed25519 key`);
-  return { pem: certificate.toString(), keyFile: resolve(keyFile) };
+  const [, ...others] = readPem(content).blocks.filter(isCertificate);
+  const issuers = others.flatMap(({ bytes }) => attempt(() => new X509Certificate(bytes).toString()) ?? []);
+  return { pem: certificate.toString(), keyFile: resolve(keyFile), issuers };
 }
 
 export function requireSeparate(client: readonly Authority[], peer: readonly Authority[]): void {
   if (client.some((a) => peer.some((b) => haveSameKey(a, b))))
     throw badArguments('clients and peers need different CAs, or a client could act as a member');
+  if (client.some((a) => peer.some((b) => isBelow(a, b))))
+    throw badArguments('the client CA is below the peer CA, so a client could act as a member. Use another peer CA');
+}
+
+/** Tells whether `upper` has signed the CA, or one of its known issuers. */
+function isBelow({ pem, issuers = [] }: Authority, upper: Authority): boolean {
+  const { publicKey } = new X509Certificate(upper.pem);
+  const path = [new X509Certificate(pem)];
+  const others = new Set(issuers.map((each) => new X509Certificate(each)));
+  for (const child of path) {
+    if (child.verify(publicKey)) return true;
+    for (const other of others) if (child.verify(other.publicKey) && others.delete(other)) path.push(other);
+  }
+  return false;
+}
+
+/** Returns what the holders of other certificates from the user's own CAs can do. */
+export function ownAuthorityWarnings(flags: FlagValues): string[] {
+  const warnings = {
+    client: 'Whoever gets the common name root from your client CA is an administrator.',
+    peer: 'Whoever gets a certificate from your peer CA, or from a CA below it, can act as a member.',
+  };
+  return ports.filter((port) => flags.isSet(`${port}-ca-cert`)).map((port) => warnings[port]);
 }
 
 export async function openIssuer(folder: ClusterFolder, { pem, keyFile }: Authority): Promise<Issuer> {

@@ -6,6 +6,7 @@ import type { Invocation } from '../command-line/command.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { ClusterFolder, failure } from './cluster-folder.ts';
 import type { ClusterRecord, Holder, Port } from './cluster-record.ts';
+import { requireNewestRecord } from './newest-record.ts';
 import { copyAdvice, problemsOfMembers } from './running-members.ts';
 
 export interface Change {
@@ -35,6 +36,7 @@ export function changeCluster(
     await folder.withLock(async () => {
       const record = await folder.readRecord();
       assert(record !== undefined, 'an opened folder has a record');
+      await requireNewestRecord(invocation.flags, folder, record);
       await folder.save(record);
       await saveChange(invocation, folder, await change(folder, record));
     });
@@ -55,7 +57,7 @@ export async function requireCurrentMembers(
   record: ClusterRecord,
   ports: readonly Port[],
 ): Promise<void> {
-  if (flags.isOn('force')) return;
+  if (flags.isOn('force') || flags.isOn('offline')) return;
   const problems = await problemsOfMembers(folder, record, ports, durationOf(flags, 'timeout'));
   if (problems.length === 0) return;
   const lines = problems.map((line) => `  ${line}\n`).join('');

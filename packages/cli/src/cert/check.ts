@@ -20,6 +20,7 @@ import {
   trustedAuthorities,
 } from './cluster-record.ts';
 import { derivedFiles } from './derived-files.ts';
+import { problemOfRecord } from './newest-record.ts';
 import { copyAdvice, problemsOfMembers } from './running-members.ts';
 
 interface Row extends Validity {
@@ -85,6 +86,10 @@ async function checkCluster({ flags }: Invocation): Promise<Findings> {
       return current === undefined ? [] : { ...current, name: `${pairPath(holder, port)}.crt` };
     }),
   );
+  const rows = [...authorities, ...certificates];
+  // The advice below would harm the members in this case.
+  const ofRecord = await problemOfRecord(flags, folder, record);
+  if (ofRecord !== undefined) return { rows, problems: [`${ofRecord}.`], notes: [] };
   const problems = await problemsOfFiles(folder, record);
   const notes: string[] = [];
   const steps = ports.map((port) => record.authorities[port].step);
@@ -101,7 +106,7 @@ async function checkCluster({ flags }: Invocation): Promise<Findings> {
     const members = counted(membersOf(record).length, 'running member');
     notes.push(found.length > 0 ? copyAdvice : `Tested ${members}: each uses the files of its folder.`);
   }
-  return { rows: [...authorities, ...certificates], problems, notes };
+  return { rows, problems, notes };
 }
 
 async function problemsOfFiles(folder: ClusterFolder, record: ClusterRecord): Promise<string[]> {

@@ -10,6 +10,8 @@ export interface Authority {
   readonly pem: string;
   /** The path is relative to the cluster folder, unless the user has brought the CA. */
   readonly keyFile: string;
+  /** The further certificates in the file that the user has brought. No member trusts them. */
+  readonly issuers?: readonly string[];
 }
 
 /** The CAs of a port. `signer` signs the certificates, and the other CA belongs to the last step of a replacement. */
@@ -35,7 +37,7 @@ export interface Address {
 
 interface HolderFields {
   readonly name: string;
-  /** The last certificate of a port is the current one. Earlier ones stay until they expire, for a revocation. */
+  /** The last certificate of a port is the current one. Earlier ones stay for a revocation. */
   readonly certificates: readonly Certificate[];
 }
 

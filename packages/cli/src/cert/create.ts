@@ -6,13 +6,20 @@ import type { Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { withExitCodes } from '../utl/failures.ts';
-import { broughtAuthority, provideAuthority, requireSeparate, validityFlag } from './authorities.ts';
+import {
+  broughtAuthority,
+  ownAuthorityWarnings,
+  provideAuthority,
+  requireSeparate,
+  validityFlag,
+} from './authorities.ts';
 import { saveChange } from './change-cluster.ts';
 import { ClusterFolder, failure } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports } from './cluster-record.ts';
 import { addHolder, requireFree } from './holders.ts';
 import { withRevocationList } from './issue.ts';
 import { parseMember } from './member-address.ts';
+import { requireNewestRecord } from './newest-record.ts';
 import { configFileName } from './settings-files.ts';
 
 const administrator: Holder = { kind: 'user', name: 'root', isAnonymous: false, certificates: [] };
@@ -40,15 +47,14 @@ export function create(invocation: Invocation): Promise<void> {
       const existing = await folder.readRecord();
       if (existing !== undefined && !(await isRepetition(flags, existing, settings, members)))
         throw failure(`${folder.root} has a cluster with other settings. Use "add-member", or another folder in --dir`);
+      if (existing !== undefined) await requireNewestRecord(flags, folder, existing);
       const record = existing ?? (await newRecord(folder, flags, settings, members));
       const config = posix.join(record.configDir, configFileName);
       const lines = [
-        `${join(folder.root, 'ca')} has the secrets of the cluster. Keep it on this machine, and back it up.`,
+        `${folder.root} has the secrets of the cluster. Keep it on this machine, and back up all of it after each change.`,
         `Each member needs its folder at ${record.configDir}, and starts with: quorate --config-file=${config}`,
         `To use "quorate ctl" as root, run: . ${shellWord(join(folder.root, 'users/root/ctl.env'))}`,
-        ...(flags.isSet('client-ca-cert')
-          ? ['Whoever gets the common name root from your CA is an administrator.']
-          : []),
+        ...ownAuthorityWarnings(flags),
       ];
       await saveChange(invocation, folder, { record, lines });
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createPublicKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
-import { appendFileSync, chownSync, cpSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chownSync, cpSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { onPath, scratchDir } from '@quorate/harness';
@@ -20,7 +20,12 @@ async function created(...args: string[]): Promise<TestFolder> {
 }
 
 /** Writes a CA, and returns the flags that name it. */
-function ownCa(port: string, privateKey: KeyObject, more: Partial<Parameters<typeof writeCertificate>[0]> = {}) {
+function ownCa(
+  port: string,
+  privateKey: KeyObject,
+  more: Partial<Parameters<typeof writeCertificate>[0]> = {},
+  signer = privateKey,
+) {
   const [cert, key] = ['crt', 'key'].map((name) => join(scratchDir('own-ca'), name)) as [string, string];
   const subject = { organization: 'Example', commonName: port };
   const period = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + 100 * dayMs) };
@@ -32,10 +37,19 @@ function ownCa(port: string, privateKey: KeyObject, more: Partial<Parameters<typ
     isAuthority: true,
     usages: [],
   };
-  const pem = writeCertificate({ ...fields, ...more }, { name: subject, privateKey });
+  const pem = writeCertificate({ ...fields, ...more }, { name: subject, privateKey: signer });
   writeFileSync(cert, `\ufeff${pem.replaceAll('\n', '\r\n')}`);
   writeFileSync(key, privateKey.export({ type: 'pkcs8', format: 'pem' }));
   return [`--${port}-ca-cert=${cert}`, `--${port}-ca-key=${key}`];
+}
+
+/** Returns the flags of a client CA whose file also has its issuer, which `root` has signed. */
+function twoLevelsBelow(root: KeyObject): string[] {
+  const middle = newKey();
+  const flags = ownCa('client', newKey(), {}, middle);
+  const fileOf = ([flag = '']: string[]) => flag.replace('--client-ca-cert=', '');
+  appendFileSync(fileOf(flags), readFileSync(fileOf(ownCa('client', middle, {}, root))));
+  return flags;
 }
 
 test('a member gets no CA key and no common name, and clients and peers have different CAs', async () => {
@@ -106,7 +120,7 @@ test('a repeated command changes nothing, and completes an interrupted one', asy
   await folder.refuse(/other settings/, 'create', 'm1=10.0.0.2');
   rmSync(folder.path('members/m1/peer.crt'));
   writeFileSync(folder.path('members/m1/peer.crt.part'), 'half');
-  await folder.refuse(/peer.crt is missing/, 'check', '--offline');
+  await folder.refuse(/peer.crt is missing/, 'check');
   assert.match(await folder.run('renew'), /^Copy these folders:\n.*m1\n$/);
   assert.deepEqual(folder.files(), files);
   await (await ClusterFolder.open(folder.root)).withLock(() => folder.refuse(/another "quorate cert"/, 'renew'));
@@ -119,7 +133,7 @@ test('a creation keeps the keys of an interrupted creation, and refuses the fold
   await folder.refuse(/but no ca.cluster.json/, 'create', 'm1=10.0.0.1');
   for (const name of Object.keys(folder.files(/(?<!key)$/))) rmSync(folder.path(name));
   await folder.run('create', 'm1=10.0.0.1');
-  await folder.run('check', '--offline');
+  await folder.run('check');
   assert.deepEqual(folder.files(/key$/), keys);
 });
 
@@ -134,7 +148,7 @@ test('a renewal replaces only what is due, needs no key of its holder, and never
   assert.equal(await folder.run('renew'), '');
   await folder.run('add-user', 'app');
   day = 340;
-  await folder.refuse(/server.crt .* ends soon\n[^$]*Run: quorate cert renew/, 'check', '--offline');
+  await folder.refuse(/server.crt .* ends soon\n[^$]*Run: quorate cert renew/, 'check');
   assert.match(await folder.run('renew'), /^Renewed the member m1.\nRenewed the user root.\nCopy/);
   const renewed = folder.certificate('users/root/client.crt');
   assert.ok(renewed.publicKey.equals(first.publicKey));
@@ -148,7 +162,29 @@ test('a renewal replaces only what is due, needs no key of its holder, and never
   await folder.refuse(/expired at/, 'renew');
   await folder.refuse(/\(CN=root\) .* expired/, 'check', folder.path('users/root/client.crt'));
   for (const step of [['start'], ['switch', '--force'], ['finish', '--force']]) await folder.run('replace-ca', ...step);
-  await folder.run('check', '--offline');
+  await folder.run('check');
+});
+
+test('a renewal replaces the certificates that a wrong clock has issued, and can still revoke the earlier ones', async (t) => {
+  const folder = await created();
+  const { serialNumber } = folder.certificate('users/root/client.crt');
+  const { now } = Date;
+  const wrongClock = t.mock.method(Date, 'now', () => now() + 400 * dayMs);
+  await folder.run('renew');
+  wrongClock.mock.restore();
+  await folder.refuse(/not yet valid[^$]*Run: quorate cert renew/, 'check');
+  await folder.run('renew');
+  await folder.run('check');
+  await folder.run('revoke', 'root');
+  assert.ok(readFileSync(folder.path('members/m1/client.crl')).includes(Buffer.from(serialNumber, 'hex')));
+});
+
+test('a lost folder of a member does not silently get the default settings', async () => {
+  const folder = await created();
+  rmSync(folder.path('members'), { recursive: true });
+  for (const command of [['renew'], ['check'], ['create', 'm1=10.0.0.1']])
+    await folder.refuse(/has lost its settings.*from \/etc\/quorate/, ...command);
+  assert.match(await folder.run('renew', '--overwrite'), /Copy these folders:\n.*m1/);
 });
 
 test('a revoked name gets new keys, and never its old ones', async () => {
@@ -188,6 +224,8 @@ test('a CA that cannot serve is refused before anything is written', async () =>
     [/give both/, [cert]],
     [/does not match/, [ownCa('client', newKey())[0] ?? '', keyFlag]],
     [/different CAs/, [cert, keyFlag, ...ownCa('peer', key)]],
+    [/below the peer CA/, [...ownCa('client', newKey(), {}, key), ...ownCa('peer', key)]],
+    [/below the peer CA/, [...twoLevelsBelow(key), ...ownCa('peer', key)]],
     [/not the certificate of a CA/, ownCa('peer', key, { isAuthority: false })],
     [/expired at/, ownCa('peer', key, { notAfter: new Date(Date.now() - 1000) })],
     [/would reject.*key usage/, ownCa('peer', key, { usages: ['client'] })],
@@ -240,4 +278,6 @@ test('a replacement continues after the keys of the old and of the new CAs are l
   await folder.run('replace-ca', 'start');
   await folder.run('replace-ca', 'switch', '--force');
   await folder.run('add-user', 'app');
+  for (const name of Object.keys(folder.files(/^ca.*key$/))) rmSync(folder.path(name));
+  for (const step of ['finish', 'start', 'switch']) await folder.run('replace-ca', step);
 });

@@ -7,6 +7,7 @@ import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
 import { issue, withRevocationList } from './issue.ts';
 import { authorityOf, checkName, parseMember } from './member-address.ts';
+import { markMembers } from './newest-record.ts';
 
 const socketsOf = (holder: Holder): string[] =>
   holder.kind === 'member' ? ports.map((port) => authorityOf(holder, port)) : [];
@@ -49,7 +50,7 @@ export function addUser(invocation: Invocation): Promise<void> {
   const isAnonymous = invocation.flags.isOn('anonymous');
   return changeCluster(invocation, async (folder, record) => {
     if (record.holders.some((each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous))
-      return { record, lines: [`The user ${name} has a certificate already.`] };
+      return { record, lines: [`The user ${name} has a certificate already. For a new key, revoke the user first.`] };
     const lines = isAnonymous
       ? []
       : [`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`];
@@ -68,11 +69,11 @@ export function revoke(invocation: Invocation): Promise<void> {
     const holders = before.holders.filter((each) => each !== holder);
     let record: ClusterRecord = { ...before, holders, revoked: [...before.revoked, holder] };
     for (const port of portsOf(holder)) record = await withRevocationList(folder, record, port);
-    const word = shellWord(name);
     const advice =
       holder.kind === 'member'
-        ? `Also run "quorate ctl member remove ${word}". If its keys are stolen, replace the CAs too.`
+        ? 'Also run "quorate ctl member remove" with its ID from "member list". If its keys are stolen, replace the CAs too.'
         : 'Open connections keep working until you restart the members, or take away the roles of the user.';
-    return { record, lines: [`Members reject new connections of ${name} once they have their folders.`, advice] };
+    const lines = [`Members reject new connections of ${name} once they have their folders.`, advice];
+    return { record: await markMembers(folder, record), lines };
   });
 }

@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { type CertificateFields, Trust, writeCertificate, writeRevocationList } from '@quorate/tls/node';
-import { clockSkewMs, openIssuer, periodFromNow, timeText, validityOf } from './authorities.ts';
+import { openIssuer, periodFromNow, timeText, validityOf } from './authorities.ts';
 import { type ClusterFolder, failure, newKey } from './cluster-folder.ts';
 import {
   type Authority,
@@ -16,7 +16,10 @@ import {
 import { constraintProblem, hasNameConstraints } from './name-constraints.ts';
 
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
-const temporaryValidityMs = 600_000;
+/**
+ * The record keeps this number of a holder's certificates even if they seem expired, because the clock may be wrong.
+ */
+const keptCertificates = 4;
 
 type Identity = Pick<CertificateFields, 'subject' | 'hosts' | 'usages'>;
 
@@ -43,7 +46,9 @@ export async function issue(
   holder: Holder,
   ports: readonly Port[] = portsOf(holder),
 ): Promise<ClusterRecord> {
-  const certificates = holder.certificates.filter((each) => each.notAfterMs > Date.now() || !ports.includes(each.port));
+  const certificates = holder.certificates.filter(
+    (each, i, all) => each.notAfterMs > Date.now() || !ports.includes(each.port) || i >= all.length - keptCertificates,
+  );
   for (const port of ports) {
     const { signer } = record.authorities[port];
     const publicKey = await publicKeyOf(folder, record, holder, port);
@@ -112,18 +117,19 @@ export async function withRevocationList(
   return { ...record, revocationLists: { ...record.revocationLists, [port]: list.toString('base64') } };
 }
 
-/** Returns a client certificate and its key for one connection. Neither is stored. */
+/** Returns a client certificate and its key for one connection. Neither is stored, or depends on the clock. */
 export async function temporaryPair(
   folder: ClusterFolder,
   authority: Authority,
   { user, serial }: { readonly user?: string; readonly serial?: string } = {},
 ): Promise<{ readonly cert: string; readonly key: string }> {
   const key = newKey();
+  const { notBeforeMs, notAfterMs } = validityOf(authority.pem);
   const fields: CertificateFields = {
     subject: user === undefined ? { organization: 'quorate cert' } : { commonName: user },
     publicKey: createPublicKey(key),
-    notBefore: new Date(Date.now() - clockSkewMs),
-    notAfter: new Date(Date.now() + temporaryValidityMs),
+    notBefore: new Date(notBeforeMs),
+    notAfter: new Date(notAfterMs),
     // A peer port compares the hosts of a certificate with the address of the client, unless there are none.
     hosts: [],
     isAuthority: false,

@@ -31,7 +31,11 @@ const stepFlags = [
 const root: Command = {
   name: 'cert',
   summary: 'Creates, renews and checks the certificates and the settings of a secure Quorate or etcd cluster.',
-  sharedFlags: [flag('dir', 'string', 'the folder with the CAs, the members and the users', { default: 'cluster' })],
+  sharedFlags: [
+    flag('dir', 'string', 'the folder with the CAs, the members and the users', { default: 'cluster' }),
+    flag('offline', 'bool', 'does not compare the folder with the running members'),
+    flag('overwrite', 'bool', 'continues although the folder is incomplete, or older than the files of the members'),
+  ],
   commands: [
     {
       name: 'create',
@@ -135,7 +139,7 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       usage: '[file]...',
       suggestFor: ['list', 'status', 'verify'],
       summary: 'Checks the folders and the running members, or any certificate files; exits with 1 on a problem',
-      flags: [flag('offline', 'bool', 'does not connect to the members'), timeoutFlag],
+      flags: [timeoutFlag],
       run: lazyModule(() => import('./check.ts'))('check'),
     },
     helpCommand(),

@@ -21,7 +21,8 @@ export function renew(invocation: Invocation): Promise<void> {
     for (const holder of before.holders) {
       const due = portsOf(holder).filter((port) => {
         const current = currentCertificate(holder, port);
-        if (current === undefined || named.includes(holder)) return true;
+        // A certificate from the future was issued with a wrong clock.
+        if (current === undefined || named.includes(holder) || Date.now() < current.notBeforeMs) return true;
         if (!isDue(current)) return false;
         if (endOfSigner(port) < Date.now() + before.validityMs) limiting.add(port);
         // A new certificate would end with the CA too. After the end of the CA, `issue` reports the error.

@@ -1,7 +1,7 @@
 import { isAbsolute } from 'node:path';
 import type { Invocation } from '../command-line/command.ts';
 import { badArguments } from '../ctl/arguments.ts';
-import { broughtAuthority, hasKey, provideAuthority, requireSeparate } from './authorities.ts';
+import { broughtAuthority, hasKey, ownAuthorityWarnings, provideAuthority, requireSeparate } from './authorities.ts';
 import { changeCluster, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import {
@@ -13,6 +13,7 @@ import {
   trustedAuthorities,
 } from './cluster-record.ts';
 import { issue, withRevocationList } from './issue.ts';
+import { markMembers } from './newest-record.ts';
 
 const portsAt = (record: ClusterRecord, step: Authorities['step']): Port[] =>
   ports.filter((port) => record.authorities[port].step === step);
@@ -52,7 +53,8 @@ export function start(invocation: Invocation): Promise<void> {
       await signWithNext(folder, record, port);
     }
     requireSeparate(trustedAuthorities(record.authorities.client), trustedAuthorities(record.authorities.peer));
-    return { record, lines: ['Step 1 of 3: the folders trust the old and the new CAs.', nextStep('switch')] };
+    const done = 'Step 1 of 3: the folders trust the old and the new CAs.';
+    return { record, lines: [done, ...ownAuthorityWarnings(flags), nextStep('switch')] };
   });
 }
 
@@ -97,6 +99,6 @@ export function finish(invocation: Invocation): Promise<void> {
       record = withAuthorities(record, port, { step: 'finished', signer, retired });
     }
     const lines = ['Step 3 of 3: the folders trust only the new CAs.', 'After the copy, run: quorate cert check'];
-    return { record, lines };
+    return { record: await markMembers(folder, record), lines };
   });
 }

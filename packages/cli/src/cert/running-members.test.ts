@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '@quorate/client';
@@ -19,6 +19,7 @@ const filesOf = (folder: string) => ({
 /** Creates the folder of one member, and returns functions that copy the folder and start the member with the copy. */
 async function prepare(t: TestContext) {
   const [folder, installed] = [new TestFolder(), scratchDir('installed')];
+  folder.hasMembers = true;
   await folder.run('create', `m1=127.0.0.1:${(await freePorts(2)).join(':')}`, `--config-dir=${installed}`);
   const copy = () => cpSync(folder.path('members/m1'), installed, { recursive: true });
   copy();
@@ -77,4 +78,30 @@ test('a revocation rejects all certificates of a user, also those of an earlier 
   await assert.rejects(read(stolen));
   await assert.rejects(read(folder.path('revoked/app-1')));
   await read(folder.path('users/root'));
+});
+
+test('a folder from an old backup does not undo a revocation', async (t) => {
+  const { folder, copy, start } = await prepare(t);
+  await start();
+  await folder.run('add-user', 'app');
+  const backup = scratchDir('backup');
+  cpSync(folder.root, backup, { recursive: true });
+  await folder.run('revoke', 'app');
+  copy();
+  cpSync(join(backup, 'ca'), folder.path('ca'), { recursive: true });
+  await folder.refuse(/server.crt has a certificate that .* does not know/, 'renew', '--offline');
+  rmSync(folder.root, { recursive: true });
+  cpSync(backup, folder.root, { recursive: true });
+  for (const command of ['renew', 'check']) await folder.refuse(/running member m1 has a certificate that/, command);
+  await folder.run('revoke', 'app', '--overwrite');
+  copy();
+  await folder.run('check');
+});
+
+test('a machine whose clock differs from that of the members renews nothing', async (t) => {
+  const { folder, start } = await prepare(t);
+  await start();
+  const { now } = Date;
+  t.mock.method(Date, 'now', () => now() + 300 * 86_400_000);
+  await folder.refuse(/Correct the clock/, 'renew');
 });

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import { messageOf } from '@quorate/base';
 import { securityLevelOptions } from '@quorate/tls/node';
+import { clientPrefaceText } from '@quorate/transport';
 import { hasKey, haveSameKey } from './authorities.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import {
@@ -25,8 +26,10 @@ interface Probes {
 }
 
 type Reaction =
-  | { readonly kind: 'accepted' | 'rejected'; readonly served: Buffer | undefined }
+  | { readonly kind: 'accepted' | 'rejected'; readonly served: Buffer | undefined; readonly clockMs?: number }
   | { readonly kind: 'unreachable'; readonly cause: string };
+
+const emptySettingsFrame = '\0\0\0\x04\0\0\0\0\0';
 
 export const copyAdvice = "Copy each member's folder to its machine. A member that runs etcd also needs a restart.";
 
@@ -70,17 +73,18 @@ async function probesOf(folder: ClusterFolder, record: ClusterRecord, port: Port
 
 async function problemOfMember(member: Member, port: Port, probes: Probes, timeoutMs: number) {
   const current = new X509Certificate(currentCertificate(member, port)?.pem ?? '');
+  let isCurrent = true;
   for (const probe of [probes.accepted, ...probes.rejected]) {
     const reaction = await tryPair(member, port, probe.pair, timeoutMs);
     if (reaction.kind === 'unreachable') return `cannot be reached with TLS (${reaction.cause})`;
     if ((reaction.kind === 'accepted') !== (probe === probes.accepted)) return probe.problem;
-    if (reaction.served?.equals(current.raw) === false) return 'has another certificate than its folder';
+    if (reaction.served?.equals(current.raw) === false) isCurrent = false;
   }
-  return undefined;
+  return isCurrent ? undefined : 'has another certificate than its folder';
 }
 
 /** With TLS 1.3 a server rejects a client after the handshake, so only a response shows that it is accepted. */
-function tryPair(member: Member, port: Port, pair: Pair, timeoutMs: number): Promise<Reaction> {
+export function tryPair(member: Member, port: Port, pair: Pair | undefined, timeoutMs: number): Promise<Reaction> {
   const [host] = member.hosts;
   const socket = connect({
     ...securityLevelOptions(),
@@ -88,7 +92,8 @@ function tryPair(member: Member, port: Port, pair: Pair, timeoutMs: number): Pro
     ...(isIP(host) === 0 ? { servername: host } : {}),
     host,
     port: member.ports[port],
-    ALPNProtocols: ['http/1.1'],
+    // With --listen-client-http-urls, the client port has only gRPC.
+    ALPNProtocols: port === 'client' ? ['h2', 'http/1.1'] : ['http/1.1'],
     // The caller compares the certificate with the one that it expects, even if that one has expired.
     rejectUnauthorized: false,
   });
@@ -101,9 +106,13 @@ function tryPair(member: Member, port: Port, pair: Pair, timeoutMs: number): Pro
     socket.setTimeout(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
     socket.once('secureConnect', () => {
       served = socket.getPeerCertificate().raw;
-      socket.write(`GET /version HTTP/1.1\r\nHost: ${authorityOf(member, port)}\r\nConnection: close\r\n\r\n`);
+      const request = `GET /version HTTP/1.1\r\nHost: ${authorityOf(member, port)}\r\nConnection: close\r\n\r\n`;
+      socket.write(socket.alpnProtocol === 'h2' ? clientPrefaceText + emptySettingsFrame : request);
     });
-    socket.once('data', () => resolve({ kind: 'accepted', served }));
+    socket.once('data', (bytes: Buffer) => {
+      const clockMs = Date.parse(/^date: (.*)$/im.exec(bytes.toString('latin1'))?.[1] ?? '');
+      resolve({ kind: 'accepted', served, ...(clockMs > 0 && { clockMs }) });
+    });
     socket.on('error', onEnd).once('close', () => onEnd());
   });
   return reaction.finally(() => socket.destroy());

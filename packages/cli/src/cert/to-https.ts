@@ -33,16 +33,23 @@ export function toHttps(invocation: Invocation): Promise<void> {
     await requireCurrentMembers(invocation, folder, before, ports);
     const member = { ...holder, usesHttp: false };
     const record = withHolder(before, member);
-    const path = `${folderOf(member)}/${configFileName}`;
-    const document = parseDocument(String(await folder.read(path)), yamlOptions);
-    if (document.errors.length > 0) throw failure(`${folder.path(path)}: ${document.errors[0]?.message}`);
-    for (const [key, value] of Object.entries(urlSettings(record, member))) document.set(key, value);
+    const files = await Promise.all(membersOf(record).map((each) => withNewUrls(folder, record, each, member)));
     // The record changes last, so that a repetition completes these two steps.
     await updatePeerUrl(folder, record, member, durationOf(invocation.flags, 'timeout'));
-    await folder.write({ path, content: document.toString(yamlOptions) });
-    folder.changed.add(folderOf(member));
+    for (const file of files) await folder.write(file);
+    for (const each of membersOf(record)) folder.changed.add(folderOf(each));
     return { record, lines };
   });
+}
+
+/** Returns the settings of `owner`. A member that has lost its data finds the others by its `initial-cluster`. */
+async function withNewUrls(folder: ClusterFolder, record: ClusterRecord, owner: Member, moved: Member) {
+  const path = `${folderOf(owner)}/${configFileName}`;
+  const document = parseDocument(String(await folder.read(path)), yamlOptions);
+  if (document.errors.length > 0) throw failure(`${folder.path(path)}: ${document.errors[0]?.message}`);
+  for (const [key, value] of Object.entries(urlSettings(record, owner)))
+    if (owner === moved || key === 'initial-cluster') document.set(key, value);
+  return { path, content: document.toString(yamlOptions) };
 }
 
 async function updatePeerUrl(folder: ClusterFolder, record: ClusterRecord, member: Member, timeoutMs: number) {

@@ -28,6 +28,12 @@ test('the end of an unused CA or of an automatic peer certificate is not critica
   assert.deepEqual(codes(withCertificate(certificate('peer-auto', -1))), ['warning certificate-expiring 3']);
 });
 
+test('the certificate of a client that has missed its renewal is a warning', () => {
+  const diagnosis = withCertificate(certificate('user', dayMs));
+  assert.deepEqual(codes(diagnosis), ['warning certificate-expiring 3']);
+  assert.match(textOf(diagnosis), /certificate of a client \(CN=a\) expires in 24 hours/);
+});
+
 test('a certificate that the doctor has also seen in a handshake is reported once', () => {
   const seen = { endpoint: 'c3:1', subject: 'CN=a', isIssuer: false, notBeforeMs: -300 * dayMs, notAfterMs: dayMs };
   const diagnosis = examine(withThird({ certificates: [certificate('client', dayMs)] }), { certificates: [seen] });

@@ -11,6 +11,7 @@ const dayMs = 24 * hourMs;
 const unusedWarningMs = 30 * dayMs;
 
 const renewText = 'If "quorate cert" has made the files, run "quorate cert renew".';
+const userText = `Give that client a new certificate, and let it connect again. ${renewText} Then copy the user's folder.`;
 const authorityText = 'Renew the authority, and give its certificate to all members and clients.';
 
 const timeText = (ms: number): string => `${formatTime(ms).slice(0, 16).replace('T', ' ')} UTC`;
@@ -61,8 +62,13 @@ function renewalText({ endpoint, isIssuer }: Certificate): string {
 function checkReported({ observations: { certificates: seen, nowMs }, view }: Context): Finding[] {
   const reported = view.responders.flatMap(({ endpoint, now }) => {
     const isSeen = ({ use, subject, notAfterMs }: MemberCertificate) =>
-      (use === 'client' || use === 'client-ca') &&
-      seen.some((one) => one.endpoint === endpoint && one.subject === subject && one.notAfterMs === notAfterMs);
+      ['client', 'client-ca', 'user'].includes(use) &&
+      seen.some(
+        (one) =>
+          one.endpoint === (use === 'user' ? undefined : endpoint) &&
+          one.subject === subject &&
+          one.notAfterMs === notAfterMs,
+      );
     return (metricsOf(now)?.certificates ?? []).filter((one) => !isSeen(one)).map((one) => ({ ...one, id: now.id }));
   });
   const due = reported.filter(({ warningMs, notAfterMs }) => nowMs >= (warningMs ?? notAfterMs - unusedWarningMs));
@@ -71,6 +77,10 @@ function checkReported({ observations: { certificates: seen, nowMs }, view }: Co
   return groupsOf(due, keyOf).map((group): Finding => {
     const [{ use, subject, notAfterMs, warningMs }] = group;
     const members = [...new Set(group.map(({ id }) => id))];
+    if (use === 'user') {
+      const summary = `The certificate of a client${subjectText(subject)} ${endText(notAfterMs, nowMs)}.`;
+      return { ...expiring, summary, members, steps: [step(userText)] };
+    }
     const [side, kind] = use.split('-');
     const isUnused = warningMs === undefined;
     const title = kind === 'ca' ? `${isUnused ? 'An unused' : 'The'} CA for ${side}s` : `The ${side} certificate`;

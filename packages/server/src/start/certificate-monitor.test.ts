@@ -110,6 +110,23 @@ test('a CA is in use while one of its clients is connected, and for a day after 
   assert.equal(isUsed(), false);
 });
 
+test('a client that connects with a certificate that ends soon is reported until it presents a new one', async (t) => {
+  const settings = { ...newCa.issueFiles(files, days(-1, 500)), trustedCaFile: files.write(newCa.certificate) };
+  const { series, material, linesAfter, clock } = await monitor(t, 'client', settings);
+  const connect = (from: number, to: number) =>
+    material.addClient(
+      [new X509Certificate(newCa.issue({ commonName: 'app', ...days(from, to) }).cert)],
+      clock.wallMs(),
+    );
+  connect(-300, 31);
+  assert.deepEqual([await linesAfter(2 * dayMs), series('user_expiry')], [[], []]);
+  connect(-300, 31);
+  assert.deepEqual(await linesAfter(hourMs), ['warn the certificate of a client expires soon: user CN=app']);
+  assert.deepEqual(series('user_expiry'), ['undefined undefined 31']);
+  connect(0, 365);
+  assert.deepEqual(series('user_expiry'), []);
+});
+
 test('the issuers in a certificate file count, and other certificates in it do not', async (t) => {
   const { cert, key } = oldCa.issue({ commonName: 'm1', ...days(-1, 100) });
   const stranger = new Authority('old', days(-9, -1));

@@ -21,6 +21,7 @@ interface ListedCertificate extends InventoryEntry {
 const expiryMetric = 'quorate_certificate_expiry_timestamp_seconds';
 const warningMetric = 'quorate_certificate_warning_timestamp_seconds';
 const unusedMetric = 'quorate_certificate_unused_ca_expiry_timestamp_seconds';
+const userMetric = 'quorate_certificate_user_expiry_timestamp_seconds';
 
 const checkIntervalMs = 60_000;
 const expiredRepeatMs = 3_600_000;
@@ -77,16 +78,23 @@ export class CertificateMonitor {
     return Object.entries(this.tls).flatMap(([side, material]) => {
       const ownUse = material?.settings.autoTls === true ? `${side}-auto` : side;
       const entries = material?.listCertificates(nowMs) ?? [];
-      return entries.map((entry) => ({ ...entry, use: entry.kind === 'own' ? ownUse : `${side}-ca` }));
+      const uses = { own: ownUse, user: 'user', authority: `${side}-ca`, 'unused-authority': `${side}-ca` };
+      return entries.map((entry) => ({ ...entry, use: uses[entry.kind] }));
     });
   }
 
   private updateMetrics(): void {
     const { metrics } = this.deps;
-    for (const name of [expiryMetric, warningMetric, unusedMetric]) metrics.removeFamily(name);
+    for (const name of [expiryMetric, warningMetric, unusedMetric, userMetric]) metrics.removeFamily(name);
     // Certificates with the same labels share a series, which shows the certificate that expires first.
     const certificates = this.report()?.sort((a, b) => b.notAfterMs - a.notAfterMs) ?? [];
     for (const { use, file, subject, notAfterMs, warningMs } of certificates) {
+      if (use === 'user') {
+        // The metrics need no authentication, so they do not name the users.
+        const userHelp = 'The first end of the certificates that clients have presented although they expire soon.';
+        metrics.gauge(userMetric, userHelp).set(notAfterMs / 1_000);
+        continue;
+      }
       const labels = { use, file, subject };
       if (warningMs === undefined) {
         const unusedHelp = 'The time at which a trusted CA expires that the member and its recent clients do not use.';
@@ -121,6 +129,10 @@ export class CertificateMonitor {
     if (kind === 'unused-authority') {
       const message = hasExpired ? 'an unused CA has expired' : 'an unused CA expires soon';
       logger.warn(message, { ...fields, advice: 'remove the CA from the file' });
+      return;
+    }
+    if (kind === 'user') {
+      logger.warn('the certificate of a client expires soon', { ...fields, advice: 'give the client a new one' });
       return;
     }
     const advice = use.endsWith('-auto')

@@ -1,8 +1,9 @@
 import type { X509Certificate } from 'node:crypto';
-import { attempt, type Validity } from '@quorate/base';
+import { attempt, expiryWarningMs, type Validity } from '@quorate/base';
 import { extensionIds, ParsedCertificate } from './parsed-certificate.ts';
 import { isCertificate, readPem } from './pem.ts';
 import type { PemFile } from './pem-problems.ts';
+import { RecentClients } from './recent-clients.ts';
 import type { TlsContents } from './tls-files.ts';
 
 export interface CertificateDescription extends Validity {
@@ -14,24 +15,13 @@ export interface InventoryEntry extends CertificateDescription {
    * - `own`: the process sends the certificate to others. It may be an intermediate.
    * - `authority`: the certificate is in the CA file, and connections fail when it expires.
    * - `unused-authority`: nothing is known to depend on this certificate of the CA file, and another one lasts longer.
+   * - `user`: a client has connected with the certificate although it expires soon. Its `file` is empty.
    */
-  readonly kind: 'own' | 'authority' | 'unused-authority';
+  readonly kind: 'own' | 'authority' | 'unused-authority' | 'user';
   readonly file: string;
 }
 
 type Chain = readonly ParsedCertificate[];
-
-interface ClientIssuer {
-  /** The chain of the last client with a certificate from this issuer. */
-  chain: Chain;
-  connections: number;
-  closedMs: number;
-}
-
-/** An authority counts as used for this time after the last connection of its clients, which covers a daily job. */
-export const authorityMemoryMs = 25 * 3_600_000;
-/** Beyond this number, the inventory forgets the issuer whose last client has connected first. */
-export const clientIssuersMax = 64;
 
 export function describeCertificate({ subject = '', validFrom, validTo }: X509Certificate): CertificateDescription {
   return {
@@ -47,25 +37,25 @@ export function describeCertificate({ subject = '', validFrom, validTo }: X509Ce
  */
 export class CertificateInventory {
   private readonly parsed = new WeakMap<PemFile, Chain>();
-  private readonly clientIssuers = new Map<string, ClientIssuer>();
+  /** The chain of the last client of each issuer. */
+  private readonly clientIssuers = new RecentClients<Chain>();
+  /** The certificates that have expired soon at their last handshake, by subject. */
+  private readonly lateUsers = new RecentClients<CertificateDescription>();
 
   /**
    * Records that a client with a verified chain has connected.
    * @returns a function that records the end of the connection
    */
-  addClient(sent: readonly X509Certificate[]): (nowMs: number) => void {
+  addClient(sent: readonly X509Certificate[], nowMs: number): (nowMs: number) => void {
     const chain = sent.map((certificate) => new ParsedCertificate(certificate));
-    const key = issuerKeyOf(chain);
-    const issuer = this.clientIssuers.get(key) ?? { chain, connections: 0, closedMs: 0 };
-    issuer.chain = chain;
-    issuer.connections++;
-    this.clientIssuers.delete(key);
-    this.clientIssuers.set(key, issuer);
-    const [oldest = key] = this.clientIssuers.keys();
-    if (this.clientIssuers.size > clientIssuersMax) this.clientIssuers.delete(oldest);
-    return (nowMs) => {
-      issuer.connections--;
-      issuer.closedMs = nowMs;
+    const closers = [this.clientIssuers.add(issuerKeyOf(chain), chain)];
+    // Only a handshake shows a missed renewal, because a connection keeps its certificate after the files have changed.
+    for (const leaf of sent.slice(0, 1).map(describeCertificate)) {
+      if (nowMs >= expiryWarningMs(leaf)) closers.push(this.lateUsers.add(leaf.subject, leaf));
+      else this.lateUsers.forget(leaf.subject);
+    }
+    return (closedMs) => {
+      for (const close of closers) close(closedMs);
     };
   }
 
@@ -74,9 +64,10 @@ export class CertificateInventory {
     const own = certificates.map((file) => ({ file, path: pathOf(this.certificatesIn(file), authorities) }));
     const entries = own.flatMap(({ file, path }) => path.map((certificate) => entryOf('own', file, certificate)));
     if (caFile === undefined) return entries;
-    const clients = [...this.clientIssuers.values()]
-      .filter(({ connections, closedMs }) => connections > 0 || nowMs - closedMs < authorityMemoryMs)
-      .map(({ chain }) => pathOf(chain, authorities));
+    const clients = this.clientIssuers.list(nowMs).map((chain) => pathOf(chain, authorities));
+    // The log reports each rejection of an expired certificate.
+    for (const user of this.lateUsers.list(nowMs))
+      if (user.notAfterMs >= nowMs) entries.push({ kind: 'user', file: '', ...user });
     const dependents = [...own.map(({ path }) => path), ...clients].flat();
     const used = new Set([lastToExpire(authorities), ...dependents.map((each) => anchorOf(each, authorities))]);
     const kindOf = (authority: ParsedCertificate) => (used.has(authority) ? 'authority' : 'unused-authority');

@@ -124,11 +124,11 @@ export class TlsMaterial {
   }
 
   /**
-   * Records that the authority of a client's chain is in use.
+   * Records that a client's certificate and its authority are in use.
    * @returns a function to call when the client has disconnected
    */
-  addClient(chain: readonly X509Certificate[]): (nowMs: number) => void {
-    return this.inventory.addClient(chain);
+  addClient(chain: readonly X509Certificate[], nowMs = Date.now()): (nowMs: number) => void {
+    return this.inventory.addClient(chain, nowMs);
   }
 
   /**

@@ -10,12 +10,16 @@ import { runCert } from '../main.ts';
 export class TestFolder {
   readonly root = join(scratchDir('cert'), 'cluster');
 
+  /** Without it, the commands connect to no member, because most tests have addresses of other machines. */
+  hasMembers = false;
+
   path(name: string): string {
     return join(this.root, name);
   }
 
   attempt(...args: string[]): Promise<Outcome> {
-    return runProgram((program) => runCert([...args, `--dir=${this.root}`], program));
+    const flags = [`--dir=${this.root}`, ...(this.hasMembers ? [] : ['--offline'])];
+    return runProgram((program) => runCert([...args, ...flags], program));
   }
 
   /** Runs a command that must succeed, and returns its output. */
