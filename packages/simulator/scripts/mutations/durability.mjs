@@ -141,7 +141,8 @@ export const durability = [
   {
     name: 'meta page is written before its pages are synced',
     why: 'The data pages and the meta page share one sync, so the disk may store the meta page first. After a power loss, the meta page refers to pages with old content.',
-    seeds: 150,
+    seeds: 1,
+    test: 'bbolt/dist/crash.test.js',
     edits: [edit('dist/write-pages.js', '(await timeIo(clock, file.datasync()))', '0')],
   },
   {
