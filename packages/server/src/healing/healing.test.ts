@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
-import { copyFile, layoutOf, listHealings } from '@quorate/storage';
+import { makeBootstrap } from '@quorate/state-machine';
+import { copyFile, layoutOf, listHealings, openBackend } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
+import { restoreSnapshot } from '../restore/restore-snapshot.ts';
 import { put, read, until } from '../testing/local-cluster.ts';
 import { memberDeps } from '../testing/member-deps.ts';
 
@@ -79,7 +81,7 @@ class Machine {
 
   async expectRefusal(reason: RegExp): Promise<void> {
     const before = await this.disk.readFile(layout.database);
-    await assert.rejects(this.start(), /quorate recover/);
+    await assert.rejects(async () => (await this.start()).stop(), /quorate recover/);
     assert.match(this.lines.join('\n'), reason);
     assert.deepEqual([await listHealings(this.disk, layout), await this.disk.readFile(layout.database)], [[], before]);
   }
@@ -101,6 +103,18 @@ test('without a complete log, a member goes back to an older checkpoint', async 
 test('a member refuses damage that all checkpoints share, if its log is not complete', async () => {
   const machine = await new Machine().write(130);
   await machine.purgeFirstSegment();
+  await machine.flip('database', 1);
+  await machine.expectRefusal(/no checkpoint of the database is intact/);
+});
+
+test('a member does not rebuild from the log of a restore, which lacks the restored content', async () => {
+  const machine = new Machine();
+  const deps = memberDeps(machine.disk);
+  const bootstrap = makeBootstrap(deps.sha1, [{ name: 'default', peerUrls: ['http://localhost:2380'] }], 'token');
+  const member = { memberId: bootstrap.members[0]?.id ?? 0n, clusterId: bootstrap.clusterId, bootstrap };
+  const createDatabase = async (path: string) => (await openBackend(deps, path, deps)).close();
+  await restoreSnapshot(deps, { layout, member, bumpRevision: 0, walSegmentBytes: 32_768, createDatabase });
+  await machine.write(130);
   await machine.flip('database', 1);
   await machine.expectRefusal(/no checkpoint of the database is intact/);
 });

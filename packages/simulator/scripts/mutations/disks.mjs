@@ -138,6 +138,7 @@ export const disks = [
   {
     name: 'restored log counts as complete',
     why: 'The rebuilt database lacks the restored keys.',
+    test: 'server/dist/healing/healing.test.js',
     edits: [edit(plan, ' && !isRestored', '')],
   },
   {
