@@ -183,8 +183,16 @@ groups:
             expires in {{ $value | humanizeDuration }}. Run "quorate cert renew", or ask its issuer.
           runbook: docs/production.md#renew-certificates
 
+      # Prometheus cannot connect to a member with an expired certificate, so the last value counts then.
       - alert: QuorateCertificateExpired
-        expr: time() - quorate_certificate_expiry_timestamp_seconds{use!="peer-auto"} >= 0
+        expr: |
+          time() - (
+            quorate_certificate_expiry_timestamp_seconds{use!="peer-auto"}
+            or (
+              last_over_time(quorate_certificate_expiry_timestamp_seconds{use!="peer-auto"}[7d])
+              and on (job, instance) up == 0
+            )
+          ) >= 0
         labels: { severity: critical }
         annotations:
           summary: A certificate has expired.
@@ -194,13 +202,13 @@ groups:
           runbook: docs/production.md#renew-certificates
 
       - alert: QuorateUserCertificateEndsSoon
-        expr: min by (namespace, job) (quorate_certificate_user_expiry_timestamp_seconds) - time()
+        expr: min by (namespace, job, subject) (quorate_certificate_user_expiry_timestamp_seconds)
         labels: { severity: warning }
         annotations:
           summary: A client has missed the renewal of its certificate.
           description: >-
-            A client of the job {{ $labels.job }} connects with a certificate that expires in
-            {{ $value | humanizeDuration }}. "quorate ctl doctor" names it.
+            The client {{ $labels.subject }} has connected with a certificate whose end is
+            {{ $value | humanizeTimestamp }}. Give it a new one, and let it connect again.
           runbook: docs/production.md#renew-certificates
 
   - name: quorate-backup

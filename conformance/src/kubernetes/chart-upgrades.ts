@@ -72,7 +72,8 @@ async function checkUsers(cluster: ChartCluster): Promise<void> {
         { name: 'web', password },
         { name: 'quorate', password },
       ],
-      { type: 'readwrite', prefix: '/äpp/' },
+      { type: 'read', prefix: '/äpp/' },
+      { type: 'write', prefix: '/äpp/' },
       { type: 'write', key: 'first' },
       { type: 'read', prefix: '' },
     );

@@ -232,7 +232,12 @@ const resources: readonly Scenario<WatchedSite>[] = [
       await site.expectAlert('QuorateCertificateEndsVerySoon', labels);
       await site.expectEnd('QuorateCertificateEndsSoon');
       await site.expectAlert('QuorateCertificateExpired', labels);
+      await machine.stop();
+      const isDown = async () => (await site.prometheus.query('max_over_time(up[10s]) == 0')).length > 0;
+      await waitUntil('several failed scrapes', TIMEOUT_MS, isDown, 250);
+      await site.expectAlert('QuorateCertificateExpired', labels);
       await site.writeCertificate(machine);
+      machine.start();
       await site.expectEnd('QuorateCertificateExpired');
       await site.expectNoOthers();
     },

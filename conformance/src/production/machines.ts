@@ -60,6 +60,7 @@ export class Machines {
         const { host, clientPort, peerPort } = this.machine(name);
         return `'${name}=${host}:${clientPort}:${peerPort}'`;
       })
+      .replace('https://10.0.0.1:2379', () => this.url('m1'))
       .replace(' --data-dir=/var/lib/quorate', '')
       .replace('cert create', `cert create ${folders}`)
       .replace(/cert (check|to-https|replace-ca (switch|finish))/g, '$& --timeout=60s')

@@ -40,7 +40,7 @@ async function checkLifecycle(machines: Machines, page: Page, report: Report): P
   assert.equal(machines.member('m1').log.match(/.*no effect.*/g), null);
   await machines.run(users);
   const job = machines.spawn('backup', backup);
-  await machines.run(page.take('Users', 1));
+  await machines.run(`${page.take('Backup', 1)}\n${page.take('Users', 1)}`);
   await checkUsers(machines);
   await machines.run('quorate cert add-user prometheus --anonymous');
   assert.match(await machines.run(asUser('prometheus', `${curl} ${machines.url('m1')}/metrics`)), /has_leader 1/);
@@ -56,7 +56,7 @@ async function checkLifecycle(machines: Machines, page: Page, report: Report): P
     report.note(`${count} requests during a renewal, a revocation and a replacement of the CAs, and none has failed`);
     await machines.run(page.take('Rolling upgrade'));
   });
-  await machines.run('quorate cert add-member m4=10.0.0.4');
+  await machines.run('quorate cert add-member m4=10.0.0.4 && copy');
   await machines.run('rsync cluster/members/m4/ root@m4:/etc/quorate/\nssh root@m4 systemctl restart quorate');
   await machines.run('quorate cert check\nquorate ctl put last written');
   assert.match(await machines.run('quorate ctl member list'), /started, m4, .*false/);

@@ -34,6 +34,7 @@ const names = {
   certificateExpiry: 'quorate_certificate_expiry_timestamp_seconds',
   certificateWarning: 'quorate_certificate_warning_timestamp_seconds',
   unusedCaExpiry: 'quorate_certificate_unused_ca_expiry_timestamp_seconds',
+  userExpiry: 'quorate_certificate_user_expiry_timestamp_seconds',
   scrubbedSeconds: 'quorate_scrub_last_pass_timestamp_seconds',
   scrubFindings: 'quorate_scrub_findings',
   healedSeconds: 'quorate_healed_timestamp_seconds',
@@ -156,6 +157,7 @@ function certificatesOf(samplesOf: (name: keyof typeof names) => readonly Sample
   return [
     ...samplesOf('certificateExpiry').map((sample) => ({ ...read(sample), warningMs: warningsMs.get(keyOf(sample)) })),
     ...samplesOf('unusedCaExpiry').map(read),
+    ...samplesOf('userExpiry').map((sample) => ({ ...read(sample), use: 'user', warningMs: 0 })),
   ];
 }
 

@@ -115,6 +115,11 @@ class Run {
   constructor(scenario: Scenario, deps: SimulationDeps) {
     this.scenario = scenario;
     this.cluster = new SimulatedCluster(scenario, deps);
+    // A healing would hide a wrong order of writes, and etcd cannot open such files.
+    this.cluster.onHealing = (node) => {
+      if (!node.hasDiskFailed && !this.cluster.corruptedNodes.has(node))
+        this.reportViolation('healing', `${node.name} finds damage, although no fault has changed its files`);
+    };
     const names = [
       ...Array.from({ length: scenario.clients }, (_, i) => `c${i}`),
       ...Array.from({ length: scenario.watchers }, (_, i) => `w${i}`),

@@ -73,10 +73,13 @@ async function removeSurplusMember(client, { name, replicas }, leaving) {
  * @param {WithClient} asRoot
  */
 export function shrinkCluster(settings, asRoot) {
-  const leaving = new Set();
+  /** @type {Set<number> | undefined} */
+  let leaving;
   return async () => {
     const set = await getStatefulSet(settings.name);
     if (set === undefined || set.spec.replicas <= settings.replicas) return undefined;
+    // An interrupted job may have removed a member, but not its volume.
+    leaving ??= new Set(Array.from({ length: set.spec.replicas - settings.replicas }, (_, i) => settings.replicas + i));
     return (await inspectPods(settings)).waiting ?? asRoot((client) => removeSurplusMember(client, settings, leaving));
   };
 }

@@ -33,7 +33,10 @@ const hasSameKeys = (a, b) => Buffer.compare(a.key, b.key) === 0 && Buffer.compa
  */
 async function applyRole(auth, { name, permissions = [] }) {
   if (!(await auth.roles()).includes(name)) await auth.addRole(name);
-  const [wanted, present] = [permissions.map(storedForm), await auth.permissionsOf(name)];
+  const [listed, present] = [permissions.map(storedForm), await auth.permissionsOf(name)];
+  // A role has only one permission for the same keys.
+  const isMixed = (one) => listed.some((other) => hasSameKeys(one, other) && one.access !== other.access);
+  const wanted = listed.map((one) => (isMixed(one) ? { ...one, access: /** @type {const} */ ('readWrite') } : one));
   for (const one of wanted)
     if (!present.some((other) => hasSameKeys(one, other) && one.access === other.access))
       await auth.grantPermission(name, one.access, selectorOf(one));

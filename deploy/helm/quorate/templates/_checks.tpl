@@ -11,9 +11,15 @@
   {{- fail "replicas cannot be 2, because two members lose their majority whenever one of them restarts. Use 1 or 3." }}
 {{- end }}
 
-{{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) | toString }}
-{{- if or (regexMatch "^[0-9.]+m$" $limit) (and (regexMatch "^[0-9]+Mi?$" $limit) (lt (regexFind "[0-9]+" $limit | atoi) 128)) }}
-  {{- fail (printf "resources.limits.memory is %s, but a member needs at least 128Mi." $limit) }}
+{{- $resources := .Values.resources | default dict }}
+{{- with dig "limits" "memory" "" $resources }}
+  {{- $bytes := include "quorate.bytes" . | float64 }}
+  {{- $request := dig "requests" "memory" 0 $resources }}
+  {{- if lt $bytes (include "quorate.bytes" "128Mi" | float64) }}
+    {{- fail (printf "resources.limits.memory is %v, but a member needs at least 128Mi." .) }}
+  {{- else if lt $bytes (include "quorate.bytes" $request | float64) }}
+    {{- fail (printf "resources.limits.memory is %v, so lower resources.requests.memory, which is %v." . $request) }}
+  {{- end }}
 {{- end }}
 
 {{- with .Values.tls }}

@@ -31,6 +31,13 @@ imagePullPolicy: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* Takes a quantity of Kubernetes, such as 0.5Gi. */}}
+{{- define "quorate.bytes" -}}
+{{- $unit := regexFind "[a-zA-Z]+$" (toString .) }}
+{{- $units := dict "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) }}
+{{- end }}
+
 {{/* Kubernetes expands $(NAME) in arguments and variables, and reads $$ as one dollar sign. */}}
 {{- define "quorate.literal" -}}
 {{ ternary . (toJson .) (kindIs "string" .) | replace "$" "$$" | quote }}

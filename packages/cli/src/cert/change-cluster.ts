@@ -6,7 +6,7 @@ import type { Invocation } from '../command-line/command.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { ClusterFolder, failure } from './cluster-folder.ts';
 import type { ClusterRecord, Holder, Port } from './cluster-record.ts';
-import { requireNewestRecord } from './newest-record.ts';
+import { markChange, requireNewestRecord } from './newest-record.ts';
 import { copyAdvice, problemsOfMembers } from './running-members.ts';
 
 export interface Change {
@@ -30,15 +30,17 @@ export async function saveChange(invocation: Invocation, folder: ClusterFolder, 
 export function changeCluster(
   invocation: Invocation,
   change: (folder: ClusterFolder, record: ClusterRecord) => Promise<Change>,
+  { affectsMembers = true } = {},
 ): Promise<void> {
   return withExitCodes(async () => {
     const folder = await ClusterFolder.open(invocation.flags.text('dir'));
     await folder.withLock(async () => {
       const record = await folder.readRecord();
       assert(record !== undefined, 'an opened folder has a record');
-      await requireNewestRecord(invocation.flags, folder, record);
+      await requireNewestRecord(invocation.flags, folder, record, affectsMembers);
       await folder.save(record);
-      await saveChange(invocation, folder, await change(folder, record));
+      const { record: changed, lines } = await change(folder, record);
+      await saveChange(invocation, folder, { record: await markChange(folder, record, changed), lines });
     });
   });
 }

@@ -49,10 +49,12 @@ export interface Member extends HolderFields, Address {
   readonly usesHttp: boolean;
 }
 
-interface User extends HolderFields {
+export interface User extends HolderFields {
   readonly kind: 'user';
   /** The certificate has no common name. It admits a connection, and identifies no user of the cluster. */
   readonly isAnonymous: boolean;
+  /** Counts the certificates of this user. It is missing before the first one. */
+  readonly issued?: number;
 }
 
 /** The owner of keys and certificates. Each holder has a folder. */

@@ -47,7 +47,7 @@ export function create(invocation: Invocation): Promise<void> {
       const existing = await folder.readRecord();
       if (existing !== undefined && !(await isRepetition(flags, existing, settings, members)))
         throw failure(`${folder.root} has a cluster with other settings. Use "add-member", or another folder in --dir`);
-      if (existing !== undefined) await requireNewestRecord(flags, folder, existing);
+      if (existing !== undefined) await requireNewestRecord(flags, folder, existing, false);
       const record = existing ?? (await newRecord(folder, flags, settings, members));
       const config = posix.join(record.configDir, configFileName);
       const lines = [

@@ -187,6 +187,20 @@ test('a lost folder of a member does not silently get the default settings', asy
   assert.match(await folder.run('renew', '--overwrite'), /Copy these folders:\n.*m1/);
 });
 
+test('each change that members depend on makes the earlier record out of date', async () => {
+  for (const command of [
+    ['add-member', 'm2=10.0.0.2'],
+    ['revoke', 'root'],
+    ['replace-ca', 'start'],
+  ]) {
+    const folder = await created();
+    const record = readFileSync(folder.path('ca/cluster.json'));
+    await folder.run(...command);
+    writeFileSync(folder.path('ca/cluster.json'), record);
+    await folder.refuse(/is out of date/, 'renew');
+  }
+});
+
 test('a revoked name gets new keys, and never its old ones', async () => {
   const folder = await created();
   const before = folder.files(/root.*key$/)['users/root/client.key'];

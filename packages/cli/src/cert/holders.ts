@@ -7,7 +7,6 @@ import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
 import { issue, withRevocationList } from './issue.ts';
 import { authorityOf, checkName, parseMember } from './member-address.ts';
-import { markMembers } from './newest-record.ts';
 
 const socketsOf = (holder: Holder): string[] =>
   holder.kind === 'member' ? ports.map((port) => authorityOf(holder, port)) : [];
@@ -48,14 +47,15 @@ export function addMember(invocation: Invocation): Promise<void> {
 export function addUser(invocation: Invocation): Promise<void> {
   const name = checkName(invocation.args[0] ?? '');
   const isAnonymous = invocation.flags.isOn('anonymous');
-  return changeCluster(invocation, async (folder, record) => {
+  const change = async (folder: ClusterFolder, record: ClusterRecord) => {
     if (record.holders.some((each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous))
       return { record, lines: [`The user ${name} has a certificate already. For a new key, revoke the user first.`] };
     const lines = isAnonymous
       ? []
       : [`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`];
     return { record: await addHolder(folder, record, { kind: 'user', name, isAnonymous, certificates: [] }), lines };
-  });
+  };
+  return changeCluster(invocation, change, { affectsMembers: false });
 }
 
 /** Revokes every certificate of a member or a user, including those from before a renewal. */
@@ -74,6 +74,6 @@ export function revoke(invocation: Invocation): Promise<void> {
         ? 'Also run "quorate ctl member remove" with its ID from "member list". If its keys are stolen, replace the CAs too.'
         : 'Open connections keep working until you restart the members, or take away the roles of the user.';
     const lines = [`Members reject new connections of ${name} once they have their folders.`, advice];
-    return { record: await markMembers(folder, record), lines };
+    return { record, lines };
   });
 }

@@ -1,4 +1,4 @@
-import { createPublicKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
+import { createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import { type CertificateFields, Trust, writeCertificate, writeRevocationList } from '@quorate/tls/node';
 import { openIssuer, periodFromNow, timeText, validityOf } from './authorities.ts';
 import { type ClusterFolder, failure, newKey } from './cluster-folder.ts';
@@ -14,6 +14,7 @@ import {
   withHolder,
 } from './cluster-record.ts';
 import { constraintProblem, hasNameConstraints } from './name-constraints.ts';
+import { nextSerial, revokedSerials } from './serial-numbers.ts';
 
 const loopbackHosts = ['localhost', '127.0.0.1', '::1'];
 /**
@@ -51,12 +52,21 @@ export async function issue(
   );
   for (const port of ports) {
     const { signer } = record.authorities[port];
+    const numbered = holder.kind === 'user' && { serialNumber: nextSerial(record, holder) };
     const publicKey = await publicKeyOf(folder, record, holder, port);
-    const pem = await sign(folder, signer, record.validityMs, { ...identityOf(holder, signer), publicKey });
+    const pem = await sign(folder, signer, record.validityMs, {
+      ...identityOf(holder, signer),
+      publicKey,
+      ...numbered,
+    });
     const serial = new X509Certificate(pem).serialNumber;
     certificates.push({ port, generation: signer.generation, serial, ...validityOf(pem), pem });
   }
-  return withHolder(record, { ...holder, certificates });
+  return withHolder(record, {
+    ...holder,
+    certificates,
+    ...(holder.kind === 'user' && { issued: (holder.issued ?? 0) + 1 }),
+  });
 }
 
 /** A renewal needs no private key, so the operator may delete the keys here after copying the folders. */
@@ -75,7 +85,7 @@ async function sign(
   folder: ClusterFolder,
   authority: Authority,
   validityMs: number,
-  fields: Identity & { readonly publicKey: KeyObject },
+  fields: Identity & Pick<CertificateFields, 'publicKey' | 'serialNumber'>,
 ): Promise<string> {
   const { notBeforeMs, notAfterMs } = validityOf(authority.pem);
   const name = `the CA with the key ${folder.path(authority.keyFile)}`;
@@ -109,11 +119,10 @@ export async function withRevocationList(
   port: Port,
 ): Promise<ClusterRecord> {
   const { signer } = record.authorities[port];
-  const serials = revokedCertificates(record, port).map(({ serial }) => Buffer.from(serial, 'hex'));
   const number = Buffer.alloc(4);
   number.writeUInt32BE(record.revoked.length + 1);
   const fields = { nextUpdate: new Date(validityOf(signer.pem).notAfterMs), number };
-  const list = writeRevocationList(serials, await openIssuer(folder, signer), new Date(), fields);
+  const list = writeRevocationList(revokedSerials(record, port), await openIssuer(folder, signer), new Date(), fields);
   return { ...record, revocationLists: { ...record.revocationLists, [port]: list.toString('base64') } };
 }
 

@@ -1,6 +1,7 @@
 // Guards the members against a cluster folder from an old backup, and against a wrong clock on this machine.
 import { X509Certificate } from 'node:crypto';
 import { attempt } from '@quorate/base';
+import { parseDocument } from 'yaml';
 import type { FlagValues } from '../command-line/flag.ts';
 import { clockSkewMs, hasKey, timeText, validityOf } from './authorities.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
@@ -16,16 +17,26 @@ import {
 } from './cluster-record.ts';
 import { issue, temporaryPair } from './issue.ts';
 import { tryPair } from './running-members.ts';
-import { configDirOf, configFileName } from './settings-files.ts';
+import { configDirOf, configFileName, yamlOptions } from './settings-files.ts';
 
-/** A command must also work while the members are down, so it does not wait long for them. */
+/** One member is enough, so a command does not wait long for the others. */
 const timeoutMs = 5_000;
 
-/** Gives all members new certificates, so that an earlier record shows itself by not knowing them. */
-export async function markMembers(folder: ClusterFolder, before: ClusterRecord): Promise<ClusterRecord> {
-  let record = before;
+/**
+ * Gives all members new certificates after a change of the CAs, the revocations or the members. An earlier record then
+ * shows itself by not knowing these certificates.
+ */
+export async function markChange(folder: ClusterFolder, before: ClusterRecord, after: ClusterRecord) {
+  const stateOf = (record: ClusterRecord) =>
+    JSON.stringify([
+      record.authorities,
+      record.revoked.length,
+      membersOf(record).map((each) => [each.name, each.usesHttp]),
+    ]);
+  if (stateOf(before) === stateOf(after)) return after;
+  let record = after;
   for (const port of ports) {
-    const { signer } = before.authorities[port];
+    const { signer } = after.authorities[port];
     // The operator must be able to finish a replacement, in order to replace such a CA again.
     if (validityOf(signer.pem).notAfterMs < Date.now() || !(await hasKey(folder, signer))) continue;
     for (const member of membersOf(record)) record = await issue(folder, record, member, [port]);
@@ -33,9 +44,15 @@ export async function markMembers(folder: ClusterFolder, before: ClusterRecord):
   return record;
 }
 
-export async function requireNewestRecord(flags: FlagValues, folder: ClusterFolder, record: ClusterRecord) {
+/** @param needsMember makes it an error that no member responds */
+export async function requireNewestRecord(
+  flags: FlagValues,
+  folder: ClusterFolder,
+  record: ClusterRecord,
+  needsMember: boolean,
+) {
   if (flags.isOn('overwrite')) return;
-  const problem = await problemOfRecord(flags, folder, record);
+  const problem = await problemOfRecord(flags, folder, record, needsMember);
   if (problem !== undefined) throw failure(problem);
 }
 
@@ -44,25 +61,36 @@ export async function problemOfRecord(
   flags: FlagValues,
   folder: ClusterFolder,
   record: ClusterRecord,
+  needsMember = false,
 ): Promise<string | undefined> {
   const members = membersOf(record);
   for (const member of members) {
-    const path = `${pairPath(member, 'client')}.crt`;
-    if (isNewer(member, 'client', await folder.read(path))) return outdated(folder, folder.path(path));
-    // The keys are written first, so an interrupted command has left them.
-    const names = [`${folderOf(member)}/${configFileName}`, `${pairPath(member, 'client')}.key`];
-    if ((await Promise.all(names.map((name) => folder.read(name)))).some((content) => content !== undefined)) continue;
-    const source = `copy it back from ${configDirOf(record, member)} on the machine of ${member.name}`;
-    return `${folder.path(folderOf(member))} has lost its settings. Restore the folder, or ${source}. --overwrite writes the default settings`;
+    const problem = await problemOfFolder(folder, record, member);
+    if (problem !== undefined) return problem;
   }
   if (flags.isOn('offline')) return undefined;
   const seen = await Promise.all(members.map((member) => visit(folder, record, member)));
+  if (needsMember && members.length > 0 && seen.every(({ served }) => served === undefined))
+    return 'no member responds with TLS, so nothing shows that this folder is up to date. If it is no old backup, add --offline';
   const ahead = seen.find(({ member, port, served }) => isNewer(member, port, served));
   if (ahead !== undefined) return outdated(folder, `the running member ${ahead.member.name}`);
-  const clocksMs = seen.flatMap(({ clockMs }) => clockMs ?? []);
+  const clocksMs = seen.map(({ clockMs }) => clockMs).filter(Number.isFinite);
   const [firstMs] = clocksMs;
   if (firstMs === undefined || clocksMs.some((ms) => Math.abs(ms - Date.now()) < clockSkewMs)) return undefined;
   return `the time is ${timeText(Date.now())} on this machine, but ${timeText(firstMs)} on the members. Correct the clock`;
+}
+
+async function problemOfFolder(folder: ClusterFolder, record: ClusterRecord, member: Member) {
+  const pair = pairPath(member, 'client');
+  if (isNewer(member, 'client', await folder.read(`${pair}.crt`))) return outdated(folder, folder.path(`${pair}.crt`));
+  const settings = await folder.read(`${folderOf(member)}/${configFileName}`);
+  // The keys are written first, so an interrupted command has left them.
+  const isLost = settings === undefined && (await folder.read(`${pair}.key`)) === undefined;
+  const peerUrls = parseDocument(String(settings), yamlOptions).get('initial-advertise-peer-urls');
+  if (!isLost && (member.usesHttp || !String(peerUrls).includes('http://'))) return undefined;
+  const problem = isLost ? 'has lost its settings' : 'has its settings from before "to-https"';
+  const source = `copy it back from ${configDirOf(record, member)} on the machine of ${member.name}`;
+  return `${folder.path(folderOf(member))} ${problem}. Restore the folder, or ${source}. --overwrite continues without that`;
 }
 
 async function visit(folder: ClusterFolder, record: ClusterRecord, member: Member) {
@@ -70,7 +98,9 @@ async function visit(folder: ClusterFolder, record: ClusterRecord, member: Membe
   const { signer } = record.authorities[port];
   const pair = (await hasKey(folder, signer)) ? await temporaryPair(folder, signer) : undefined;
   const reaction = await tryPair(member, port, pair, timeoutMs);
-  return { member, port, ...(reaction.kind === 'unreachable' ? {} : reaction) };
+  const served = reaction.kind === 'unreachable' ? undefined : reaction.served;
+  const [, date = ''] = (reaction.kind === 'accepted' && /^date: (.*)$/im.exec(reaction.response)) || [];
+  return { member, port, served, clockMs: Date.parse(date) };
 }
 
 /** A renewal keeps the key. So a valid certificate for that key is from a later record if this record lacks it. */

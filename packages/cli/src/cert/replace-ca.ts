@@ -13,7 +13,6 @@ import {
   trustedAuthorities,
 } from './cluster-record.ts';
 import { issue, withRevocationList } from './issue.ts';
-import { markMembers } from './newest-record.ts';
 
 const portsAt = (record: ClusterRecord, step: Authorities['step']): Port[] =>
   ports.filter((port) => record.authorities[port].step === step);
@@ -99,6 +98,6 @@ export function finish(invocation: Invocation): Promise<void> {
       record = withAuthorities(record, port, { step: 'finished', signer, retired });
     }
     const lines = ['Step 3 of 3: the folders trust only the new CAs.', 'After the copy, run: quorate cert check'];
-    return { record: await markMembers(folder, record), lines };
+    return { record, lines };
   });
 }

@@ -3,7 +3,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '@quorate/client';
-import { freePorts, scratchDir } from '@quorate/harness';
+import { freePort, freePorts, scratchDir } from '@quorate/harness';
 import { ownProgram } from '../command-line/own-program.ts';
 import { readQuietly } from '../configuration.ts';
 import { readPage } from '../ctl/metrics.ts';
@@ -32,9 +32,10 @@ async function prepare(t: TestContext) {
 
 test('each step of a CA replacement waits for the members, and a client connects again with its new files', async (t) => {
   const { folder, url, copy, start } = await prepare(t);
-  await folder.refuse(/no replacement is in progress/, 'replace-ca', 'switch');
+  await folder.refuse(/no member responds/, 'renew');
   await folder.refuse(/m1 cannot be reached with TLS \(ECONNREFUSED\)/, 'check');
   const member = await start();
+  await folder.refuse(/no replacement is in progress/, 'replace-ca', 'switch');
   const client = connect(url, { tls: filesOf(folder.path('users/root')) });
   t.after(() => client.close());
   await client.put('a', '1');
@@ -96,6 +97,37 @@ test('a folder from an old backup does not undo a revocation', async (t) => {
   await folder.run('revoke', 'app', '--overwrite');
   copy();
   await folder.run('check');
+});
+
+test('a folder from a backup revokes later certificates and users too', async (t) => {
+  const { folder, url, copy, start } = await prepare(t);
+  await start();
+  await folder.run('add-user', 'app');
+  const [backup, later] = [scratchDir('backup'), scratchDir('later')];
+  cpSync(folder.root, backup, { recursive: true });
+  await folder.run('renew', 'app');
+  for (const command of ['add-user', 'renew']) await folder.run(command, 'web');
+  cpSync(folder.path('users'), later, { recursive: true });
+  rmSync(folder.root, { recursive: true });
+  cpSync(backup, folder.root, { recursive: true });
+  await folder.run('add-user', 'web');
+  for (const name of ['app', 'web']) {
+    const read = () => readPage(url, '/version', filesOf(join(later, name)), 30_000);
+    await read();
+    await folder.run('revoke', name);
+    copy();
+    await assert.rejects(read());
+  }
+});
+
+test('the CAs are not switched while the cluster has a member without a folder', async (t) => {
+  const { folder, url, copy, start } = await prepare(t);
+  await start();
+  await using client = connect(url, { tls: filesOf(folder.path('users/root')) });
+  await client.cluster.add([`https://127.0.0.1:${await freePort()}`], { isLearner: true });
+  await folder.run('replace-ca', 'start');
+  copy();
+  await folder.refuse(/has a member at .* that has no folder/, 'replace-ca', 'switch');
 });
 
 test('a machine whose clock differs from that of the members renews nothing', async (t) => {

@@ -7,6 +7,8 @@ import { clientPrefaceText } from '@quorate/transport';
 import { hasKey, haveSameKey } from './authorities.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import {
+  type Authorities,
+  type Authority,
   type ClusterRecord,
   currentCertificate,
   type Member,
@@ -15,7 +17,7 @@ import {
   revokedCertificates,
 } from './cluster-record.ts';
 import { temporaryPair } from './issue.ts';
-import { authorityOf } from './member-address.ts';
+import { authorityOf, urlOf } from './member-address.ts';
 
 type Pair = Awaited<ReturnType<typeof temporaryPair>>;
 
@@ -26,9 +28,11 @@ interface Probes {
 }
 
 type Reaction =
-  | { readonly kind: 'accepted' | 'rejected'; readonly served: Buffer | undefined; readonly clockMs?: number }
+  | { readonly kind: 'accepted'; readonly served: Buffer | undefined; readonly response: string }
+  | { readonly kind: 'rejected'; readonly served: Buffer | undefined }
   | { readonly kind: 'unreachable'; readonly cause: string };
 
+const responseLengthMax = 1_000_000;
 const emptySettingsFrame = '\0\0\0\x04\0\0\0\0\0';
 
 export const copyAdvice = "Copy each member's folder to its machine. A member that runs etcd also needs a restart.";
@@ -53,13 +57,35 @@ export async function problemsOfMembers(
     });
     return (await Promise.all(ofMembers)).flat();
   });
-  return (await Promise.all(ofPorts)).flat().sort();
+  return (await Promise.all([...ofPorts, membersWithoutFolder(folder, record, timeoutMs)])).flat().sort();
 }
+
+/** New CAs would cut these members off. A member that does not respond is reported elsewhere. */
+async function membersWithoutFolder(folder: ClusterFolder, record: ClusterRecord, timeoutMs: number) {
+  const newest = newestOf(record.authorities.peer);
+  const pair = (await hasKey(folder, newest)) ? await temporaryPair(folder, newest) : undefined;
+  const known = membersOf(record);
+  const lists = known.map(async (member) => {
+    const reaction = await tryPair(member, 'peer', pair, timeoutMs);
+    const [, body = ''] = reaction.kind === 'accepted' ? reaction.response.split('\r\n\r\n') : [];
+    return (JSON.parse(body) as { name?: string; peerURLs: string[] }[])
+      .filter(
+        ({ name, peerURLs }) => !known.some((each) => each.name === name || peerURLs.includes(urlOf(each, 'peer'))),
+      )
+      .map(
+        ({ peerURLs }) => `the cluster has a member at ${peerURLs} that has no folder. Run "add-member", or remove it`,
+      );
+  });
+  return Promise.any(lists).catch(() => []);
+}
+
+/** The key of the old CA may be lost, which is a reason for a replacement. */
+const newestOf = (authorities: Authorities): Authority =>
+  authorities.step === 'started' ? authorities.next : authorities.signer;
 
 async function probesOf(folder: ClusterFolder, record: ClusterRecord, port: Port): Promise<Probes> {
   const authorities = record.authorities[port];
-  // The key of the old CA may be lost, which is a reason for a replacement.
-  const newest = authorities.step === 'started' ? authorities.next : authorities.signer;
+  const newest = newestOf(authorities);
   const rejected: Probes['rejected'][number][] = [];
   const serial = revokedCertificates(record, port).at(-1)?.serial;
   if (serial !== undefined)
@@ -99,19 +125,22 @@ export function tryPair(member: Member, port: Port, pair: Pair | undefined, time
   });
   const reaction = new Promise<Reaction>((resolve) => {
     let served: Buffer | undefined;
+    let response = '';
     const onEnd = (error?: NodeJS.ErrnoException) => {
-      if (served !== undefined || error?.code?.includes('_ALERT_') === true) resolve({ kind: 'rejected', served });
+      if (response !== '') resolve({ kind: 'accepted', served, response });
+      else if (served !== undefined || error?.code?.includes('_ALERT_') === true) resolve({ kind: 'rejected', served });
       else resolve({ kind: 'unreachable', cause: error?.code ?? messageOf(error ?? 'the connection was closed') });
     };
     socket.setTimeout(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
     socket.once('secureConnect', () => {
       served = socket.getPeerCertificate().raw;
-      const request = `GET /version HTTP/1.1\r\nHost: ${authorityOf(member, port)}\r\nConnection: close\r\n\r\n`;
+      // In HTTP/1.0, a response ends with its connection, and has no chunks.
+      const request = `GET ${port === 'peer' ? '/members' : '/version'} HTTP/1.0\r\nHost: ${authorityOf(member, port)}\r\n\r\n`;
       socket.write(socket.alpnProtocol === 'h2' ? clientPrefaceText + emptySettingsFrame : request);
     });
-    socket.once('data', (bytes: Buffer) => {
-      const clockMs = Date.parse(/^date: (.*)$/im.exec(bytes.toString('latin1'))?.[1] ?? '');
-      resolve({ kind: 'accepted', served, ...(clockMs > 0 && { clockMs }) });
+    socket.setEncoding('utf8').on('data', (text: string) => {
+      response += text;
+      if (socket.alpnProtocol === 'h2' || response.length > responseLengthMax) onEnd();
     });
     socket.on('error', onEnd).once('close', () => onEnd());
   });

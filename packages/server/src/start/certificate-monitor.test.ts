@@ -110,7 +110,7 @@ test('a CA is in use while one of its clients is connected, and for a day after 
   assert.equal(isUsed(), false);
 });
 
-test('a client that connects with a certificate that ends soon is reported until it presents a new one', async (t) => {
+test('a client that connects with a certificate that ends soon is reported until a new one has replaced it', async (t) => {
   const settings = { ...newCa.issueFiles(files, days(-1, 500)), trustedCaFile: files.write(newCa.certificate) };
   const { series, material, linesAfter, clock } = await monitor(t, 'client', settings);
   const connect = (from: number, to: number) =>
@@ -120,10 +120,12 @@ test('a client that connects with a certificate that ends soon is reported until
     );
   connect(-300, 31);
   assert.deepEqual([await linesAfter(2 * dayMs), series('user_expiry')], [[], []]);
-  connect(-300, 31);
+  const disconnect = connect(-300, 31);
   assert.deepEqual(await linesAfter(hourMs), ['warn the certificate of a client expires soon: user CN=app']);
-  assert.deepEqual(series('user_expiry'), ['undefined undefined 31']);
   connect(0, 365);
+  assert.deepEqual(await linesAfter(29.5 * dayMs), ['warn the certificate of a client has expired: user CN=app']);
+  assert.deepEqual(series('user_expiry'), ['undefined CN=app 31']);
+  disconnect(clock.wallMs());
   assert.deepEqual(series('user_expiry'), []);
 });
 

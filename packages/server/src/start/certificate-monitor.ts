@@ -90,9 +90,8 @@ export class CertificateMonitor {
     const certificates = this.report()?.sort((a, b) => b.notAfterMs - a.notAfterMs) ?? [];
     for (const { use, file, subject, notAfterMs, warningMs } of certificates) {
       if (use === 'user') {
-        // The metrics need no authentication, so they do not name the users.
-        const userHelp = 'The first end of the certificates that clients have presented although they expire soon.';
-        metrics.gauge(userMetric, userHelp).set(notAfterMs / 1_000);
+        const userHelp = 'The time at which the certificate of a client expires that has missed its renewal.';
+        metrics.gauge(userMetric, userHelp, { subject }).set(notAfterMs / 1_000);
         continue;
       }
       const labels = { use, file, subject };
@@ -132,7 +131,10 @@ export class CertificateMonitor {
       return;
     }
     if (kind === 'user') {
-      logger.warn('the certificate of a client expires soon', { ...fields, advice: 'give the client a new one' });
+      const message = hasExpired
+        ? 'the certificate of a client has expired'
+        : 'the certificate of a client expires soon';
+      logger.warn(message, { ...fields, advice: 'give the client a new one' });
       return;
     }
     const advice = use.endsWith('-auto')

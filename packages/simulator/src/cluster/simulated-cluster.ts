@@ -92,6 +92,7 @@ export class SimulatedCluster {
   onSent: (message: Message) => void = () => {};
   /** The cluster calls it with the disks of the two members whenever one accepts a raft message of the other. */
   onReceived: PeerObserver['received'] = () => {};
+  onHealing: (node: SimulatedNode) => void = () => {};
   /** Returns the checkers for the member of a node. They differ where the nodes run several clusters. */
   checkersOf: (node: SimulatedNode) => Pick<SimulatedCluster, 'agreement' | 'elections'> = () => this;
   private readonly peerNetworks: PeerNetworks = new Map();
@@ -159,6 +160,7 @@ export class SimulatedCluster {
           },
         }),
         onStart: (node) => this.observer?.started?.(node),
+        onHealing: (node) => this.onHealing(node),
         onMemberOpen: (node) => {
           this.observer?.opened(node);
           const now = memberStateOf(node);

@@ -39,6 +39,8 @@ export interface SimulatedNodeDeps {
   ) => Omit<MemberDeps, OwnDeps>;
   /** The node calls it when a process has begun, before the process reads a file. */
   readonly onStart: (node: SimulatedNode) => void;
+  /** The node calls it when its member has found damage at the start. */
+  readonly onHealing: (node: SimulatedNode) => void;
   /** The node calls it when the member is open, before the member joins the cluster. */
   readonly onMemberOpen: (node: SimulatedNode) => void;
   /** The node calls it when a process ends, by a planned fault or because its member failed. */
@@ -98,6 +100,8 @@ export class SimulatedNode implements ProcessScheduler {
   isServing = false;
   /** The code of the error with which the last process failed. */
   failureCode: string | undefined;
+  /** Tells whether an operation of the disk has ever failed, which may have lost data. */
+  hasDiskFailed = false;
   /** The flags of every start. */
   flags: readonly string[] = [];
   joinToken: MemberDeps['joinToken'];
@@ -128,6 +132,7 @@ export class SimulatedNode implements ProcessScheduler {
           this.endProcess({ kind: 'crash', text: `at ${operation} of ${path}`, isExpected: true }),
         onFault: (fault, operation, path) => {
           this.isExpected = true;
+          this.hasDiskFailed = true;
           const what =
             typeof fault === 'string' ? fault : `misdirect by ${fault.byBytes} into ${fault.into ?? 'itself'}`;
           trace.add(this.name, `disk: ${what} at ${operation} of ${path}`);
@@ -261,6 +266,9 @@ export class SimulatedNode implements ProcessScheduler {
       metrics: new MetricsRegistry(),
       disk: this.disk.disk,
       joinToken: this.joinToken,
+      onStartStep: (step) => {
+        if (step === 'healing damaged files' && this.isCurrentProcess(processNumber)) this.deps.onHealing(this);
+      },
       onFatal: (error) => this.memberFailed(processNumber, error),
     };
   }

@@ -23,6 +23,8 @@ export interface InventoryEntry extends CertificateDescription {
 
 type Chain = readonly ParsedCertificate[];
 
+const expiredUserMs = 86_400_000;
+
 export function describeCertificate({ subject = '', validFrom, validTo }: X509Certificate): CertificateDescription {
   return {
     subject: subject.replaceAll('\n', ', '),
@@ -52,7 +54,7 @@ export class CertificateInventory {
     // Only a handshake shows a missed renewal, because a connection keeps its certificate after the files have changed.
     for (const leaf of sent.slice(0, 1).map(describeCertificate)) {
       if (nowMs >= expiryWarningMs(leaf)) closers.push(this.lateUsers.add(leaf.subject, leaf));
-      else this.lateUsers.forget(leaf.subject);
+      else this.lateUsers.replace(leaf.subject);
     }
     return (closedMs) => {
       for (const close of closers) close(closedMs);
@@ -65,9 +67,9 @@ export class CertificateInventory {
     const entries = own.flatMap(({ file, path }) => path.map((certificate) => entryOf('own', file, certificate)));
     if (caFile === undefined) return entries;
     const clients = this.clientIssuers.list(nowMs).map((chain) => pathOf(chain, authorities));
-    // The log reports each rejection of an expired certificate.
+    // A connection can outlast its certificate for months, although the client has a new one.
     for (const user of this.lateUsers.list(nowMs))
-      if (user.notAfterMs >= nowMs) entries.push({ kind: 'user', file: '', ...user });
+      if (nowMs < user.notAfterMs + expiredUserMs) entries.push({ kind: 'user', file: '', ...user });
     const dependents = [...own.map(({ path }) => path), ...clients].flat();
     const used = new Set([lastToExpire(authorities), ...dependents.map((each) => anchorOf(each, authorities))]);
     const kindOf = (authority: ParsedCertificate) => (used.has(authority) ? 'authority' : 'unused-authority');

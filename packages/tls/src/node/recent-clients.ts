@@ -2,6 +2,7 @@ interface Group<Value> {
   value: Value;
   connections: number;
   closedMs: number;
+  isReplaced: boolean;
 }
 
 /** A group counts for this time after its last connection, which covers a daily job. */
@@ -15,8 +16,9 @@ export class RecentClients<Value> {
 
   /** Records a connection. @returns a function that records its end */
   add(key: string, value: Value): (nowMs: number) => void {
-    const group = this.groups.get(key) ?? { value, connections: 0, closedMs: 0 };
+    const group = this.groups.get(key) ?? { value, connections: 0, closedMs: 0, isReplaced: false };
     group.value = value;
+    group.isReplaced = false;
     group.connections++;
     this.groups.delete(key);
     this.groups.set(key, group);
@@ -28,13 +30,17 @@ export class RecentClients<Value> {
     };
   }
 
-  forget(key: string): void {
-    this.groups.delete(key);
+  /** Lets a group end with its last connection. */
+  replace(key: string): void {
+    const group = this.groups.get(key);
+    if (group !== undefined) group.isReplaced = true;
   }
 
   list(nowMs: number): Value[] {
     return [...this.groups.values()]
-      .filter(({ connections, closedMs }) => connections > 0 || nowMs - closedMs < memoryMs)
+      .filter(
+        ({ connections, closedMs, isReplaced }) => connections > 0 || (!isReplaced && nowMs - closedMs < memoryMs),
+      )
       .map(({ value }) => value);
   }
 }

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryDisk, silentLogger } from '@quorate/base';
+import { connect } from '@quorate/client';
 import { freePorts, scratchDir, tampered } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
@@ -157,7 +158,7 @@ test('an expired certificate is named although it prevents all calls', async (t)
   assert.deepEqual([codesOf(unverified), unverified.skipped], [['certificate-invalid', 'no-failure-tolerated'], []]);
 });
 
-test('the doctor and the log warn of a peer certificate, and of a second CA once a client uses it', async (t) => {
+test('the doctor and the log warn of a peer certificate, of a second CA once a client uses it, and of a user certificate', async (t) => {
   const files = new CertificateFolder();
   t.after(() => files.remove());
   const endingSoon = { notBefore: new Date(Date.now() - 3e10), notAfter: new Date(Date.now() + 3_600_000) };
@@ -184,4 +185,8 @@ test('the doctor and the log warn of a peer certificate, and of a second CA once
     /The peer certificate of .* expires in 5\d minutes.*An unused CA for clients/,
   );
   assert.match(await examineAs(old), /The CA for clients of .*\(CN=old\) expires in/);
+  const tls = { ca, ...authority.issue({ commonName: 'app', ...endingSoon }) };
+  await using client = connect(member.clientUrls, { tls });
+  await client.get('key');
+  assert.match(await examineAs(authority), /The certificate of a client \(CN=app\) expires in 5\d minutes/);
 });
