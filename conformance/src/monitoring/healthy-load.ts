@@ -12,6 +12,7 @@ import type { WatchedSite } from './watched-site.ts';
 
 const keys = 50_000;
 const clients = { writers: 256, readers: 32, listers: 1 };
+const connectionCount = 12;
 const flags = [
   '--autopilot',
   '--memory-limit=4GiB',
@@ -57,15 +58,20 @@ export async function runHealthyLoad(site: WatchedSite, minutes: number, report:
   const machines = await site.addThree([...flags, site.newJoinToken()]);
   for (const machine of machines) machine.flags = [...machine.flags, ...(await site.tlsFlags(machine))];
   await startAll(machines);
-  const job = await site.startJob(machines[0]);
+  // A member that falls behind on a full machine sends its clients away, so all clients know all members.
+  const endpoints = machines.map(({ endpoint }) => endpoint);
+  const job = await site.startJob({ endpoint: endpoints.join() });
   await job.whenSaved(1);
   await site.watch(job, { isFast: false });
   const { prometheus } = site;
-  const connections = machines.map(({ endpoint }) => connect(`http://${endpoint}`));
+  const connections = Array.from({ length: connectionCount }, () => connect(endpoints));
   const value = 'x'.repeat(256);
   let requests = 0;
   const times = (count: number, call: (client: ReturnType<typeof connect>) => Promise<unknown>) =>
-    Array.from({ length: count }, (_, i) => () => call(connections[i % 3] ?? assert.fail()).then(() => requests++));
+    Array.from(
+      { length: count },
+      (_, i) => () => call(connections[i % connectionCount] ?? assert.fail()).then(() => requests++),
+    );
   const steps = [
     ...times(clients.writers, (client) => client.put(`/load/${randomInt(keys)}`, value)),
     ...times(clients.readers, (client) => client.get(`/load/${randomInt(keys)}`)),

@@ -156,7 +156,8 @@ export const durability = [
   {
     name: 'defragmentation commits an old index',
     why: 'The commit before a defragmentation stores the consistent index of the previous commit. After a crash, the member applies some entries twice.',
-    seeds: 250,
+    seeds: 1,
+    test: 'storage/dist/backend/defragmenter.test.js',
     edits: [
       edit(
         'backend/defragmenter.js',

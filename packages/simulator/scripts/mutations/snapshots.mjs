@@ -53,12 +53,18 @@ export const snapshots = [
   {
     name: 'entries are applied during a snapshot installation',
     why: 'The entries change the old state, which the snapshot then replaces. The new state lacks these entries.',
-    seeds: 50,
+    seeds: 1,
+    test: 'replica/dist/loop/replica.test.js',
     edits: [
       edit(
         'loop/apply-queue.js',
         'if (this.idle !== undefined) {',
         'if (this.idle !== undefined && !this.isInstalling) {',
+      ),
+      edit(
+        'loop/apply-queue.js',
+        'await machine.restore(snapshot);',
+        'this.isInstalling = true;\n await machine.restore(snapshot);\n this.isInstalling = false;',
       ),
     ],
   },
@@ -128,7 +134,8 @@ export const snapshots = [
   {
     name: 'pages of a saved snapshot are reused',
     why: 'A client reads a snapshot slowly while the database changes. So the later parts of the snapshot contain newer pages.',
-    seeds: 450,
+    seeds: 1,
+    test: 'storage/dist/backend/backend.test.js',
     edits: [
       edit(
         'backend/bbolt-backend.js',
