@@ -15,7 +15,7 @@ export async function timeThreadPool(operation: Promise<unknown>): Promise<numbe
   // An immediate runs after the poll of each turn. Without a reference, it wakes no idle process.
   const afterPoll = (): void => {
     const { idleTime } = nodeTiming;
-    runningAtMs = turnMs + idleTime - idleMs;
+    runningAtMs = turnMs + (idleTime - idleMs);
     turnMs = performance.now();
     idleMs = idleTime;
     immediate = setImmediate(afterPoll).unref();

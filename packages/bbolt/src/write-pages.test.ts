@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type DiskFile, MemoryDisk } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import { writePages } from './write-pages.ts';
+
+const pageSize = 512;
+const scattered = Array.from({ length: 1000 }, (_, i) => ({ id: 2 * i, bytes: new Uint8Array(pageSize).fill(i) }));
+
+/** Writes the pages to a disk that completes its writes once in each turn of the event loop. */
+async function writeInTurns(failingId?: number) {
+  const [disk, clock] = [new MemoryDisk(), new ManualClock()];
+  const file = await disk.open('/db', { write: true, create: true });
+  const running: (() => void)[] = [];
+  const write: DiskFile['write'] = async (chunks, position) => {
+    if (position / pageSize === failingId) throw new Error('failed');
+    await new Promise<void>((resolve) => running.push(resolve));
+    await file.write(chunks, position);
+  };
+  const datasync = async () => assert.equal(running.length, 0);
+  let outcome: string | undefined;
+  writePages(clock, { write, datasync } as DiskFile, pageSize, scattered).then(
+    () => (outcome = 'written'),
+    (error) => (outcome = `${error.message} with ${running.length} running`),
+  );
+  const writesByTurn: number[] = [];
+  for (await clock.turnAsync(); outcome === undefined; await clock.turnAsync()) {
+    writesByTurn.push(running.length);
+    for (const complete of running.splice(0)) complete();
+  }
+  return { outcome, writesByTurn, bytes: await disk.readFile('/db') };
+}
+
+test('scattered pages need few turns of the event loop, and the first write runs alone', async () => {
+  const { outcome, writesByTurn, bytes } = await writeInTurns();
+  assert.deepEqual([outcome, writesByTurn[0]], ['written', 1]);
+  assert.ok(writesByTurn.length < 100, `${writesByTurn.length} turns`);
+  for (const page of scattered) assert.equal(bytes[page.id * pageSize], page.bytes[0]);
+});
+
+test('a failed write is reported only when the other writes have ended', async () => {
+  assert.equal((await writeInTurns(200)).outcome, 'failed with 0 running');
+});
