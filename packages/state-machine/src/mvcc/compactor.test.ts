@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { type Clock, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
+import { type Clock, delay, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { BucketId, createMemoryBackend, MetaKey } from '@quorate/storage';
 import { PutCall } from './put-call.ts';
@@ -53,6 +53,26 @@ async function openReader(pinMsMax: number, limit = 0) {
   assert.ok(typeof reader !== 'string');
   return { store, reader };
 }
+
+test('the deletions of a large compaction do not outrun a slow commit', async (t) => {
+  const clock = new CountingClock();
+  const store = await open(clock, 1000);
+  for (let i = 0; i < 60_000; i++) put(store, 'hot');
+  const { backend } = store;
+  const deleteRevision = backend.deleteRevision.bind(backend);
+  let [deleted, committed, aheadMax] = [0, 0, 0];
+  backend.deleteRevision = (...revision) => {
+    aheadMax = Math.max(aheadMax, ++deleted - committed);
+    deleteRevision(...revision);
+  };
+  t.mock.method(backend, 'commit', async () => {
+    const included = deleted;
+    for (let i = 0; i < 30; i++) await delay(clock, 1);
+    committed = included;
+  });
+  await store.compact(60_000).physical;
+  assert.ok(deleted > 59_000 && aheadMax <= 32_000, `${aheadMax} of ${deleted} deletions were not committed`);
+});
 
 test('a key with very many revisions is compacted in slices', async () => {
   const clock = new CountingClock();

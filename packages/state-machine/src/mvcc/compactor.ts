@@ -12,6 +12,12 @@ export interface CompactorOptions {
   readonly pinMsMax: number;
 }
 
+/**
+ * A deletion takes little memory until its commit, but much time in it. So the deletions stay at most twice this number
+ * ahead of the database. Otherwise a commit of a busy member would take seconds, and look like a disk that hangs.
+ */
+const deletionsPerCommit = 16_000;
+
 interface Job {
   readonly revision: number;
   /**
@@ -158,7 +164,8 @@ export class Compactor {
   private async deleteAll(revision: number, dropped: DroppedList): Promise<boolean> {
     const { backend, clock, metrics } = this.store;
     const { batch, pauseMs } = this.options;
-    for (;;) {
+    let committed: Promise<void> | undefined;
+    for (let uncommitted = 0; ; ) {
       if (this.stopped) return false;
       const startedMs = clock.nowMs();
       const deleted = dropped.removeNext(batch, (main, sub, isTombstone) =>
@@ -168,6 +175,13 @@ export class Compactor {
       if (deleted < batch) break;
       await delay(clock, pauseMs);
       await backend.whenBelow();
+      uncommitted += deleted;
+      if (uncommitted < deletionsPerCommit) continue;
+      uncommitted = 0;
+      await committed;
+      committed = backend.commit();
+      // The next call of the backend reports a failure too.
+      committed.catch(() => {});
     }
     const key = latin1ToBytes(MetaKey.finishedCompactRevision);
     backend.put(BucketId.meta, key, encodeRevisionKey(revision, 0, false));
