@@ -73,13 +73,14 @@ async function removeSurplusMember(client, { name, replicas }, leaving) {
  * @param {WithClient} asRoot
  */
 export function shrinkCluster(settings, asRoot) {
-  /** @type {Set<number> | undefined} */
-  let leaving;
+  const leaving = new Set();
+  let isFirst = true;
   return async () => {
     const set = await getStatefulSet(settings.name);
     if (set === undefined || set.spec.replicas <= settings.replicas) return undefined;
     // An interrupted job may have removed a member, but not its volume.
-    leaving ??= new Set(Array.from({ length: set.spec.replicas - settings.replicas }, (_, i) => settings.replicas + i));
+    for (let ordinal = settings.replicas; isFirst && ordinal < set.spec.replicas; ordinal++) leaving.add(ordinal);
+    isFirst = false;
     return (await inspectPods(settings)).waiting ?? asRoot((client) => removeSurplusMember(client, settings, leaving));
   };
 }
