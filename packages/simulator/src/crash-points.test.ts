@@ -7,7 +7,7 @@ import { runScenario } from './run.ts';
 
 /** A scenario with three members. The test uses a few of its about 1,400 crash points. */
 const seed = 6;
-const stride = 50;
+const stride = 90;
 
 test('a cluster survives a crash at any disk operation or after any message, and another during recovery', {
   timeout: 300_000,

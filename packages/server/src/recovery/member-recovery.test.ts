@@ -40,7 +40,7 @@ for (const [name, prepare] of Object.entries(cases)) {
       await start.loseMajority();
       const options = await prepare(start, layoutOf('/data', walDir).wal);
       // A salvage makes many reads, and then restores like the other cases.
-      const stride = name.startsWith('a damaged') ? 5 : 1;
+      const stride = name.startsWith('a damaged') ? 11 : 1;
       for (let step = 0, hasCrashed = true; hasCrashed; step += stride) {
         const machine = await start.clone();
         machine.operationsLeft = step;

@@ -26,7 +26,9 @@ const ctl = (line: string, env = {}) => runProgram((program) => runCtl('ctl', li
 async function doctor(flags: string, env = {}): Promise<Report> {
   const { code, stdout, stderr } = await ctl(`doctor -w json ${flags}`, env);
   assert.equal(stderr, '');
-  return { ...JSON.parse(stdout), exitCode: code };
+  const report: Report = JSON.parse(stdout);
+  // The members share the event loop of the test, on a machine that may be busy.
+  return { ...report, findings: report.findings.filter((each) => each.code !== 'event-loop-slow'), exitCode: code };
 }
 
 const codesOf = ({ findings }: Report): string[] => findings.map(({ code }) => code);

@@ -28,7 +28,7 @@ async function checkViews(page: Page, deadAddress: string): Promise<void> {
   assert.deepEqual(await show('Access', 'This appears when the cluster serves requests again.'), []);
   assert.deepEqual(await show('Load', 'Requests'), []);
   assert.deepEqual(await show('Cluster', 'The cluster has no leader.'), ['Snapshot…', 'Defragment…']);
-  await page.getByText('Further steps').click();
+  await page.getByText('Further steps').first().click();
   await page.getByText('quorate recover <its usual flags>').waitFor();
   await assertAccessible(page);
 }
