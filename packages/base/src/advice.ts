@@ -1,5 +1,5 @@
 const startMember = 'Is the member running? Name its client address with --endpoints.';
-// Bundlers keep a table that has a template, even if the program does not use the table.
+// A template literal inside the table would keep bundlers from removing the table where it is unused.
 const startListener = `Nothing listens there. ${startMember}`;
 const nameDirectory = 'The path leads to a file. Name a directory.';
 const useMemberId = 'Use the hexadecimal ID in the first column of "member list".';

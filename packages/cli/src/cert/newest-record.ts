@@ -15,11 +15,11 @@ import {
   pairPath,
   ports,
 } from './cluster-record.ts';
-import { issue, temporaryPair } from './issue.ts';
-import { tryPair } from './running-members.ts';
+import { issue } from './issue.ts';
+import { pairIfSignable, tryPair } from './running-members.ts';
 import { configDirOf, configFileName, yamlOptions } from './settings-files.ts';
 
-/** One member is enough, so a command does not wait long for the others. */
+/** A member that does not respond delays each command by this time. */
 const timeoutMs = 5_000;
 
 /**
@@ -95,8 +95,7 @@ async function problemOfFolder(folder: ClusterFolder, record: ClusterRecord, mem
 
 async function visit(folder: ClusterFolder, record: ClusterRecord, member: Member) {
   const port: Port = member.usesHttp ? 'client' : 'peer';
-  const { signer } = record.authorities[port];
-  const pair = (await hasKey(folder, signer)) ? await temporaryPair(folder, signer) : undefined;
+  const pair = await pairIfSignable(folder, record.authorities[port].signer);
   const reaction = await tryPair(member, port, pair, timeoutMs);
   const served = reaction.kind === 'unreachable' ? undefined : reaction.served;
   const [, date = ''] = (reaction.kind === 'accepted' && /^date: (.*)$/im.exec(reaction.response)) || [];

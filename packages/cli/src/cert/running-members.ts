@@ -38,8 +38,7 @@ const emptySettingsFrame = '\0\0\0\x04\0\0\0\0\0';
 export const copyAdvice = "Copy each member's folder to its machine. A member that runs etcd also needs a restart.";
 
 /**
- * Tests whether the running members use the files that their folders have now. It needs only handshakes, so it works
- * with etcd too.
+ * Tests whether the running members use the files that their folders have now. It works with etcd too.
  * @returns a line for each problem
  */
 export async function problemsOfMembers(
@@ -60,10 +59,14 @@ export async function problemsOfMembers(
   return (await Promise.all([...ofPorts, membersWithoutFolder(folder, record, timeoutMs)])).flat().sort();
 }
 
+/** Without the key of the CA, a connection can still read the certificate of the member. */
+export async function pairIfSignable(folder: ClusterFolder, authority: Authority): Promise<Pair | undefined> {
+  return (await hasKey(folder, authority)) ? temporaryPair(folder, authority) : undefined;
+}
+
 /** New CAs would cut these members off. A member that does not respond is reported elsewhere. */
 async function membersWithoutFolder(folder: ClusterFolder, record: ClusterRecord, timeoutMs: number) {
-  const newest = newestOf(record.authorities.peer);
-  const pair = (await hasKey(folder, newest)) ? await temporaryPair(folder, newest) : undefined;
+  const pair = await pairIfSignable(folder, newestOf(record.authorities.peer));
   const known = membersOf(record);
   const lists = known.map(async (member) => {
     const reaction = await tryPair(member, 'peer', pair, timeoutMs);

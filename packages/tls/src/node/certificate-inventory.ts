@@ -41,7 +41,7 @@ export class CertificateInventory {
   private readonly parsed = new WeakMap<PemFile, Chain>();
   /** The chain of the last client of each issuer. */
   private readonly clientIssuers = new RecentClients<Chain>();
-  /** The certificates that have expired soon at their last handshake, by subject. */
+  /** Holds the certificates that clients have presented shortly before their expiry, by subject. */
   private readonly lateUsers = new RecentClients<CertificateDescription>();
 
   /**
