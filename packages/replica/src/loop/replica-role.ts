@@ -114,7 +114,7 @@ export class ReplicaRole implements RoleStatus {
     return true;
   }
 
-  private isSoleVoter(): boolean {
+  isSoleVoter(): boolean {
     const { voters, votersOutgoing } = this.confState;
     return voters.length === 1 && votersOutgoing.length === 0 && voters[0] === this.deps.node.basicStatus().id;
   }

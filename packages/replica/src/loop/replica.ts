@@ -22,6 +22,15 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return this.role.confState;
   }
 
+  /**
+   * Tells whether this member is the only voter, and does not list the other one. The only voter knows every member, so
+   * the other one belongs to a cluster that this member has founded and then forgotten.
+   */
+  hasForgotten(id: bigint): boolean {
+    const { voters, learners } = this.configuration;
+    return this.role.isSoleVoter() && !voters.includes(id) && !learners.includes(id);
+  }
+
   get leader(): bigint {
     return this.role.leader;
   }

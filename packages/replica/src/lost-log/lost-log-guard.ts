@@ -22,7 +22,7 @@ export interface LostLogGuardDeps extends Pick<MemberListsDeps, 'memberId' | 'fe
     | 'term'
     | 'isLeader'
     | 'lastIndex'
-    | 'configuration'
+    | 'hasForgotten'
     | 'network'
     | 'receive'
     | 'withNode'
@@ -169,14 +169,12 @@ export class LostLogGuard {
     }
   }
 
-  /** The only voter knows every member. Others belong to a cluster that this member has founded and then forgotten. */
   private rejectStranger({ from }: Message): boolean {
-    const { replica, memberId } = this.deps;
-    const { voters, learners } = replica.configuration;
-    if (voters.length !== 1 || voters[0] !== memberId || from === memberId || learners.includes(from)) return false;
+    if (!this.deps.replica.hasForgotten(from)) return false;
     this.warn(
       'ignored a member of another cluster with the same id; this member may have lost its data and started a new cluster',
       [from],
+      this.options.conflictAdvice,
     );
     return true;
   }

@@ -73,6 +73,18 @@ export const histories = [
     edits: [edit('datadir/instance-file.js', 'isPair && isSameId', 'true')],
   },
   {
+    name: 'only voter adopts the id of a stranger',
+    why: 'A wiped founder starts a new cluster with the instance id of its former cluster, so two histories have one id.',
+    test: 'server/dist/membership/instance/instance-monitor.test.js',
+    edits: [edit('instance/instance-monitor.js', 'raft.hasForgotten(report.memberId)', 'false')],
+  },
+  {
+    name: 'wiped founders adopt the id of a member that is left behind',
+    why: 'Two wiped founders start a new cluster with the instance id of a later member, so two histories have one id.',
+    test: 'server/dist/membership/instance/instance-monitor.test.js',
+    edits: [edit('instance/instance-monitor.js', '!this.mayBeLeftBehind(offer)', 'true')],
+  },
+  {
     name: 'candidate counts after a gap',
     why: 'Only the first proposal of an instance id is valid. A member has missed that proposal, and takes the id from the second proposal.',
     test: 'server/dist/membership/instance/cluster-instance.test.js',

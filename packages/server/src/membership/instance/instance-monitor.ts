@@ -3,7 +3,7 @@ import type { Clock, Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { EntrySample } from '@quorate/recovery';
 import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine';
-import { areCompatible, type Instance, instanceText } from '@quorate/storage';
+import { areCompatible, type Instance, instanceText, isBeginning } from '@quorate/storage';
 import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
 import { type AppliedLog, sampleEntries } from './entry-samples.ts';
@@ -17,7 +17,7 @@ export interface InstanceDeps extends AppliedLog {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly cluster: Pick<Cluster, 'members' | 'member' | 'isRemoved'>;
-  readonly raft: { readonly leader: bigint; readonly isLeader: boolean };
+  readonly raft: { readonly leader: bigint; readonly isLeader: boolean; hasForgotten(id: bigint): boolean };
   readonly instance: ClusterInstance;
   readonly revision: () => number;
   /** Returns the last entry of the log. */
@@ -154,7 +154,10 @@ export class InstanceMonitor {
   }
 
   private async conclude(reports: readonly Report[], appliedIndex: number): Promise<void> {
-    const { instance, cluster, memberId, others, revision } = this.deps;
+    const { instance, cluster, memberId, others, raft, revision } = this.deps;
+    const isForgotten = (report: Report) => raft.hasForgotten(report.memberId);
+    // Until it leads, the member may still replay the entries that have added the others.
+    if (instance.current.id === undefined && !raft.isLeader && reports.some(isForgotten)) return;
     const past = { hasServed: hasServed(cluster.member(memberId)), hasFollowed: this.deps.hasFollowed() };
     const own = { instance: instance.current, appliedIndex, ...past };
     // The members of one instance have one log, but each keeps another part of it.
@@ -162,13 +165,13 @@ export class InstanceMonitor {
       log === 'unknown' && reports.some((each) => each.instance.id === id && each.log === 'same') ? 'same' : log;
     const judged = reports.map((report) => ({
       ...report,
-      evidence: findOtherHistory(own, { ...report, log: logOf(report) }),
+      evidence: findOtherHistory({ ...own, leadsWithoutOther: isForgotten(report) }, { ...report, log: logOf(report) }),
     }));
     const offers = judged.filter((report) => report.instance.id !== undefined);
     // One member with evidence speaks for its whole instance, because the others may know less.
-    const accepted = offers.filter((offer) =>
-      offers.every((each) => each.instance.id !== offer.instance.id || each.evidence === undefined),
-    );
+    const accepted = offers
+      .filter((offer) => offers.every((each) => each.instance.id !== offer.instance.id || each.evidence === undefined))
+      .filter((offer) => !this.mayBeLeftBehind(offer));
     const isAmbiguous = new Set(accepted.map((offer) => offer.instance.id)).size > 1;
     if (isAmbiguous) for (const offer of accepted) offer.evidence = 'this member could join more than one history';
     const found = judged.flatMap(({ evidence, ...report }) => (evidence === undefined ? [] : { ...report, evidence }));
@@ -181,12 +184,25 @@ export class InstanceMonitor {
     if (own.instance.id === undefined) this.isHurried = true;
   }
 
+  /**
+   * Tells whether the report comes from an unlisted member without a majority, which knows an earlier directory of this
+   * one. The listed members may have lost their directories too, and then begin another history with this one.
+   */
+  private mayBeLeftBehind({ memberId, standing, hasCaughtUp }: Report): boolean {
+    const isListed = this.listedMembers().some(({ id }) => id === memberId);
+    return isBeginning(this.deps.instance.current) && !isListed && !hasCaughtUp && standing === 'confirmed';
+  }
+
+  private listedMembers(): readonly MemberInfo[] {
+    const { cluster, memberId, firstPeers } = this.deps;
+    return cluster.member(memberId) === undefined ? [...firstPeers, ...cluster.members] : cluster.members;
+  }
+
   private urlsToAsk(): string[] {
-    const { instance, cluster, memberId, firstPeers, others, raft, isConnected } = this.deps;
+    const { instance, memberId, others, raft, isConnected } = this.deps;
     const { confirmedIds } = instance.record;
-    const listed = cluster.member(memberId) === undefined ? [...firstPeers, ...cluster.members] : cluster.members;
     const isSettled = (id: bigint) => confirmedIds.includes(id) && isConnected(id) && raft.leader !== 0n;
-    const open = listed.filter(({ id }) => id !== memberId && !isSettled(id));
+    const open = this.listedMembers().filter(({ id }) => id !== memberId && !isSettled(id));
     const urls = [
       ...open.flatMap(({ peerUrls }) => peerUrls),
       ...others.members.map(({ url }) => url),

@@ -9,6 +9,8 @@ export interface DirectoryView {
   /** The log has entries of a leader. */
   readonly hasFollowed: boolean;
   readonly appliedIndex: number;
+  /** This member is the only voter of its cluster, which lacks the other member. */
+  readonly leadsWithoutOther?: boolean;
 }
 
 /**
@@ -36,6 +38,7 @@ export function findFork(
 
 function objectToAdoption(own: DirectoryView, other: InstanceReport): string | undefined {
   if (other.standing === 'removed') return 'that history has removed this member';
+  if (own.leadsWithoutOther === true) return 'this member leads a cluster that lacks that member';
   return objectToBeginning(own, other) ?? objectToData(own, other);
 }
 
