@@ -1,5 +1,6 @@
 /** The parts from which the command `quorate backup` is built. */
 export * from './core.ts';
+export { clusterIdOf } from './format/names.ts';
 export { createDecoding, generateKey } from './node/coding.ts';
 export { openBackup } from './node/start-backup.ts';
 export { openStore } from './node/stores/open-store.ts';

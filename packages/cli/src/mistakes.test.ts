@@ -1,6 +1,6 @@
 // Runs the table testdata/mistakes.txt in this process. QUORATE_REWRITE=1 updates its outputs.
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, scratchDir } from '@quorate/harness';
@@ -29,6 +29,7 @@ async function prepare(t: TestContext) {
   const member = await startInMemory(t, { flags: { name: 'm1' } });
   const folder = scratchDir('mistakes');
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
+  mkdirSync(join(folder, 'backups/20261226T045127Z-cdf818194e3a8c32-0a1b2c3d'), { recursive: true });
   const [closed, client, peer] = await freePorts(3);
   return {
     DIR: folder,

@@ -17,6 +17,7 @@ import {
 import { type FlagValues, flag } from '../command-line/flag.ts';
 import { listen } from '../command-line/listen.ts';
 import { runCommand } from '../command-line/run-command.ts';
+import { variableOf } from '../ctl/environment.ts';
 import { refusal } from './access.ts';
 import { CertificateUser } from './certificate-user.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
@@ -36,6 +37,8 @@ export const tree: CommandTree = {
   root: {
     name: 'dashboard',
     summary: 'Serves the web dashboard for an etcd or Quorate cluster, until you stop the command',
+    description:
+      'Serves the web dashboard for an etcd or Quorate cluster, until you stop the command.\nWithout any flag for the connection, it reads ETCDCTL_ENDPOINTS, ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY.',
     flags: [
       flag('endpoints', 'strings', 'the client addresses of the members', { default: '127.0.0.1:2379' }),
       flag('listen-addr', 'string', 'the address at which the page is served', {
@@ -60,6 +63,7 @@ export function runDashboard(args: readonly string[], program: Program): Promise
 async function serve({ program, flags }: Invocation): Promise<void> {
   const dashboard = await loadDashboard();
   if (dashboard === undefined) throw new ExitError(exitCodes.failure, 'this program does not contain the dashboard');
+  addConnectionVariables(program, flags);
   const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
   const tls = tlsOf(flags);
@@ -71,6 +75,16 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   const link = (one: CertificateUser) =>
     `Keep this link secret. It signs in as "${printable(one.name)}": ${url}/dashboard/?secret=${one.secret}\n`;
   program.stdout.write(`The dashboard is ready on ${url}/dashboard/. Stop: Ctrl-C.\n${user ? link(user) : ''}`);
+}
+
+/** The variables may describe another cluster than the flags, so the two are never mixed. */
+function addConnectionVariables({ env }: Program, flags: FlagValues): void {
+  const names = ['endpoints', 'cacert', 'cert', 'key'];
+  if (names.some((name) => flags.isSet(name))) return;
+  for (const name of names) {
+    const text = env[variableOf({ name })] ?? '';
+    if (text !== '') flags.set(name, text);
+  }
 }
 
 function userOf(tls: Tls): CertificateUser | undefined {

@@ -1,7 +1,7 @@
-import { existsSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { CleanupStack, hasCode, silentLogger } from '@quorate/base';
+import { attempt, CleanupStack, hasCode, silentLogger } from '@quorate/base';
 import { describeFindings, type Findings, type Plan, planRecovery, type Verdict } from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
@@ -19,6 +19,11 @@ const pauseMs = 500;
 /** Examines a stopped member, proposes a plan, and carries it out. */
 export async function recover(invocation: Invocation): Promise<void> {
   const { program, flags } = invocation;
+  if (flags.isSet('keep') && (await isContinuousBackup(flags.text('keep')))) {
+    throw new ExitError(exitCodes.badArguments, '--keep cannot read a continuous backup', {
+      advice: 'Restore each member with "quorate backup restore --from=LOCATION".',
+    });
+  }
   const options: MemberRecoveryOptions = {
     keep: flags.isSet('keep') ? choiceOf(flags.text('keep')) : undefined,
     compared: flags.list('compare').map(pathsOf),
@@ -113,6 +118,15 @@ function salvageOptionsOf(invocation: Invocation): MemberRecoveryOptions {
 async function writeBackup(invocation: Invocation, location: string, path: string): Promise<void> {
   const { writeLatest } = await import('../backup/source.ts');
   await writeLatest(invocation, location, path);
+}
+
+/** Recognizes the target of a continuous backup, and the folder of one of its timelines. */
+async function isContinuousBackup(location: string): Promise<boolean> {
+  if (/^s3:\/\//i.test(location)) return true;
+  const names = attempt(() => readdirSync(location));
+  if (names === undefined || names.includes('member')) return false;
+  const { clusterIdOf } = await import('@quorate/backup/parts');
+  return [basename(location), ...names].some((name) => clusterIdOf(name) !== undefined);
 }
 
 function choiceOf(text: string): MemberRecoveryOptions['keep'] {
