@@ -34,6 +34,7 @@ class Fixture {
   /** The results of the next linearizable reads. Later ones succeed. */
   reads: boolean[] = [];
   isUsable = false;
+  appliedIndex = 9;
   readonly failures: unknown[] = [];
   /** The kinds of the changes that this member has requested from the leader. */
   readonly requests: string[] = [];
@@ -100,7 +101,7 @@ class Fixture {
         version: '3.6.0',
       },
       store: () => store,
-      appliedIndex: () => 9,
+      appliedIndex: () => this.appliedIndex,
       isAuthEnabled: () => false,
       isOtherCluster: () => false,
       catchUp: async () => this.reads.shift() ?? true,
@@ -173,6 +174,24 @@ test('a dispute at the start counts while the member repeats the comparison', as
   fixture.getReady();
   await fixture.advance(0);
   assert.deepEqual([fixture.autopilot.isDisputed, fixture.isUsable, fixture.isInconsistent], [true, false, false]);
+});
+
+test('a member compares again after a minute with new entries, and after ten minutes without', async () => {
+  for (const [newEntries, elections] of [
+    [1, 60],
+    [0, 600],
+  ] as const) {
+    const fixture = new Fixture();
+    fixture.hashes = [ownHash, ownHash];
+    fixture.getReady();
+    await fixture.advance(1);
+    fixture.hashes = [2, 2];
+    fixture.appliedIndex += newEntries;
+    await fixture.advance(elections - 2);
+    assert.equal(fixture.isInconsistent, false);
+    await fixture.advance(3);
+    assert.equal(fixture.isInconsistent, true);
+  }
 });
 
 test('a member serves when no comparison has a result', async () => {

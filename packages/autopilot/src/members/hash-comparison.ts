@@ -19,6 +19,8 @@ const undecidedVersion = '3.0.0';
 /** Every member hashes once for each member of the cluster. Together this takes at most this share of its time. */
 const timeShare = 0.01;
 const pauseElectionsMin = 60;
+/** Without new entries only a disk can change the keys, so an idle member waits this many times longer. */
+const idlePauses = 10;
 const firstAttemptsMax = 4;
 /** A compaction or a lost message must not end a dispute. A member that is gone does, after this time. */
 const disputeElections = 10;
@@ -34,6 +36,8 @@ export class HashComparison {
   /** The member does not pass until a majority has its keys. */
   private needsMajority = false;
   private dueMs = Number.NEGATIVE_INFINITY;
+  /** The next comparison waits until this time, unless the member applies entries after this index. */
+  private idle = { appliedIndex: -1, untilMs: 0 };
   private readonly deps: HashComparisonDeps;
   private readonly options: AutopilotOptions;
   /** The duration of this member's last hash. */
@@ -63,7 +67,8 @@ export class HashComparison {
   /** @throws CodedError member/inconsistent */
   async runIfDue(): Promise<void> {
     const { clock, member } = this.deps;
-    if (clock.nowMs() < this.dueMs) return;
+    const appliedIndex = member.appliedIndex();
+    if (clock.nowMs() < (appliedIndex === this.idle.appliedIndex ? this.idle.untilMs : this.dueMs)) return;
     const { electionMs } = this.options;
     let verdict = await this.check();
     // A compaction, an election or one late response can spoil a comparison, and the member must not serve wrong keys
@@ -84,6 +89,7 @@ export class HashComparison {
         ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
         : 10 * this.hashMs;
     this.dueMs = clock.nowMs() + pauseMs;
+    this.idle = { appliedIndex, untilMs: verdict === 'agrees' ? clock.nowMs() + idlePauses * pauseMs : this.dueMs };
   }
 
   /** @throws CodedError member/inconsistent if a majority has other keys twice */
