@@ -28,7 +28,13 @@ export {
 } from './directory/inspect-directory.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
-export { type Contents, type NewestKeys, readContents, readSavedSnapshot } from './directory/read-contents.ts';
+export {
+  type Contents,
+  damageShownBy,
+  type NewestKeys,
+  readContents,
+  readSavedSnapshot,
+} from './directory/read-contents.ts';
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
 export { removeStagings, type Salvaged, salvageReportPath, stagingIn } from './directory/salvage-files.ts';

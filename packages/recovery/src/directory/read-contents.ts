@@ -170,11 +170,16 @@ function membersAfter(members: readonly MemberInfo[], entry: Entry, committedInd
 
 /** Throws the error unless it shows damage. */
 function damageIn(error: unknown): Damage {
-  if (error instanceof DecodeError) return { kind: 'unusable', place: 'database', text: error.message };
-  if (hasCode(error, 'datadir/foreign-log')) return { kind: 'different', place: 'log', text: messageOf(error) };
-  const damage = findDamage(error);
+  const damage = damageShownBy(error);
   if (damage === undefined) throw error;
   return damage;
+}
+
+/** Returns the damage that an error from reading the files shows. */
+export function damageShownBy(error: unknown): Damage | undefined {
+  if (error instanceof DecodeError) return { kind: 'unusable', place: 'database', text: error.message };
+  if (hasCode(error, 'datadir/foreign-log')) return { kind: 'different', place: 'log', text: messageOf(error) };
+  return findDamage(error);
 }
 
 /** @returns undefined for an empty file, which a start takes for a new database */

@@ -1,3 +1,4 @@
+import { DecodeError } from '@quorate/api';
 import type { Logger, Metrics } from '@quorate/base';
 import type { Snapshot } from '@quorate/raft';
 import {
@@ -10,7 +11,7 @@ import {
   loadStore,
   type MvccStore,
 } from '@quorate/state-machine';
-import type { Backend } from '@quorate/storage';
+import { type Backend, invalidRecord } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
@@ -66,9 +67,15 @@ export class MemberState {
   /** Restores the leases and then the keys from an open database. */
   static async open(deps: PartDeps, config: MemberConfig, storage: MemberStorage): Promise<MemberState> {
     const { backend, cluster } = storage;
-    const lessor = openLessor(deps, config, cluster, backend);
-    const finishStore = await loadStoreOver(deps, config, backend, lessor);
-    return new MemberState(deps, config, storage, lessor, finishStore());
+    try {
+      const lessor = openLessor(deps, config, cluster, backend);
+      const finishStore = await loadStoreOver(deps, config, backend, lessor);
+      return new MemberState(deps, config, storage, lessor, finishStore());
+    } catch (cause) {
+      throw cause instanceof DecodeError
+        ? invalidRecord(`the database has an invalid record: ${cause.message}`, cause)
+        : cause;
+    }
   }
 
   get backend(): Backend {

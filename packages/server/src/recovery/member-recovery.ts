@@ -43,7 +43,7 @@ import type { SalvageInput } from '../salvage/read-sources.ts';
 import { salvage } from '../salvage/salvage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
 import { beginCluster } from './begin-cluster.ts';
-import { readNewestKeys } from './read-newest-keys.ts';
+import { loadKeys } from './load-keys.ts';
 import { tryHealing } from './try-healing.ts';
 
 /** The dependencies of a `MemberRecovery`. */
@@ -346,9 +346,9 @@ export class MemberRecovery {
 
   private async read(layout: DataDirectoryLayout): Promise<Copy> {
     const { deps } = this;
-    const [state, contents] = [await this.inspect(layout), await readContents(deps, layout)];
-    const newest = await readNewestKeys(deps, this.config, layout, contents);
-    return { layout, state, contents: { ...contents, newest }, modifiedMs: await deps.modifiedMs?.(layout) };
+    const state = await this.inspect(layout);
+    const contents = await loadKeys(deps, this.config, layout, await readContents(deps, layout));
+    return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 
   private async readSnapshot(path: string): Promise<{ copy: Copy; lacksChecksum: boolean }> {

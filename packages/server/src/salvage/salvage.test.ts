@@ -74,6 +74,30 @@ test('the log gives back the lost pages of a database without checksums', async 
   assert.deepEqual(withoutCold((await machine.read()).values), expected);
 });
 
+for (const [bucket, key, value] of [
+  ['key', 'a key of another bucket', ''],
+  ['meta', 'finishedCompactRev', 'short'],
+  ['lease', '12345678', '\x0a'],
+  ['authUsers', 'ann', '\x0a'],
+  ['authRoles', 'reader', '\x0a'],
+  ['alarm', '\x0a', ''],
+  ['members', 'abc', '{'],
+  ['members_removed', 'no id', 'removed'],
+  ['members', 'abc', '{"id":1}'],
+  ['cluster', 'downgrade', '{'],
+  ['meta', 'term', 'short'],
+] as const) {
+  test(`an invalid record ${JSON.stringify([key, value])} in the bucket ${bucket} is salvaged`, async () => {
+    const machine = await plain.clone();
+    await machine.dropChecksums((transaction) =>
+      transaction.bucket(utf8ToBytes(bucket))?.put(utf8ToBytes(key), utf8ToBytes(value)),
+    );
+    await assert.rejects(machine.read(), /quorate recover/);
+    assert.doesNotMatch(await machine.recover(), /The files are usable/);
+    assert.deepEqual(withoutCold((await machine.read()).values), expected);
+  });
+}
+
 test('a block that the device cannot read costs only its own records', async () => {
   const machine = await plain.clone();
   await machine.makeUnreadable(databasePath, '<cold>');

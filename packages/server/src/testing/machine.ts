@@ -12,7 +12,7 @@ import {
   utf8FromBytes,
   utf8ToBytes,
 } from '@quorate/base';
-import { Database } from '@quorate/bbolt';
+import { Database, type WriteTransaction } from '@quorate/bbolt';
 import { describeFindings, planRecovery } from '@quorate/recovery';
 import { ConfChangeKind, encodeMember } from '@quorate/state-machine';
 import { makeConfig } from '../config/config.ts';
@@ -238,12 +238,13 @@ export class Machine {
   }
 
   /** Leaves the database as etcd writes it. */
-  async dropChecksums(): Promise<void> {
+  async dropChecksums(change: (transaction: WriteTransaction) => void = () => {}): Promise<void> {
     await this.disk.remove(`${databasePath}.checksums`);
     const database = await Database.open(memberDeps(this.disk), databasePath, { checksums: false });
     for (const name of ['one', 'two']) {
       const transaction = database.beginWrite();
       transaction.createBucket(utf8ToBytes(name));
+      change(transaction);
       await transaction.commit();
     }
     await database.close();

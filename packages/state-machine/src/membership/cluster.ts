@@ -11,7 +11,6 @@ import {
 } from '@quorate/api';
 import {
   assert,
-  CodedError,
   type Logger,
   latin1FromBytes,
   latin1ToBytes,
@@ -19,7 +18,7 @@ import {
   utf8FromBytes,
   utf8ToBytes,
 } from '@quorate/base';
-import { type Backend, BucketId } from '@quorate/storage';
+import { type Backend, BucketId, invalidRecord } from '@quorate/storage';
 import { memberIdFromText } from './member.ts';
 import { decodeMember, decodeMemberContext } from './member-json.ts';
 
@@ -270,7 +269,7 @@ export class Cluster {
     this.sorted = undefined;
     this.forEachPair(BucketId.members, (id, value) => {
       const member = decodeMember(value);
-      assert(member.id === id, `member ${memberIdText(id)} is stored under its own id`);
+      if (member.id !== id) throw invalidRecord(`member ${memberIdText(id)} is stored under another id`);
       this.byId.set(id, member);
     });
     this.forEachPair(BucketId.membersRemoved, (id) => this.removed.add(id));
@@ -286,7 +285,7 @@ export class Cluster {
   ): void {
     this.backend.range(bucket, new Uint8Array(1), undefined, Number.MAX_SAFE_INTEGER, (key, value) => {
       const id = memberIdFromText(latin1FromBytes(key));
-      assert(id !== undefined, `bucket key ${latin1FromBytes(key)} is a member id`);
+      if (id === undefined) throw invalidRecord('a key of the stored membership is not a member id');
       visit(id, value);
       return true;
     });
@@ -308,7 +307,7 @@ function downgradeFrom(text: string): DowngradeInfo {
   try {
     value = parseGoJson(text);
   } catch (cause) {
-    throw new CodedError('json/malformed', `stored downgrade is malformed: ${text}`, { cause });
+    throw invalidRecord('the stored downgrade is malformed', cause);
   }
   if (!(value instanceof Map)) return noDowngrade;
   const targetVersion = jsonField(value, 'target-version');

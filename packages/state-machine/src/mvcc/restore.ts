@@ -1,5 +1,5 @@
-import { assert, latin1ToBytes, readUint64BE, type Steps } from '@quorate/base';
-import { BucketId, MetaKey, type RevisionSpanVisitor } from '@quorate/storage';
+import { latin1ToBytes, readUint64BE, type Steps } from '@quorate/base';
+import { BucketId, invalidRecord, MetaKey, type RevisionSpanVisitor } from '@quorate/storage';
 import { restoreBatchMax } from './key-index/key-index.ts';
 import { MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 
@@ -103,6 +103,6 @@ function readCompactRevision(store: MvccStore, name: string): number | undefined
   const bytes = store.backend.get(BucketId.meta, latin1ToBytes(name));
   if (bytes === undefined) return undefined;
   const main = bytes.length >= 8 ? readUint64BE(bytes, 0) : Number.NaN;
-  assert(Number.isSafeInteger(main), `meta ${name} is not a revision`);
+  if (!Number.isSafeInteger(main)) throw invalidRecord(`meta ${name} is not a revision`);
   return main;
 }

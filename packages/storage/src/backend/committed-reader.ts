@@ -84,7 +84,7 @@ export class CommittedReader implements BackendView {
       const main = safeUint64At(view, keyStart);
       const sub = safeUint64At(view, keyStart + 9);
       if (main < 0 || sub < 0) throw notRevision();
-      if (main < lastMain) throw corrupt('the revisions in bucket key are out of order');
+      if (main < lastMain) throw invalidRecord('the revisions in bucket key are out of order');
       lastMain = main;
       return isBucket || visit(main, sub, length === tombstoneKeyBytes, bytes, valueStart, valueEnd);
     });
@@ -126,7 +126,8 @@ export class CommittedReader implements BackendView {
     const value = this.get(BucketId.meta, key);
     if (value === undefined) return 0;
     const number = value.length === 8 ? readUint64BE(value, 0) : Number.NaN;
-    if (Number.isNaN(number)) throw corrupt('a number in bucket meta is not an unsigned 64-bit integer in bounds');
+    if (Number.isNaN(number))
+      throw invalidRecord('a number in bucket meta is not an unsigned 64-bit integer in bounds');
     return number;
   }
 }
@@ -182,11 +183,13 @@ function safeUint64At(view: DataView, position: number): number {
 }
 
 function notRevision(): Error {
-  return corrupt('a key of bucket key is not a revision');
+  return invalidRecord('a key of bucket key is not a revision');
 }
 
-function corrupt(what: string): Error {
-  return new CodedError<BackendErrorCode>('backend/corrupt', what, { damage: { kind: 'unusable', place: 'database' } });
+/** Returns the error for a record that no member can have written. */
+export function invalidRecord(what: string, cause?: unknown): Error {
+  const damage = { kind: 'unusable', place: 'database' } as const;
+  return new CodedError<BackendErrorCode>('backend/corrupt', what, { cause, damage });
 }
 
 function isAtOrAfter(key: Uint8Array, bound: Uint8Array): boolean {

@@ -7,7 +7,7 @@ import { parseArguments } from '../config/parse.ts';
 import { put } from '../testing/local-cluster.ts';
 import { databasePath, Machine } from '../testing/machine.ts';
 import { memberDeps } from '../testing/member-deps.ts';
-import { readNewestKeys } from './read-newest-keys.ts';
+import { loadKeys } from './load-keys.ts';
 
 test('a recovery counts the writes after the last checkpoint, and does not change the database', async () => {
   const machine = new Machine();
@@ -23,7 +23,7 @@ test('a recovery counts the writes after the last checkpoint, and does not chang
 
   const [deps, layout] = [memberDeps(machine.disk), layoutOf('/data')];
   const config = makeConfig(parseArguments(machine.flags));
-  const newest = await readNewestKeys(deps, config, layout, await readContents(deps, layout));
+  const { newest } = await loadKeys(deps, config, layout, await readContents(deps, layout));
   await machine.read();
   const { revision, hashOfRecords } = (await readContents(deps, layout)).database ?? assert.fail();
   assert.deepEqual(newest?.committed, { revision, compactRevision: 0, hashOfRecords });

@@ -1,5 +1,5 @@
 import { CleanupStack, noMetrics, silentLogger } from '@quorate/base';
-import type { Contents, NewestKeys } from '@quorate/recovery';
+import { type Contents, damageShownBy } from '@quorate/recovery';
 import { hashKeys } from '@quorate/state-machine';
 import { type DataDirectoryLayout, type Entry, salvageEntries } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -8,19 +8,22 @@ import type { RebuildDeps } from '../healing/rebuild-database.ts';
 import { openDatabase } from '../membership/bootstrap/open-database.ts';
 
 /**
- * Applies the entries after the last checkpoint in memory. After a crash, the database alone lacks the last seconds.
- * @returns undefined if the database has all writes, or if the files are damaged
+ * Loads the database as a start does, which finds invalid records in intact pages. Then it applies the entries after
+ * the last checkpoint in memory, because after a crash the database alone lacks the last seconds.
+ * @returns the contents with that damage, or with the newest keys if the database lacks writes
  */
-export async function readNewestKeys(
+export async function loadKeys(
   deps: RebuildDeps,
   config: MemberConfig,
   layout: DataDirectoryLayout,
-  { database, damage, last, committedIndex }: Contents,
-): Promise<NewestKeys | undefined> {
-  if (database === undefined || damage !== undefined || (last?.index ?? 0) <= database.appliedIndex) return undefined;
+  contents: Contents,
+): Promise<Contents> {
+  const { database, damage, last, committedIndex } = contents;
+  if (database === undefined || damage !== undefined) return contents;
   const { disk, clock, random } = deps;
   const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
   const opened = new CleanupStack();
+  let isLoaded = false;
   try {
     const backend = opened.add(await openDatabase(quiet, config, layout.database, { readOnly: true }));
     const replay = opened.add(await LogReplay.open(deps, config, backend), (one) => {
@@ -28,6 +31,8 @@ export async function readNewestKeys(
       backend.abandon();
       return one.close();
     });
+    isLoaded = true;
+    if ((last?.index ?? 0) <= database.appliedIndex) return contents;
     const { store } = replay;
     const { entries } = await salvageEntries(quiet, layout.wal, database.appliedIndex);
     const apply = (part: readonly Entry[]) => {
@@ -42,10 +47,10 @@ export async function readNewestKeys(
       ...(typeof hash === 'object' && { hashOfRecords: hash.hash }),
     };
     const revision = apply(entries.filter(({ index }) => index > committedIndex));
-    return { count: store.keyCount, revision, committed };
-  } catch {
+    return { ...contents, newest: { count: store.keyCount, revision, committed } };
+  } catch (error) {
     // A start reports an entry that cannot be applied.
-    return undefined;
+    return isLoaded ? contents : { ...contents, damage: damageShownBy(error) };
   } finally {
     await opened.close();
   }
