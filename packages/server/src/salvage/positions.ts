@@ -16,8 +16,6 @@ export interface Revisions {
   readonly last: number;
 }
 
-/** A backend accepts no higher number within a revision. */
-export const subMax = 2 ** 29 - 1;
 export const positionOf = (main: number, sub = 0): Position => (BigInt(main) << 32n) + BigInt(sub);
 export const mainOf = (position: Position): number => Number(position >> 32n);
 export const subOf = (position: Position): number => Number(position & 0xffff_ffffn);
@@ -34,7 +32,7 @@ export const revisionsOf = ({ from, to }: Span): Revisions => ({ first: mainOf(f
 
 /** @returns undefined if the bytes are no key of bucket `key` */
 export function positionOfKey(key: Uint8Array): Position | undefined {
-  if (!isRevisionKey(key, 0, key.length) || readUint64BE(key, 9) > subMax) return undefined;
+  if (!isRevisionKey(key, 0, key.length)) return undefined;
   return positionOf(readUint64BE(key, 0), readUint64BE(key, 9));
 }
 

@@ -76,6 +76,7 @@ test('the log gives back the lost pages of a database without checksums', async 
 
 for (const [bucket, key, value] of [
   ['key', 'a key of another bucket', ''],
+  ['key', '\0\0\0\0\0\0\0\x7f_\0\0\0\x04\0\0\0\0', '\x0a\x01k'],
   ['meta', 'finishedCompactRev', 'short'],
   ['lease', '12345678', '\x0a'],
   ['authUsers', 'ann', '\x0a'],

@@ -6,6 +6,7 @@ import {
   encodeRevisionKey,
   hasRevisionShape,
   isRevisionKey,
+  subMax,
   tombstoneKeyBytes,
   writeRevisionKey,
 } from './revision-key.ts';
@@ -83,7 +84,7 @@ export class CommittedReader implements BackendView {
       if (!hasRevisionShape(bytes, keyStart, length)) throw notRevision();
       const main = safeUint64At(view, keyStart);
       const sub = safeUint64At(view, keyStart + 9);
-      if (main < 0 || sub < 0) throw notRevision();
+      if (main < 0 || sub < 0 || sub > subMax) throw notRevision();
       if (main < lastMain) throw invalidRecord('the revisions in bucket key are out of order');
       lastMain = main;
       return isBucket || visit(main, sub, length === tombstoneKeyBytes, bytes, valueStart, valueEnd);

@@ -8,6 +8,8 @@ import { readUint64BE, writeUint64BE } from '@quorate/base';
  */
 export const revisionKeyBytes = 17;
 export const tombstoneKeyBytes = 18;
+/** A backend accepts no higher number within a revision. */
+export const subMax = 2 ** 29 - 1;
 const separator = 0x5f;
 const tombstoneMark = 0x74;
 
@@ -40,11 +42,11 @@ export function hasRevisionShape(bytes: Uint8Array, position: number, length: nu
   return isWhole && bytes[position + 8] === separator;
 }
 
-/** Tells whether the bytes are a revision key whose numbers are safe integers. */
+/** Tells whether the bytes are a revision key whose numbers a backend accepts. */
 export function isRevisionKey(bytes: Uint8Array, position: number, length: number): boolean {
   return (
     hasRevisionShape(bytes, position, length) &&
     !Number.isNaN(readUint64BE(bytes, position)) &&
-    !Number.isNaN(readUint64BE(bytes, position + 9))
+    readUint64BE(bytes, position + 9) <= subMax
   );
 }
