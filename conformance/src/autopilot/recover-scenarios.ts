@@ -41,6 +41,7 @@ const directoriesOf = (machine: Machine): string[] => [
   ...(machine.hasConfigFile ? [walOf(machine)] : []),
 ];
 const copy = (from: string, to: string) => execFileSync('cp', ['-a', from, to]);
+const isDataFile = (path: string) => /\.wal$|\/db$/.test(path);
 const filesOf = (machine: Machine): string[] =>
   directoriesOf(machine)
     .filter((path) => existsSync(path))
@@ -79,7 +80,7 @@ function putAway(machine: Machine, ending: string, { back = false } = {}): void 
 
 /** Runs one command, and starts the member as usual. No segment or database may disappear, and no owner may change. */
 async function recoverAndStart(machine: Machine, ...flags: readonly string[]): Promise<string> {
-  const dataFiles = () => filesOf(machine).filter((path) => /\.wal$|\/db$/.test(path) && lstatSync(path).isFile());
+  const dataFiles = () => filesOf(machine).filter((path) => isDataFile(path) && lstatSync(path).isFile());
   await machine.kill();
   giveToService(machine);
   const inodes = dataFiles().map((path) => lstatSync(path).ino);
@@ -101,7 +102,9 @@ async function recoverAndStart(machine: Machine, ...flags: readonly string[]): P
 }
 
 async function expectRefusal(machine: Machine, reason: RegExp, ...flags: readonly string[]): Promise<void> {
-  const files = () => filesOf(machine).filter((path) => !path.endsWith('.lock'));
+  // A running member creates and renames its other files at any time.
+  const files = () =>
+    filesOf(machine).filter((path) => (machine.isRunning ? isDataFile(path) : !path.endsWith('.lock')));
   const before = files();
   const { exit, stdout, stderr } = await machine.tryRecover(['--yes', ...flags]);
   assert.match(stdout + stderr, reason);
