@@ -2,14 +2,10 @@ import type { RandomChoices } from '../support/random-choices.ts';
 import { type Files, type Fixture, usedBytesOf } from './fixtures.ts';
 
 const blockBytes = 4096;
-/** The last write of a fixture, with the records after it, is shorter than this. */
-const lastWriteBytes = 256;
 
 export interface Damaged {
   readonly files: Files;
   readonly text: string;
-  /** The last write of the log is damaged. A crash before that write was acknowledged leaves such a log too. */
-  readonly hitsLogEnd: boolean;
 }
 
 function choosePath(random: RandomChoices, files: Files): string {
@@ -35,10 +31,7 @@ export function damage(random: RandomChoices, fixture: Fixture): Damaged {
     else files.set(path, bytes);
     texts.push(`${path}: ${text}`);
   }
-  const [path, log] = [...fixture.files].findLast(([name]) => name.endsWith('.wal')) as [string, Buffer];
-  const end = usedBytesOf(log);
-  const lastWriteIn = (bytes?: Buffer) => bytes?.subarray(end - lastWriteBytes, end) ?? Buffer.alloc(0);
-  return { files, text: texts.join('; '), hitsLogEnd: !lastWriteIn(log).equals(lastWriteIn(files.get(path))) };
+  return { files, text: texts.join('; ') };
 }
 
 function damageFile(random: RandomChoices, bytes: Buffer, old: Buffer = Buffer.alloc(0)): [Buffer | undefined, string] {

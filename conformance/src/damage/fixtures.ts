@@ -102,7 +102,6 @@ export async function makeFixture(
       if (step === 1) await call('kv/compaction', { revision, physical: true });
       await workload.run(call, writes);
     }
-    await workload.putLast(call);
     assert.deepEqual(await readKeys(call), workload.keysAt(Infinity));
     await server.kill();
     const name = `${kind}, ${shape.isRestored ? 'restored' : 'young'}${shape.hasAuth ? ', auth' : ''}`;

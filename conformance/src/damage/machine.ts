@@ -25,6 +25,9 @@ export interface Served {
   readonly hasAuth: boolean;
 }
 
+/** The metric with which a member reports that it may have lost the end of its log. */
+const incompleteLogMetric = 'quorate_incomplete_log_timestamp_seconds';
+
 export type ReportLine =
   | { readonly kind: 'key'; readonly key?: string; readonly keyHex?: string; readonly doubt: string }
   | { readonly kind: 'revisions'; readonly first: number; readonly last: number | null }
@@ -51,6 +54,8 @@ const noHashing = { hash: async () => '', hashNow: () => '', compare: async () =
 export class Machine {
   /** The files after the last healing or recovery. A member that starts raises the cluster version beyond etcd 3.5. */
   repaired: Files | undefined;
+  /** A start has reported that the last writes may be lost. */
+  hasReportedLogEnd = false;
   private readonly disk = new MemoryDisk();
   private readonly config: MemberConfig;
 
@@ -90,11 +95,13 @@ export class Machine {
     // An assertion in a timer of the member would end its process.
     process.on('uncaughtException', fail);
     let member: Member | undefined;
+    const metrics = new MetricsRegistry();
     try {
-      member = await Promise.race([Member.open({ ...this.deps(), onFatal: fail }, this.config), failure]);
+      member = await Promise.race([Member.open({ ...this.deps(), metrics, onFatal: fail }, this.config), failure]);
       this.repaired ??= await this.files();
       const started = member;
       await Promise.race([started.start().then(() => started.checkRead(false)), failure]);
+      this.hasReportedLogEnd ||= new RegExp(`^${incompleteLogMetric} [1-9]`, 'm').test(metrics.expose());
       return { keys: keysOf(member), hasAuth: member.isAuthEnabled() };
     } catch (error) {
       return error as Error;

@@ -15,7 +15,7 @@ const outcomes = [
   'right by itself',
   'right after a repair',
   'reported loss',
-  'end of the log lost',
+  'reported end of the log',
   'unreported loss or wrong value',
   'refused',
 ] as const;
@@ -74,15 +74,17 @@ export async function runDamageSuite(options: Options, report: Report): Promise<
   }
 }
 
-function judgeStart(fixture: Fixture, { hitsLogEnd }: Damaged, served: Served): Outcome {
+function judgeStart(fixture: Fixture, served: Served, hasReportedLogEnd = false): Outcome {
   if (isRight(fixture, served)) return 'right by itself';
-  return hitsLogEnd && isEarlierState(fixture, served) ? 'end of the log lost' : 'unreported loss or wrong value';
+  return hasReportedLogEnd && isEarlierState(fixture, served)
+    ? 'reported end of the log'
+    : 'unreported loss or wrong value';
 }
 
 async function runTrial(fixture: Fixture, damaged: Damaged, triesEtcd: boolean): Promise<Trial> {
   const machine = new Machine(fixture);
   await machine.load(damaged.files);
-  const trial = await startOrRecover(machine, fixture, damaged);
+  const trial = await startOrRecover(machine, fixture);
   if (!triesEtcd || trial.served === undefined || trial.outcome === 'unreported loss or wrong value') return trial;
   // The machine does not hash the password of a new user root.
   if (trial.detail?.includes('new password')) return trial;
@@ -92,10 +94,10 @@ async function runTrial(fixture: Fixture, damaged: Damaged, triesEtcd: boolean):
   return { ...trial, isFault: true, detail: `${etcdFor(fixture)} fails on the result: ${problem}` };
 }
 
-async function startOrRecover(machine: Machine, fixture: Fixture, damaged: Damaged): Promise<Trial> {
+async function startOrRecover(machine: Machine, fixture: Fixture): Promise<Trial> {
   const first = await machine.serve();
   if (!(first instanceof Error)) {
-    const outcome = judgeStart(fixture, damaged, first);
+    const outcome = judgeStart(fixture, first, machine.hasReportedLogEnd);
     return { outcome, served: first, detail: unreportedDifferences(fixture, first, []).slice(0, 3).join('\n') };
   }
   const recovered = await machine.recover();
@@ -107,16 +109,15 @@ async function startOrRecover(machine: Machine, fixture: Fixture, damaged: Damag
   if (isRight(fixture, served)) return { outcome: 'right after a repair', served, detail };
   const differences = unreportedDifferences(fixture, served, recovered.report);
   if (differences.length === 0) return { outcome: 'reported loss', served, detail };
-  const isCutLog = judgeStart(fixture, damaged, served) === 'end of the log lost';
-  const outcome = isCutLog ? 'end of the log lost' : 'unreported loss or wrong value';
+  const outcome = judgeStart(fixture, served, machine.hasReportedLogEnd);
   return { outcome, served, detail: [detail, ...differences.slice(0, 5)].join('\n') };
 }
 
 /** The tools of bbolt name no lost key, so each loss counts as unreported. */
 async function runEtcdTrial(fixture: Fixture, damaged: Damaged): Promise<Outcome> {
   const first = await serveWithEtcd(fixture, damaged.files);
-  if (!(first instanceof Error)) return judgeStart(fixture, damaged, first);
+  if (!(first instanceof Error)) return judgeStart(fixture, first);
   const served = await serveAfterSurgery(fixture, damaged.files);
   if (served instanceof Error) return 'refused';
-  return isRight(fixture, served) ? 'right after a repair' : judgeStart(fixture, damaged, served);
+  return isRight(fixture, served) ? 'right after a repair' : judgeStart(fixture, served);
 }

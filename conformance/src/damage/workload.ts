@@ -63,12 +63,6 @@ export class Workload {
     for (let i = 0; i < writes; i++) await this.write(call, this.random.below(100));
   }
 
-  /** Writes a short key. */
-  async putLast(call: Call): Promise<void> {
-    await call('kv/put', { key: btoa('last'), value: btoa('write') });
-    this.record([['last', 'write']]);
-  }
-
   private async write(call: Call, share: number): Promise<void> {
     const { random, leases } = this;
     const [key, other] = [this.anyKey(), this.anyKey()];

@@ -85,6 +85,11 @@ export async function readChecksumRecords(disk: Disk, databasePath: string): Pro
   return records;
 }
 
+/** Returns the index of the newest request that the checksum file knows, or 0. The database itself may be missing. */
+export async function readSavedIndex(disk: Disk, databasePath: string): Promise<number> {
+  return (await readChecksumRecords(disk, databasePath)).at(-1)?.meta.stamp.mark.index ?? 0;
+}
+
 /** Receives the slots of a record. A slot can be added and then removed in the same record. */
 export interface SlotVisitor {
   added(id: number, checksum: number): void;

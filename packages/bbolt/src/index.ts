@@ -1,6 +1,6 @@
 export { Bucket, type ElementVisitor, type ReadableBucket } from './bucket.ts';
 export type { CheckReport } from './check.ts';
-export { checksumPathOf } from './checksum-records.ts';
+export { checksumPathOf, readSavedIndex } from './checksum-records.ts';
 export { copyChanges } from './copy-changes.ts';
 export { Cursor } from './cursor.ts';
 export { Database } from './database.ts';

@@ -73,8 +73,15 @@ export interface MetricsDetails {
   readonly memoryLimitBytes?: number | undefined;
   /** The number of entries that another member may have applied differently, by the id of the difference. */
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;
-  /** What the member knows about damage on its disk. The times are 0 before the first pass and without a healing. */
-  readonly damage?: { readonly scrubbedMs: number; readonly findings: number; readonly healedMs: number } | undefined;
+  /** What the member knows about damage on its disk. The time of an event that has not happened is 0. */
+  readonly damage?:
+    | {
+        readonly scrubbedMs: number;
+        readonly findings: number;
+        readonly healedMs: number;
+        readonly incompleteLogMs?: number;
+      }
+    | undefined;
   /** etcd does not report its certificates. */
   readonly certificates?: readonly MemberCertificate[] | undefined;
   readonly keys: number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { codes, examine, withThird } from '../testing/examples.ts';
+import { codes, examine, listed, responder, withThird } from '../testing/examples.ts';
 
 const withDamage = (damage: { scrubbedMs?: number; findings?: number; healedMs?: number }) =>
   withThird({ damage: { scrubbedMs: 0, findings: 0, healedMs: 0, ...damage } });
@@ -16,4 +16,12 @@ test('damage that a scrubber has found is a warning, and a clean pass is shown w
 test('a healing is a warning for a day, and then a note', () => {
   const codesAfter = (hours: number) => codes(examine(withDamage({ healedMs: nowMs - hours * 3_600_000 }), { nowMs }));
   assert.deepEqual([codesAfter(23), codesAfter(25)], [['warning disk-damaged 3'], ['note disk-damaged 3']]);
+});
+
+test('an incomplete log is a note for a single member, and nothing in a cluster', () => {
+  const damage = { scrubbedMs: 0, findings: 0, healedMs: 0, incompleteLogMs: nowMs };
+  const single = examine([responder(1n, { damage, members: [listed(1n)] })], { nowMs });
+  const found = single.findings.find(({ code }) => code === 'disk-damaged');
+  assert.match(`${found?.severity} ${found?.summary}`, /^note .*incomplete at 2030-01-10.*the last writes .* are lost/);
+  assert.deepEqual(codes(examine(withThird({ damage }), { nowMs })), []);
 });

@@ -8,25 +8,38 @@ const recentHealingMs = 24 * 3_600_000;
 
 const timeText = (timeMs: number): string => formatTime(1000 * Math.floor(timeMs / 1000));
 
-/** Reports what the scrubbers have found, and the members that have healed their files. */
+/**
+ * Reports what the scrubbers have found, the members that have healed their files, and a single member's incomplete
+ * log.
+ */
 export function checkDamage({ view, observations }: Context): Result[] {
   const members = view.responders.flatMap(({ now }) => {
     const damage = metricsOf(now)?.damage;
     return damage === undefined ? [] : [{ ...damage, id: now.id, name: view.nameOf(now.id) }];
   });
-  const findings = members.flatMap(({ id, name, findings, healedMs }): Finding[] => {
+  const findings = members.flatMap(({ id, name, findings, healedMs, incompleteLogMs = 0 }): Finding[] => {
+    // In a cluster, other members have the entries.
+    const mayLackWrites = incompleteLogMs > 0 && view.voters.length === 1;
+    const incomplete = `${name} has found the last write to its log incomplete at ${timeText(incompleteLogMs)}.`;
     const found = `The scrubber of ${name} has found ${counted(findings, 'damaged place')} on its disk.`;
     const healed = `${name} has healed damaged files at ${timeText(healedMs)}.`;
-    const facts = [...(findings > 0 ? [found] : []), ...(healedMs > 0 ? [healed] : [])];
+    const facts = [
+      ...(findings > 0 ? [found] : []),
+      ...(healedMs > 0 ? [healed] : []),
+      ...(mayLackWrites ? [incomplete] : []),
+    ];
     if (facts.length === 0) return [];
-    const isRecent = findings > 0 || observations.nowMs - healedMs < recentHealingMs;
+    const isRecent = findings > 0 || (healedMs > 0 && observations.nowMs - healedMs < recentHealingMs);
     const steps = [
       step('Unless a power cut explains the damage, replace the disk. The log of the member has the details.'),
       ...(healedMs > 0
         ? [step('Then delete the files with ".broken" in their names from member/snap and the log directory.')]
         : []),
     ];
-    const summary = `${facts.join(' ')} No write is lost.`;
+    const loss = mayLackWrites
+      ? 'If the disk has lost synced data, the last writes before that time are lost.'
+      : 'No write is lost.';
+    const summary = `${facts.join(' ')} ${loss}`;
     return [{ code: 'disk-damaged', severity: isRecent ? 'warning' : 'note', summary, members: [id], steps }];
   });
   const clean = members.filter(({ scrubbedMs, findings }) => scrubbedMs > 0 && findings === 0);

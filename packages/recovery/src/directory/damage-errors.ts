@@ -10,6 +10,13 @@ export const noDatabaseError = (path: string): CodedError =>
     damage: inDatabase,
   });
 
+export const lostFilesError = (checksumPath: string, index: number): CodedError =>
+  new CodedError(
+    'member/no-database',
+    `the database and the write-ahead log are lost: ${checksumPath} shows that they had ${index} entries. If you have deleted them on purpose, delete that file too`,
+    { damage: inDatabase },
+  );
+
 /**
  * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot
  * and this index must still exist.

@@ -1,4 +1,5 @@
 import { type Clock, CodedError, type Damage, type Disk, findDamage, hasCode, type Logger } from '@quorate/base';
+import { checksumPathOf, readSavedIndex } from '@quorate/bbolt';
 import { LogStatusFile } from '@quorate/replica/core';
 import {
   type BackendView,
@@ -10,7 +11,7 @@ import {
   scanWal,
   segmentName,
 } from '@quorate/storage';
-import { checkDatabase, staleLogError } from './damage-errors.ts';
+import { checkDatabase, lostFilesError, staleLogError } from './damage-errors.ts';
 import { type Join, type Progress, RecoveryFile } from './recovery-file.ts';
 import { RepairJournal } from './repair-journal.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
@@ -76,7 +77,9 @@ export async function inspectDirectory(deps: InspectionDeps, layout: DataDirecto
     return { kind: 'incomplete', program: 'autopilot', error };
   }
   const hasLog = await hasMemberData(deps, layout);
-  const error = hasLog ? await findStaleLog(disk, layout) : await findDatabaseWithoutLog(deps, layout);
+  const error = hasLog
+    ? await findStaleLog(disk, layout)
+    : ((await findDatabaseWithoutLog(deps, layout)) ?? (await findLostFiles(disk, layout)));
   const damage = repairs.damage ?? findDamage(error);
   if (damage !== undefined) return { kind: 'damaged', damage, hasLog, ...(error && { error }) };
   if (!hasLog) return { kind: 'empty', join: recovery };
@@ -93,6 +96,11 @@ const unfinished = (text: string): CodedError => new CodedError('datadir/unfinis
 async function findStaleLog(disk: Disk, layout: DataDirectoryLayout): Promise<CodedError | undefined> {
   const { kind } = await new LogStatusFile(disk, layout).load();
   return kind === 'stale' ? staleLogError('an earlier start has found that the log is too short.') : undefined;
+}
+
+async function findLostFiles(disk: Disk, { database }: DataDirectoryLayout): Promise<CodedError | undefined> {
+  const index = await readSavedIndex(disk, database);
+  return index > 0 ? lostFilesError(checksumPathOf(database), index) : undefined;
 }
 
 async function findDatabaseWithoutLog(

@@ -1,6 +1,6 @@
 import { DecodeError, type MemberInfo } from '@quorate/api';
 import { CodedError, type Damage, findDamage, hasCode, messageOf } from '@quorate/base';
-import { type CommitMark, Database } from '@quorate/bbolt';
+import { type CommitMark, Database, readSavedIndex } from '@quorate/bbolt';
 import { ConfChangeType, decodeConfChange, type Entry } from '@quorate/raft';
 import { LogStatusFile } from '@quorate/replica/core';
 import { decodeMember } from '@quorate/state-machine';
@@ -82,7 +82,8 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const hasLog = await hasMemberData(deps, layout);
   const fromIndex = await newestSnapshotIndex(deps, layout);
   const log = hasLog ? await describeLog(deps, layout.wal, fromIndex) : undefined;
-  const durableIndex = Math.max(appliedIndex, database?.durableIndex ?? 0);
+  const savedIndex = appliedIndex === 0 ? await readSavedIndex(disk, layout.database) : (database?.durableIndex ?? 0);
+  const durableIndex = Math.max(appliedIndex, savedIndex);
   const sampled = new Set(database && [database.mark.index]);
   const intactLog = log && (await attempt(() => checkLog(deps, layout, log, { fromIndex, durableIndex, sampled })));
   const [unreadable] = disk.failures.keys();
@@ -177,6 +178,7 @@ function damageIn(error: unknown): Damage {
 
 /** Returns the damage that an error from reading the files shows. */
 export function damageShownBy(error: unknown): Damage | undefined {
+  // The records in a database of etcd have no checksums.
   if (error instanceof DecodeError) return { kind: 'unusable', place: 'database', text: error.message };
   if (hasCode(error, 'datadir/foreign-log')) return { kind: 'different', place: 'log', text: messageOf(error) };
   return findDamage(error);

@@ -1,7 +1,6 @@
-import { DecodeError } from '@quorate/api';
 import { CodedError, findDamage, hasCode, isUnreadable, messageOf, noMetrics } from '@quorate/base';
 import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
-import { recoverAdvice, TolerantDisk } from '@quorate/recovery';
+import { damageShownBy, recoverAdvice, TolerantDisk } from '@quorate/recovery';
 import { Cluster, encodeV2Store } from '@quorate/state-machine';
 import {
   brokenPathOf,
@@ -24,21 +23,20 @@ import type { MemberConfig } from '../config/config.ts';
 import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { storedConfState } from '../membership/bootstrap/start-point.ts';
 import { type DamagedFiles, examineFiles } from './examine-files.ts';
+import { type IncompleteLogDeps, reportIncompleteLog } from './incomplete-log.ts';
 import { type Base, planHealing } from './plan-healing.ts';
 import { type RebuildDeps, rebuildDatabase } from './rebuild-database.ts';
 
-export type HealingDeps = RebuildDeps;
+export type HealingDeps = RebuildDeps & IncompleteLogDeps;
 
 /** A start stops at the first damage, so it may meet that of the log and that of the database one after the other. */
 const healingsMax = 2;
 
 /** Returns the file whose damage an error shows, if a healing may help. */
 function damagedPlaceOf(error: unknown): 'log' | 'database' | undefined {
-  // The records in a database of etcd have no checksums.
-  if (error instanceof DecodeError) return 'database';
   // The error does not name the file. The healing finds out whether the database has unreadable blocks.
   if (isUnreadable(error)) return 'log';
-  const { kind, place } = findDamage(error) ?? {};
+  const { kind, place } = damageShownBy(error) ?? {};
   return kind === 'unusable' && place !== 'snapshot' ? place : undefined;
 }
 
@@ -118,6 +116,8 @@ export async function healDirectory(
   if (plan.rewritesLog) {
     if (await disk.exists(checksumPathOf(layout.database))) await forgetCheckpoints(deps, layout);
     const snapshot = await saveSnapshot(deps, layout, files);
+    // The new log has a complete end, so the start cannot report this.
+    if (files.log.isTorn) reportIncompleteLog(deps, files.log.end.lastIndex);
     await rewriteWal(deps, layout.wal, { outline: files.log, metadata, snapshot, timeMs });
     deps.logger.warn('healed the log: dropped a damaged part that the database contains', {
       damage: files.log.end.errors.map(messageOf),

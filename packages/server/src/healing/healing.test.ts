@@ -53,6 +53,23 @@ class Machine {
       .map((name) => `${layout.wal}/${name}`);
   }
 
+  /** Adds keys that only the log has, and kills the member. */
+  async writeToLog(count: number): Promise<void> {
+    const member = await this.start('--backend-batch-interval=1h', '--snapshot-count=1000');
+    for (let i = 0; i < count; i++) await put(member, `late${i}`, `<late-${i}>`.padEnd(2000, 'x'));
+    member.store.backend.abandon();
+    await member.stop();
+  }
+
+  /** Zeroes the last segment from the end of this text on. */
+  async loseLogAfter(text: string): Promise<void> {
+    const path = (await this.segments()).at(-1) as string;
+    const bytes = Buffer.from(await this.disk.readFile(path));
+    assert.ok(bytes.includes(text));
+    const position = bytes.indexOf(text) + text.length;
+    this.disk.damage(path, position, new Uint8Array(bytes.length - position));
+  }
+
   async purgeFirstSegment(): Promise<void> {
     await this.disk.remove((await this.segments())[0] as string);
   }
@@ -168,6 +185,38 @@ test('damage in entries that the database has does not stop a member, and a dama
   const other = await new Machine().write(70);
   await other.flip('log', 69);
   await other.expectRefusal(/cannot heal/);
+});
+
+test('a member reports a log that ends within a write, also if it heals the log, and reports no intact log', async () => {
+  for (const damage of ['none', 'end', 'end and middle']) {
+    const machine = await new Machine().write(10);
+    await machine.writeToLog(3);
+    if (damage !== 'none') await machine.loseLogAfter('<late-1>');
+    if (damage === 'end and middle') await machine.flip('log', 5);
+    const member = await machine.start();
+    const revision = member.revision();
+    await member.stop();
+    const reports = machine.lines.filter((line) => line.startsWith('the log ends within a write'));
+    assert.deepEqual([damage, revision, reports.length], damage === 'none' ? [damage, 14, 0] : [damage, 12, 1]);
+  }
+});
+
+test('a member without its database refuses a log that ends before the last checkpoint', async () => {
+  const machine = await new Machine().write(10);
+  await machine.disk.remove(layout.database);
+  await machine.loseLogAfter('<value-5>');
+  for (let starts = 0; starts < 2; starts++)
+    await assert.rejects(machine.start(), /ahead of the write-ahead log.*quorate recover/);
+});
+
+test('a member does not start empty while the checksum file shows a lost database and log', async () => {
+  const machine = await new Machine().write(10);
+  for (const path of [layout.database, ...(await machine.segments())]) await machine.disk.remove(path);
+  await assert.rejects(machine.start(), /the database and the write-ahead log are lost.*quorate recover/);
+  await machine.disk.remove(`${layout.database}.checksums`);
+  const member = await machine.start();
+  assert.equal(member.revision(), 1);
+  await member.stop();
 });
 
 test('a member keeps the damaged files of its last three healings', async () => {

@@ -21,6 +21,7 @@ import {
   type Wal,
 } from '@quorate/storage';
 import type { MemberPart } from '../member/member-part.ts';
+import { incompleteLogGauge } from './incomplete-log.ts';
 
 export interface ScrubberDeps {
   readonly clock: Clock;
@@ -112,6 +113,7 @@ export class Scrubber implements MemberPart {
     const { disk, layout, metrics } = this.deps;
     const help =
       'The time at which this member has last healed damaged files that it still keeps; 0 without such files.';
+    incompleteLogGauge(metrics);
     const gauge = metrics.gauge('quorate_healed_timestamp_seconds', help);
     gauge.set(((await listHealings(disk, layout)).at(-1) ?? 0) / 1000);
   }

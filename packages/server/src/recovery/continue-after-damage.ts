@@ -1,7 +1,7 @@
-import { DecodeError } from '@quorate/api';
-import { findDamage, isUnreadable, messageOf, noMetrics, silentLogger } from '@quorate/base';
+import { isUnreadable, messageOf, noMetrics, silentLogger } from '@quorate/base';
 import {
   changeFiles,
+  damageShownBy,
   layoutOfCopy,
   listCopies,
   namesIn,
@@ -71,7 +71,7 @@ export async function finishContinuation(deps: MemberDeps, config: MemberConfig)
 
 /** Salvages the files if the error shows damage and the flag allows that. @returns whether it has */
 export async function continueAfterDamage(deps: MemberDeps, config: MemberConfig, error: unknown): Promise<boolean> {
-  const isDamage = findDamage(error)?.kind === 'unusable' || error instanceof DecodeError || isUnreadable(error);
+  const isDamage = damageShownBy(error)?.kind === 'unusable' || isUnreadable(error);
   if (config.continuesAfterDamage !== true || !isDamage) return false;
   const layout = layoutOf(config.dataDir, config.walDir);
   const reason =

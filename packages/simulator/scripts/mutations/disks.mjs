@@ -4,6 +4,7 @@ import { edit } from './edit.mjs';
 const healing = 'healing/heal-directory.js';
 const logTest = 'storage/dist/wal/damaged-end.test.js';
 const filesTest = 'simulator/dist/disk-model/mixed-files.test.js';
+const healingTest = 'server/dist/healing/healing.test.js';
 const plan = 'healing/plan-healing.js';
 
 /** @type {import('./edit.mjs').Mutation[]} */
@@ -90,7 +91,7 @@ export const disks = [
   {
     name: 'start does not compare the mark with the log',
     why: 'The member applies its log to the database of another cluster.',
-    test: 'server/dist/healing/healing.test.js',
+    test: healingTest,
     edits: [edit('bootstrap/open-storage.js', 'marked && crc32c(0, marked.data)', 'undefined')],
   },
   {
@@ -138,7 +139,7 @@ export const disks = [
   {
     name: 'restored log counts as complete',
     why: 'The rebuilt database lacks the restored keys.',
-    test: 'server/dist/healing/healing.test.js',
+    test: healingTest,
     edits: [edit(plan, ' && !isRestored', '')],
   },
   {
@@ -227,6 +228,42 @@ export const disks = [
     why: 'A power loss after a healing leaves an empty log.',
     test: filesTest,
     edits: [edit('wal/rewrite-wal.js', 'await file.sync();', '')],
+  },
+  {
+    name: 'a write may end with a block',
+    why: 'An intact log looks as if it had lost its next block.',
+    test: logTest,
+    edits: [edit('wal/wal.js', 'this.marksSyncs && isBlockEnd(this.offset)', 'false')],
+  },
+  {
+    name: 'a log that ends with a block counts as complete',
+    why: 'The loss of the last blocks is not reported if a record begins with them.',
+    test: logTest,
+    edits: [edit('wal/wal.js', 'wal.marksSyncs && isBlockEnd(end.position)', 'false')],
+  },
+  {
+    name: 'a torn end is not reported',
+    why: 'A single member loses its last writes without a warning.',
+    test: healingTest,
+    edits: [edit('bootstrap/open-storage.js', "ending === 'torn'", 'false')],
+  },
+  {
+    name: 'a healing drops a torn end without a report',
+    why: 'The start sees only the new log, which has a complete end.',
+    test: healingTest,
+    edits: [edit(healing, 'if (files.log.isTorn)', 'if (false)')],
+  },
+  {
+    name: 'checksums of a lost database are ignored',
+    why: 'A member rebuilds its database from a log that has lost its end.',
+    test: healingTest,
+    edits: [edit('bootstrap/open-storage.js', 'checkDatabase(layout.database, savedIndex, 0, lastIndex);', '')],
+  },
+  {
+    name: 'a directory with only checksums counts as empty',
+    why: 'A member that has lost its database and its log starts an empty cluster.',
+    test: healingTest,
+    edits: [edit('directory/inspect-directory.js', 'index > 0 ? lostFilesError', 'false ? lostFilesError')],
   },
   {
     name: 'instance file has no spare',

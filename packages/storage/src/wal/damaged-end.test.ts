@@ -84,3 +84,21 @@ test('a purge keeps a needed segment that is no longer open', async () => {
   const { end } = await outlineLog(deps, directory, { durableIndex: 0 });
   assert.ok(end.continues(9));
 });
+
+test('a log that is zeroed or cut from any block on does not open as complete, and an intact log does', async () => {
+  for (let length = 0; length < 400; length += 8) {
+    const { disk, deps, options, wal } = await newLog(65_536);
+    // For some of these lengths, a record or the whole write would end where the first block ends.
+    const data = new Uint8Array(4096 - wal.offset - length).fill(1);
+    wal.append({ term: 2, vote: 1n, commit: 20 }, [{ ...entryOf(21), data }]);
+    await wal.close();
+    const intact = await Wal.open(deps, options);
+    intact.wal.append(undefined, [{ ...entryOf(22), data: new Uint8Array(500).fill(1) }]);
+    await intact.wal.close();
+    if (length % 16 === 0) disk.damage(firstPath, 4096, new Uint8Array(4096));
+    else disk.cut(firstPath, 4096);
+    const damaged = await Wal.open(deps, options);
+    await damaged.wal.close();
+    assert.deepEqual([length, intact.ending, damaged.ending === 'complete'], [length, 'complete', false]);
+  }
+});

@@ -55,6 +55,9 @@ export interface Slab {
   cuts: SegmentCut[];
 }
 
+/** A disk loses whole blocks. If no write ends where a block ends, a log that ends there has lost its rest. */
+export const isBlockEnd = (position: number): boolean => position % 4096 === 0;
+
 /** Returns the size of the records in the file. */
 export function slabSize(slab: Slab): number {
   return slab.length + slab.sharedBytes;

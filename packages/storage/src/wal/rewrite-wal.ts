@@ -2,7 +2,7 @@ import { SequentialWriter } from '@quorate/base';
 import { brokenPathOf } from '../datadir/broken-files.ts';
 import { type LogOutline, visitLogEnd } from './log-outline.ts';
 import { encodeWalMetadata, encodeWalSnapshot } from './raft-codec.ts';
-import { RecordEncoder, RecordType, slabChunks } from './record-encoder.ts';
+import { isBlockEnd, RecordEncoder, RecordType, slabChunks, slabSize } from './record-encoder.ts';
 import { segmentName } from './segment-name.ts';
 import type { HardState, WalDeps, WalMetadata, WalSnapshot } from './types.ts';
 import { closeAll, listSegments, openSegments } from './wal-content.ts';
@@ -59,8 +59,10 @@ async function writeRecords(
   writer: SequentialWriter,
 ): Promise<void> {
   const encoder = new RecordEncoder(crc);
+  let size = 0;
   const flush = async () => {
     const slab = encoder.takeSlab();
+    size += slabSize(slab);
     for (const chunk of slabChunks(slab, 0, slab.length)) await writer.append(chunk);
     encoder.recycle(slab);
   };
@@ -69,6 +71,8 @@ async function writeRecords(
   encoder.record(RecordType.metadata, encodeWalMetadata(metadata));
   encoder.record(RecordType.snapshot, encodeWalSnapshot(snapshot));
   await visitLogEnd(deps, directory, end, { afterIndex: snapshot.index }, (entry) => encoder.entry(entry), flush);
-  encoder.state({ ...state, commit: Math.max(state.commit, snapshot.index) });
-  await flush();
+  do {
+    encoder.state({ ...state, commit: Math.max(state.commit, snapshot.index) });
+    await flush();
+  } while (isBlockEnd(size));
 }

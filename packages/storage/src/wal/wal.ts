@@ -13,7 +13,7 @@ import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
 import { hasLaterWrite } from './find-records.ts';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
-import { RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
+import { isBlockEnd, RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
 import type { ReadEnd } from './record-reader.ts';
 import { type SegmentName, segmentName } from './segment-name.ts';
 import { type OpenSegment, SegmentWriter, type SegmentWriterOptions } from './segment-writer.ts';
@@ -43,7 +43,8 @@ export interface WalOptions {
   readonly unsafeNoSync?: boolean;
   /**
    * Begins each write with a record of the running checksum, which etcd accepts anywhere. The record shows that all
-   * before it was durable, so that a reader can tell lost data from a torn end. The default is false.
+   * before it was durable, so that a reader can tell lost data from a torn end. A write that would end where a block
+   * ends repeats the hard state. The default is false.
    */
   readonly marksSyncs?: boolean;
   /**
@@ -64,6 +65,11 @@ export interface WalOptions {
 export interface OpenedWal {
   readonly wal: Wal;
   readonly content: WalContent;
+  /**
+   * The log ended within a record if it is `torn`. It is `at-block` if its last record ends where a block does, which
+   * no write with {@link WalOptions.marksSyncs} does.
+   */
+  readonly ending: 'complete' | 'torn' | 'at-block';
 }
 
 const resolved = Promise.resolve();
@@ -202,7 +208,7 @@ export class Wal {
     } catch (error) {
       if (!hasCode(error, 'wal/unexpected-eof')) throw error;
       if (!(await repairWal(deps, options.directory))) throw error;
-      return Wal.openOnce(deps, options, snapshot);
+      return { ...(await Wal.openOnce(deps, options, snapshot)), ending: 'torn' };
     }
   }
 
@@ -235,7 +241,7 @@ export class Wal {
       const last = Math.max(content.lastIndex, snapshot.index);
       const state = { hardState: content.hardState, lastIndex: last };
       const wal = new Wal(deps, options, content.metadata ?? new Uint8Array(0), segments, end, state);
-      return { wal, content };
+      return { wal, content, ending: wal.marksSyncs && isBlockEnd(end.position) ? 'at-block' : 'complete' };
     } catch (error) {
       await closeAll(files);
       throw error;
@@ -377,6 +383,7 @@ export class Wal {
 
   private flush(): Promise<void> {
     this.needsSync = false;
+    if (this.marksSyncs && isBlockEnd(this.offset) && !isEmptyHardState(this.state)) this.encoder.state(this.state);
     const slab = this.encoder.takeSlab();
     const size = slabSize(slab);
     this.slabPosition += size;

@@ -1,5 +1,6 @@
 import { restartCode } from '@quorate/autopilot';
 import { CleanupStack, CodedError, crc32c, hasCode } from '@quorate/base';
+import { readSavedIndex } from '@quorate/bbolt';
 import { type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
 import { checkDatabase, checkMark, noDatabaseError, withAdvice } from '@quorate/recovery';
 import {
@@ -34,6 +35,7 @@ import {
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import { hasEarlierUsers } from '../../healing/earlier-users.ts';
+import { reportIncompleteLog } from '../../healing/incomplete-log.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
@@ -178,6 +180,8 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   await files.snapshots.removeLeftovers();
   deps.onStartStep?.('reading the write-ahead log');
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
+  // The checksum file shows how far the log has reached, even if the database is lost.
+  const savedIndex = existing?.consistentIndex ? 0 : await readSavedIndex(deps.disk, layout.database);
   const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);
   const checkEnd = (lastIndex: number, entries: readonly Entry[]) => {
@@ -189,6 +193,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
       });
     }
     checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
+    checkDatabase(layout.database, savedIndex, 0, lastIndex);
     if (backend.protection === undefined) return;
     const { durableIndex, mark } = backend.protection;
     // The disk may have lost the last commits together with the end of the log.
@@ -202,8 +207,15 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
     appliedIndex: backend.consistentIndex,
     keeps: (entry: Entry) => isNeededForMembership(start, entry),
   };
-  const { wal, content } = await Wal.open(deps, { ...walOptionsOf(deps, config, layout), checkEnd, readWindow }, start);
+  const { wal, content, ending } = await Wal.open(
+    deps,
+    { ...walOptionsOf(deps, config, layout), checkEnd, readWindow },
+    start,
+  );
   opened.add(wal);
+  // A write of etcd may end anywhere. Only a database that Quorate has written last has a mark.
+  if (ending === 'torn' || (ending === 'at-block' && backend.protection?.mark.index))
+    reportIncompleteLog(deps, wal.lastIndex);
   const base = content.skipped?.last ?? start;
   checkForceHasEntries(base.index, content.entries.at(-1)?.term ?? 0, config);
   const { nodeId: memberId, clusterId } = decodeWalMetadata(wal.metadata);
