@@ -10,10 +10,10 @@ export const noDatabaseError = (path: string): CodedError =>
     damage: inDatabase,
   });
 
-export const lostFilesError = (checksumPath: string, index: number): CodedError =>
+export const lostFilesError = (checksumPath: string): CodedError =>
   new CodedError(
     'member/no-database',
-    `the database and the write-ahead log are lost: ${checksumPath} shows that they had ${index} entries. If you have deleted them on purpose, delete that file too`,
+    `the database and the write-ahead log are lost: ${checksumPath} is left of them. If you have deleted them on purpose, delete that file too`,
     { damage: inDatabase },
   );
 

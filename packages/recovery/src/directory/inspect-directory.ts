@@ -98,9 +98,11 @@ async function findStaleLog(disk: Disk, layout: DataDirectoryLayout): Promise<Co
   return kind === 'stale' ? staleLogError('an earlier start has found that the log is too short.') : undefined;
 }
 
+/** The checksum file is created last. Beside a database without entries, it counts only if it has a later commit. */
 async function findLostFiles(disk: Disk, { database }: DataDirectoryLayout): Promise<CodedError | undefined> {
-  const index = await readSavedIndex(disk, database);
-  return index > 0 ? lostFilesError(checksumPathOf(database), index) : undefined;
+  const path = checksumPathOf(database);
+  const isLost = (await disk.exists(database)) ? (await readSavedIndex(disk, database)) > 0 : await disk.exists(path);
+  return isLost ? lostFilesError(path) : undefined;
 }
 
 async function findDatabaseWithoutLog(

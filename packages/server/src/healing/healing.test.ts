@@ -213,6 +213,8 @@ test('a member does not start empty while the checksum file shows a lost databas
   const machine = await new Machine().write(10);
   for (const path of [layout.database, ...(await machine.segments())]) await machine.disk.remove(path);
   await assert.rejects(machine.start(), /the database and the write-ahead log are lost.*quorate recover/);
+  machine.disk.cut(`${layout.database}.checksums`, 0);
+  await assert.rejects(machine.start(), /the database and the write-ahead log are lost/);
   await machine.disk.remove(`${layout.database}.checksums`);
   const member = await machine.start();
   assert.equal(member.revision(), 1);

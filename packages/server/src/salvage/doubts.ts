@@ -32,6 +32,7 @@ export class Doubts {
   skippedRequests = 0;
   /** A lost record may supersede each record up to this revision. */
   private outdatedUpTo = 0;
+  private isReplayOutdated = false;
   /** The values of these keys are right, but their versions and revisions may not be. */
   private readonly inexact = new Set<string>();
   private readonly missing = new Set<string>();
@@ -66,10 +67,18 @@ export class Doubts {
     this.driftsAfter = revision;
   }
 
+  /**
+   * Notes that the log may have had more entries. Records with a lost end may be newer than the first replayed entry,
+   * so the replay may have replaced a value with an older one.
+   */
+  addShortLog(): void {
+    this.isReplayOutdated = this.lost.at(-1)?.last === Infinity;
+  }
+
   /** Returns the doubt about a key whose last record has this revision. */
   of(key: string, revision: number): KeyDoubt | undefined {
     if (this.lostWrites.has(key)) return 'lost-write';
-    if (revision > (this.driftsAfter ?? Infinity)) return undefined;
+    if (revision > (this.driftsAfter ?? Infinity)) return this.isReplayOutdated ? 'outdated' : undefined;
     if (hasRevision(this.unchecked, revision)) return 'unchecked';
     return revision <= this.outdatedUpTo || hasRevision(this.lost, revision) ? 'outdated' : undefined;
   }

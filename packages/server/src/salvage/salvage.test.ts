@@ -118,6 +118,29 @@ test('the entries before a hole in the log are applied, and the keys of later en
   assert.equal((await machine.doubtfulKeys()).new29, 'lost-write');
 });
 
+test('a key is reported if a log with a lost end may have replaced a later record of it', async () => {
+  const machine = await plain.clone();
+  const older = Buffer.from(await machine.disk.readFile(databasePath));
+  const firstSegment = await machine.logPath();
+  await machine.run((client) => client.put([3, 4, 5].map((round) => ['x', `<${round}/x>`.padEnd(9000, '.')])));
+  // The newer commits lose their roots, and the older ones their last leaf and another one.
+  const bytes = Buffer.from(await machine.disk.readFile(databasePath));
+  for (let at = 0; at < bytes.length; at += 4096) {
+    const page = bytes.subarray(at, at + 4096);
+    if (page.includes('consistent_index') && !page.equals(older.subarray(at, at + 4096))) page.fill(0);
+  }
+  await machine.write(databasePath, bytes);
+  for (const text of ['<2/15>', '<2/29>']) await machine.zero(databasePath, text);
+  // The log can neither give back those leaves nor reach the last record.
+  await machine.zero(firstSegment, '<2/20>');
+  await machine.zero(await machine.logPath(), '<5/x>');
+  assert.match(await machine.recover(), /Writes after revision 98 are lost/);
+  assert.deepEqual(
+    [(await machine.read()).values.x?.slice(0, 5), (await machine.doubtfulKeys()).x],
+    ['<4/x>', 'outdated'],
+  );
+});
+
 test('a transaction that depends on a lost key writes nothing, and its key is reported', async () => {
   const machine = await plain.clone();
   const older = await machine.disk.readFile(databasePath);

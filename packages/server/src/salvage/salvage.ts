@@ -147,6 +147,8 @@ interface Built {
 async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<Omit<SalvageResult, 'layout'>> {
   const { sources, route, state, backend, report } = built;
   const { doubts } = state;
+  const end = endOf(sources, state);
+  if (end !== 'complete') doubts.addShortLog();
   await backend.commit();
   const replay = await LogReplay.open(deps, config, backend);
   const settle = async () => ({
@@ -154,7 +156,6 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
     counts: await settleKeys(deps, replay.store, doubts, report),
   });
   const { evidence, counts } = await settle().finally(() => replay.close());
-  const end = endOf(sources, state);
   const lacksChecksums = route.index !== 0 && route.checkpoint?.isVerified !== true;
   const mayLackBeginning =
     route.index === 0 && !state.isConfirmed && !sources.logs.some((log) => log.beginsEmpty && log.beginsWithSyncMark);

@@ -263,7 +263,13 @@ export const disks = [
     name: 'a directory with only checksums counts as empty',
     why: 'A member that has lost its database and its log starts an empty cluster.',
     test: healingTest,
-    edits: [edit('directory/inspect-directory.js', 'index > 0 ? lostFilesError', 'false ? lostFilesError')],
+    edits: [edit('directory/inspect-directory.js', 'isLost ? lostFilesError', 'false ? lostFilesError')],
+  },
+  {
+    name: 'a short replay on later records is certain',
+    why: 'A salvage replaces a value with an older one, and does not report the key.',
+    test: 'server/dist/salvage/salvage.test.js',
+    edits: [edit('salvage/salvage.js', 'doubts.addShortLog();', ';')],
   },
   {
     name: 'instance file has no spare',
