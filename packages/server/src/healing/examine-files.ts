@@ -1,5 +1,5 @@
 import { copyBytes, findDamage } from '@quorate/base';
-import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
+import { Database, type FoundCommit, findCommits, readSavedIndex } from '@quorate/bbolt';
 import { type InspectionDeps, lastRevisionOf } from '@quorate/recovery';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import {
@@ -55,7 +55,8 @@ export async function examineFiles(deps: InspectionDeps, layout: DataDirectoryLa
   const database = hasDatabase ? await readState(deps, databasePath, current).catch(ignoreDamage) : undefined;
   // A damaged page may have any index. The marks are reliable, but a database of etcd has none.
   const isIndexUsed = current?.isIntact === true || current?.meta.stamp === undefined;
-  const durableIndex = [...sampled].reduce((a, b) => Math.max(a, b), isIndexUsed ? (database?.index ?? 0) : 0);
+  const ownIndex = hasDatabase ? (database?.index ?? 0) : await readSavedIndex(disk, layout.database);
+  const durableIndex = [...sampled].reduce((a, b) => Math.max(a, b), isIndexUsed ? ownIndex : 0);
   const log = await outlineLog(deps, layout.wal, { durableIndex, sampled });
   const commit = log.end.hardState?.commit ?? 0;
   const snapshotIndex = log.snapshots.reduce(

@@ -96,9 +96,13 @@ class Machine {
     assert.equal((await listHealings(this.disk, layout)).length, 1);
   }
 
+  expectFailure(message: RegExp): Promise<void> {
+    return assert.rejects(async () => (await this.start()).stop(), message);
+  }
+
   async expectRefusal(reason: RegExp): Promise<void> {
     const before = await this.disk.readFile(layout.database);
-    await assert.rejects(async () => (await this.start()).stop(), /quorate recover/);
+    await this.expectFailure(/quorate recover/);
     assert.match(this.lines.join('\n'), reason);
     assert.deepEqual([await listHealings(this.disk, layout), await this.disk.readFile(layout.database)], [[], before]);
   }
@@ -206,15 +210,26 @@ test('a member without its database refuses a log that ends before the last chec
   await machine.disk.remove(layout.database);
   await machine.loseLogAfter('<value-5>');
   for (let starts = 0; starts < 2; starts++)
-    await assert.rejects(machine.start(), /ahead of the write-ahead log.*quorate recover/);
+    await machine.expectFailure(/ahead of the write-ahead log.*quorate recover/);
+});
+
+test('a member without its database does not heal from an old copy of its log', async () => {
+  const machine = await new Machine().write(25);
+  const [path = ''] = await machine.segments();
+  await copyFile(machine.disk, path, '/old');
+  await machine.write(5);
+  await copyFile(machine.disk, '/old', path);
+  await machine.disk.remove(layout.database);
+  await machine.expectFailure(/quorate recover/);
+  assert.match(machine.lines.join('\n'), /cannot heal.*the end of the log is lost/);
 });
 
 test('a member does not start empty while the checksum file shows a lost database and log', async () => {
   const machine = await new Machine().write(10);
   for (const path of [layout.database, ...(await machine.segments())]) await machine.disk.remove(path);
-  await assert.rejects(machine.start(), /the database and the write-ahead log are lost.*quorate recover/);
+  await machine.expectFailure(/the database and the write-ahead log are lost.*quorate recover/);
   machine.disk.cut(`${layout.database}.checksums`, 0);
-  await assert.rejects(machine.start(), /the database and the write-ahead log are lost/);
+  await machine.expectFailure(/the database and the write-ahead log are lost/);
   await machine.disk.remove(`${layout.database}.checksums`);
   const member = await machine.start();
   assert.equal(member.revision(), 1);

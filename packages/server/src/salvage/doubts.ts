@@ -77,9 +77,11 @@ export class Doubts {
 
   /** Returns the doubt about a key whose last record has this revision. */
   of(key: string, revision: number): KeyDoubt | undefined {
+    const isReplayed = revision > (this.driftsAfter ?? Infinity);
+    // Only this doubt says that the key may never have had the value.
+    if (!isReplayed && hasRevision(this.unchecked, revision)) return 'unchecked';
     if (this.lostWrites.has(key)) return 'lost-write';
-    if (revision > (this.driftsAfter ?? Infinity)) return this.isReplayOutdated ? 'outdated' : undefined;
-    if (hasRevision(this.unchecked, revision)) return 'unchecked';
+    if (isReplayed) return this.isReplayOutdated ? 'outdated' : undefined;
     return revision <= this.outdatedUpTo || hasRevision(this.lost, revision) ? 'outdated' : undefined;
   }
 

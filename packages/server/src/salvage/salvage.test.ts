@@ -141,6 +141,17 @@ test('a key is reported if a log with a lost end may have replaced a later recor
   );
 });
 
+test('a value that may be damaged is reported as such, even if its key also lacks a write', async () => {
+  const machine = await plain.clone();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.run((client) => client.create('cold', 'never written'));
+  await machine.write(databasePath, older);
+  await machine.disk.remove(`${databasePath}.checksums`);
+  await machine.flip(databasePath, '<cold>');
+  assert.match(await machine.recover(), /skips 1 request/);
+  assert.equal((await machine.doubtfulKeys()).cold, 'unchecked');
+});
+
 test('a transaction that depends on a lost key writes nothing, and its key is reported', async () => {
   const machine = await plain.clone();
   const older = await machine.disk.readFile(databasePath);

@@ -5,6 +5,7 @@ const healing = 'healing/heal-directory.js';
 const logTest = 'storage/dist/wal/damaged-end.test.js';
 const filesTest = 'simulator/dist/disk-model/mixed-files.test.js';
 const healingTest = 'server/dist/healing/healing.test.js';
+const salvageTest = 'server/dist/salvage/salvage.test.js';
 const plan = 'healing/plan-healing.js';
 
 /** @type {import('./edit.mjs').Mutation[]} */
@@ -268,8 +269,20 @@ export const disks = [
   {
     name: 'a short replay on later records is certain',
     why: 'A salvage replaces a value with an older one, and does not report the key.',
-    test: 'server/dist/salvage/salvage.test.js',
+    test: salvageTest,
     edits: [edit('salvage/salvage.js', 'doubts.addShortLog();', ';')],
+  },
+  {
+    name: 'a lost write hides a damaged value',
+    why: 'The report does not say that the key may never have had its value.',
+    test: salvageTest,
+    edits: [edit('salvage/doubts.js', 'if (!isReplayed &&', 'if (!isReplayed && !this.lostWrites.has(key) &&')],
+  },
+  {
+    name: 'healing ignores the checksums of a lost database',
+    why: 'A member rebuilds its database from an old copy of its log.',
+    test: healingTest,
+    edits: [edit('healing/examine-files.js', 'await readSavedIndex(disk, layout.database)', '0')],
   },
   {
     name: 'instance file has no spare',
