@@ -1,4 +1,13 @@
-import { crc32c, type Disk, hasCode, readUint32LE, readUint64LE, writeUint32LE, writeUint64LE } from '@quorate/base';
+import {
+  attempt,
+  crc32c,
+  type Disk,
+  hasCode,
+  readUint32LE,
+  readUint64LE,
+  writeUint32LE,
+  writeUint64LE,
+} from '@quorate/base';
 import { decodeMeta, encodeMeta, type Meta, metaBytes, type Stamp } from './meta.ts';
 import type { PageChecksums } from './page-checksums.ts';
 import type { Slice } from './slice.ts';
@@ -65,29 +74,45 @@ export async function encodeRecord(change: CommitChange, checksums: PageChecksum
   return bytes;
 }
 
-/** Returns the records of the checksum file of a database, up to the first damaged one. The file may be missing. */
-export async function readChecksumRecords(disk: Disk, databasePath: string): Promise<ChecksumRecord[]> {
-  const bytes = await disk.readFile(checksumPathOf(databasePath)).catch((error: unknown) => {
+const readBytes = (disk: Disk, databasePath: string): Promise<Uint8Array> =>
+  disk.readFile(checksumPathOf(databasePath)).catch((error: unknown) => {
     if (hasCode(error, 'io/stopped')) throw error;
     return new Uint8Array(0);
   });
+
+function recordAt(bytes: Uint8Array, start: number): ChecksumRecord | undefined {
+  if (start + runsAt > bytes.length) return undefined;
+  const end = start + readUint32LE(bytes, start + 4);
+  if (end < start + runsAt || end > bytes.length) return undefined;
+  const meta = attempt(() => decodeMeta(bytes, start + metaAt));
+  if (typeof meta !== 'object' || meta.stamp === undefined) return undefined;
+  if (readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)) return undefined;
+  const keptTxids = [0, 8].map((at) => readUint64LE(bytes, start + keptAt + at)).filter((txid) => txid > 0);
+  return { meta: meta as StampedMeta, keptTxids, runs: bytes.subarray(start + runsAt, end), end };
+}
+
+/** Returns the records of the checksum file of a database, up to the first damaged one. The file may be missing. */
+export async function readChecksumRecords(disk: Disk, databasePath: string): Promise<ChecksumRecord[]> {
+  const bytes = await readBytes(disk, databasePath);
   const records: ChecksumRecord[] = [];
-  for (let start = 0; start + runsAt <= bytes.length; ) {
-    const end = start + readUint32LE(bytes, start + 4);
-    if (end < start + runsAt || end > bytes.length) break;
-    if (readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)) break;
-    const meta = decodeMeta(bytes, start + metaAt);
-    if (typeof meta === 'string' || meta.stamp === undefined) break;
-    const keptTxids = [0, 8].map((at) => readUint64LE(bytes, start + keptAt + at)).filter((txid) => txid > 0);
-    records.push({ meta: meta as StampedMeta, keptTxids, runs: bytes.subarray(start + runsAt, end), end });
-    start = end;
-  }
+  for (let record = recordAt(bytes, 0); record !== undefined; record = recordAt(bytes, record.end))
+    records.push(record);
   return records;
 }
 
-/** Returns the index of the newest request that the checksum file knows, or 0. The database itself may be missing. */
+/**
+ * Returns the index of the newest request that any intact record of the checksum file knows, or 0. The database itself
+ * may be missing.
+ */
 export async function readSavedIndex(disk: Disk, databasePath: string): Promise<number> {
-  return (await readChecksumRecords(disk, databasePath)).at(-1)?.meta.stamp.mark.index ?? 0;
+  const bytes = await readBytes(disk, databasePath);
+  let index = 0;
+  for (let start = 0; start < bytes.length; ) {
+    const record = recordAt(bytes, start);
+    index = Math.max(index, record?.meta.stamp.mark.index ?? 0);
+    start = record?.end ?? start + 4;
+  }
+  return index;
 }
 
 /** Receives the slots of a record. A slot can be added and then removed in the same record. */

@@ -54,7 +54,7 @@ export function describeSalvage(facts: SalvageFacts): string[] {
       'The state comes from the log alone. If etcd once started on a database without its log, the keys and users of that database are lost.',
     lost.length > 0 &&
       `These revisions are lost or incomplete: ${rangesText(lost)}. Keys that were last written there may be missing, even if the report does not name them.`,
-    counts.missing > 0 && `The log has puts of ${keys(counts.missing)} that may be missing.`,
+    counts.missing > 0 && `The report names ${keys(counts.missing)} that may be missing.`,
     counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
     counts.unchecked > 0 &&
       `${keys(counts.unchecked)} may have a damaged value: a checksum or another copy shows damage, but not its place.`,

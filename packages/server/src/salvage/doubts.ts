@@ -13,7 +13,7 @@ import type { Request } from './salvaged-log.ts';
  * - `outdated`: lost revisions may have changed or deleted the key
  * - `unchecked`: the value may be damaged
  * - `lost-write`: the log has a write of the key that could not be applied
- * - `missing`: the key does not exist, but the log has a put of it, which may have been in a lost revision
+ * - `missing`: the key does not exist, but a put of it may have been in a lost revision, or may have been undone
  */
 export type KeyDoubt = 'outdated' | 'unchecked' | 'lost-write' | 'missing';
 
@@ -33,6 +33,8 @@ export class Doubts {
   /** A lost record may supersede each record up to this revision. */
   private outdatedUpTo = 0;
   private isReplayOutdated = false;
+  /** The keys that the replay has deleted from records with a lost end. */
+  private readonly deleted = new Set<string>();
   /** The values of these keys are right, but their versions and revisions may not be. */
   private readonly inexact = new Set<string>();
   private readonly missing = new Set<string>();
@@ -46,6 +48,10 @@ export class Doubts {
     const { lost, unchecked, damagedBuckets } = this;
     const matters = (id: PlainBucketId) => damagedBuckets.has(id);
     return lost.length + unchecked.length > 0 || [...authBucketIds, BucketId.alarm, BucketId.lease].some(matters);
+  }
+
+  private get hasLostEnd(): boolean {
+    return this.lost.at(-1)?.last === Infinity;
   }
 
   get hasInexactKeys(): boolean {
@@ -69,10 +75,10 @@ export class Doubts {
 
   /**
    * Notes that the log may have had more entries. Records with a lost end may be newer than the first replayed entry,
-   * so the replay may have replaced a value with an older one.
+   * so the replay may have undone a later write.
    */
   addShortLog(): void {
-    this.isReplayOutdated = this.lost.at(-1)?.last === Infinity;
+    this.isReplayOutdated = this.hasLostEnd;
   }
 
   /** Returns the doubt about a key whose last record has this revision. */
@@ -111,20 +117,25 @@ export class Doubts {
       this.noteLost(request, replay);
       return false;
     }
+    if (this.hasLostEnd) for (const key of this.deletedBy(request, replay)) this.deleted.add(key);
     for (const put of puts) if (this.driftsAfter !== undefined || !isExact(put)) this.inexact.add(textOf(put.key));
     return true;
   }
 
   /** Notes the keys that a request may have written. */
-  noteLost(request: Request, { store, leases }: LogReplay): void {
-    for (const key of request.leaseRevoke ? leases.keysOf(request.leaseRevoke.id) : []) this.lostWrites.add(key);
-    const { puts, deletes } = writesOf(request);
-    for (const { key } of puts) this.lostWrites.add(textOf(key));
-    for (const { key, rangeEnd } of deletes) {
+  noteLost(request: Request, replay: LogReplay): void {
+    for (const { key } of writesOf(request).puts) this.lostWrites.add(textOf(key));
+    for (const key of this.deletedBy(request, replay)) this.lostWrites.add(key);
+  }
+
+  /** Yields the existing keys that a request may delete. */
+  private *deletedBy(request: Request, { store, leases }: LogReplay): Generator<string> {
+    if (request.leaseRevoke) yield* leases.keysOf(request.leaseRevoke.id);
+    for (const { key, rangeEnd } of writesOf(request).deletes) {
       const result = store.range(etcdserverpb.RangeRequest.create({ key, rangeEnd, keysOnly: true }));
       for (const record of typeof result === 'string' ? [] : result.kvs) {
         const { keyStart, keyEnd } = this.fields.read(record);
-        this.lostWrites.add(latin1FromBytes(record, keyStart, keyEnd));
+        yield latin1FromBytes(record, keyStart, keyEnd);
       }
     }
   }
@@ -139,7 +150,8 @@ export class Doubts {
   /** Yields the doubtful keys that do not exist. */
   *absentKeys(store: MvccStore): Generator<[string, KeyDoubt]> {
     for (const key of this.lostWrites) if (store.get(latin1ToBytes(key)) === undefined) yield [key, 'lost-write'];
-    for (const key of this.missing) if (!this.lostWrites.has(key)) yield [key, 'missing'];
+    for (const key of new Set([...this.missing, ...(this.isReplayOutdated ? this.deleted : [])]))
+      if (!this.lostWrites.has(key) && store.get(latin1ToBytes(key)) === undefined) yield [key, 'missing'];
   }
 
   /** An absent key may have been in a lost page. */

@@ -1,5 +1,5 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
-import { DamagedFile, Slice } from '@quorate/bbolt';
+import { DamagedFile, readSavedIndex, Slice } from '@quorate/bbolt';
 import { type InspectionDeps, keepFlag, namesIn, type TolerantDisk } from '@quorate/recovery';
 import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
@@ -26,11 +26,13 @@ export interface Sources extends Databases {
   readonly conflicts: readonly number[];
   /** The highest revision to which a restore has raised this history. The records may all be older. */
   readonly restoredRevision: number;
+  /** The checksum file of the first input knows this entry, even if its database is lost. */
+  readonly savedIndex?: number;
   /** Sentences for the report. */
   readonly notes: readonly string[];
 }
 
-interface Part extends Databases {
+interface Part extends Databases, Pick<Sources, 'savedIndex'> {
   readonly name: string;
   readonly logs: readonly SalvagedLog[];
   readonly instance?: Instance | undefined;
@@ -125,7 +127,8 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
   if (log === undefined)
     notes.push(`${layout.wal} has no log. If the log is elsewhere, name the directory as DATA-DIR+WAL-DIR.`);
   const instance = (await readInstanceRecord(disk, layout))?.instance;
-  return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instance };
+  const savedIndex = await readSavedIndex(disk, path);
+  return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instance, savedIndex };
 }
 
 /** Tells whether a log has the last request of a checkpoint. It is undefined if unknown. */

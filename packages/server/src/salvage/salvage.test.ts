@@ -122,7 +122,11 @@ test('a key is reported if a log with a lost end may have replaced a later recor
   const machine = await plain.clone();
   const older = Buffer.from(await machine.disk.readFile(databasePath));
   const firstSegment = await machine.logPath();
-  await machine.run((client) => client.put([3, 4, 5].map((round) => ['x', `<${round}/x>`.padEnd(9000, '.')])));
+  await machine.run(async (client) => {
+    await client.delete('k0');
+    await client.put([3, 4, 5].map((round) => ['x', `<${round}/x>`.padEnd(9000, '.')]));
+    await client.put([['k0', '<again>']]);
+  });
   // The newer commits lose their roots, and the older ones their last leaf and another one.
   const bytes = Buffer.from(await machine.disk.readFile(databasePath));
   for (let at = 0; at < bytes.length; at += 4096) {
@@ -133,12 +137,24 @@ test('a key is reported if a log with a lost end may have replaced a later recor
   for (const text of ['<2/15>', '<2/29>']) await machine.zero(databasePath, text);
   // The log can neither give back those leaves nor reach the last record.
   await machine.zero(firstSegment, '<2/20>');
-  await machine.zero(await machine.logPath(), '<5/x>');
-  assert.match(await machine.recover(), /Writes after revision 98 are lost/);
-  assert.deepEqual(
-    [(await machine.read()).values.x?.slice(0, 5), (await machine.doubtfulKeys()).x],
-    ['<4/x>', 'outdated'],
-  );
+  for (const text of ['<5/x>', '<again>']) await machine.zero(await machine.logPath(), text);
+  assert.match(await machine.recover(), /Writes after revision 100 are lost/);
+  const [{ values }, doubts] = [await machine.read(), await machine.doubtfulKeys()];
+  assert.deepEqual([values.x?.slice(0, 5), doubts.x, values.k0], ['<4/x>', 'outdated', undefined]);
+  assert.equal(doubts.k0, 'missing');
+});
+
+test('the checksums of a lost database show that a log is an old copy, even after damage in them', async () => {
+  const machine = await plain.clone();
+  const path = await machine.logPath();
+  const older = await machine.disk.readFile(path);
+  await machine.run((client) => client.put([['k1', 'later']]));
+  const database = await plain.disk.readFile(databasePath);
+  await machine.write(path, older);
+  await machine.disk.remove(databasePath);
+  machine.disk.rot(`${databasePath}.checksums`, 0, 1);
+  await machine.write('/data/member/snap/db.1.broken', database);
+  assert.match(await machine.recover(), /Writes after revision 95 are lost/);
 });
 
 test('a value that may be damaged is reported as such, even if its key also lacks a write', async () => {

@@ -197,9 +197,10 @@ async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<O
   };
 }
 
-function endOf({ logs, sources, checkpoints }: Sources, state: BuiltState): SalvageFacts['end'] {
+function endOf({ logs, sources, checkpoints, savedIndex = 0 }: Sources, state: BuiltState): SalvageFacts['end'] {
   const { index = -1, revision, replayedRevision } = state;
   const known = [
+    savedIndex,
     ...logs.map(({ highestIndex }) => highestIndex),
     ...checkpoints.map((one) => (one.source.limit === undefined ? (one.index ?? 0) : 0)),
     ...sources.map(({ file, limit }) => (limit === undefined ? (file.commits[0]?.meta.stamp?.mark.index ?? 0) : 0)),

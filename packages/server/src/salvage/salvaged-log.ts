@@ -45,6 +45,7 @@ export class SalvagedLog {
   private commit = { index: 0 };
   private ordinal = 0;
   private mayBeRestored = false;
+  private hasSyncMarks = false;
 
   private constructor(directory: string) {
     this.directory = directory;
@@ -101,7 +102,11 @@ export class SalvagedLog {
         return;
       case 'sync':
         this.beginsWithSyncMark ||= this.ordinal === 0;
+        this.hasSyncMarks = true;
         if (this.end === 'torn') this.end = 'damaged';
+        return;
+      case 'block-end':
+        if (this.hasSyncMarks && this.end === 'clean') this.end = 'torn';
         return;
       case 'gap':
         this.end = event.mayBeTorn ? 'torn' : 'damaged';

@@ -285,6 +285,24 @@ export const disks = [
     edits: [edit('healing/examine-files.js', 'await readSavedIndex(disk, layout.database)', '0')],
   },
   {
+    name: 'salvage ignores the checksums of a lost database',
+    why: 'A salvage from an old copy of the log says that no write is lost.',
+    test: salvageTest,
+    edits: [edit('salvage/read-sources.js', 'await readSavedIndex(disk, path)', '0')],
+  },
+  {
+    name: 'a damaged checksum record hides the later ones',
+    why: 'The loss of the database and a flipped bit make an old log look complete.',
+    test: salvageTest,
+    edits: [edit('dist/checksum-records.js', 'record?.end ?? start + 4', 'record?.end ?? Infinity')],
+  },
+  {
+    name: 'a key that a short replay deletes is certain',
+    why: 'A salvage deletes a key that was put again, and does not report it.',
+    test: salvageTest,
+    edits: [edit('salvage/doubts.js', 'this.deleted.add(key)', 'key')],
+  },
+  {
     name: 'instance file has no spare',
     why: 'One flipped bit keeps an intact member out of its cluster.',
     test: 'storage/dist/datadir/instance-spare.test.js',

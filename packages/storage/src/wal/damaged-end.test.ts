@@ -97,6 +97,7 @@ test('a log that is zeroed or cut from any block on does not open as complete, a
     await intact.wal.close();
     if (length % 16 === 0) disk.damage(firstPath, 4096, new Uint8Array(4096));
     else disk.cut(firstPath, 4096);
+    assert.ok((await outlineLog(deps, directory, { durableIndex: 0 })).isTorn);
     const damaged = await Wal.open(deps, options);
     await damaged.wal.close();
     assert.deepEqual([length, intact.ending, damaged.ending === 'complete'], [length, 'complete', false]);

@@ -90,7 +90,7 @@ export async function outlineLog(deps: ReadDeps, directory: string, options: Out
     snapshots,
     samples,
     isEndUncertain,
-    isTorn: beforeTear !== undefined,
+    isTorn: beforeTear !== undefined || outliner.endsAtBlock,
     beginsWithSyncMark,
     crc,
   };
@@ -105,6 +105,7 @@ class Outliner {
   metadata: WalMetadata | undefined;
   hasConflict = false;
   hasSyncMarks = false;
+  endsAtBlock = false;
   beginsWithSyncMark = false;
   readonly snapshots: WalSnapshot[] = [];
   readonly samples = new Map<number, number>();
@@ -140,6 +141,9 @@ class Outliner {
         this.hasSyncMarks = true;
         this.beginsWithSyncMark ||= this.ordinal === 0;
         this.beforeTear = undefined;
+        return;
+      case 'block-end':
+        this.endsAtBlock = this.hasSyncMarks;
         return;
       case 'gap': {
         const { end } = this;

@@ -1,7 +1,7 @@
 import type { DiskFile } from '@quorate/base';
 import { findRecords } from './find-records.ts';
 import { recordOf, type WalRecord } from './read-wal.ts';
-import { RecordType } from './record-encoder.ts';
+import { isBlockEnd, RecordType } from './record-encoder.ts';
 import { type ReadStart, RecordReader, type RecordView } from './record-reader.ts';
 import { searchSegment } from './segment-name.ts';
 import type { WalDeps } from './types.ts';
@@ -16,8 +16,11 @@ export interface WalGap {
   readonly mayBeTorn: boolean;
 }
 
-/** `sync` shows that the log before it was durable. Only a log with `marksSyncs` has it within a segment. */
-export type ScanEvent = WalRecord | WalGap | { readonly kind: 'sync' };
+/**
+ * `sync` shows that the log before it was durable. Only a log with `marksSyncs` has it within a segment. `block-end`
+ * follows the last record if that ends where a block does, which no write of such a log does.
+ */
+export type ScanEvent = WalRecord | WalGap | { readonly kind: 'sync' } | { readonly kind: 'block-end' };
 
 export interface ScanOptions {
   /** The scan begins with the last segment that begins at or before this index. */
@@ -56,7 +59,7 @@ export async function scanWal(
           const mayBeTorn =
             isLast && end.position > 0 && (end.error?.code ?? 'wal/unexpected-eof') === 'wal/unexpected-eof';
           visit({ kind: 'gap', error: end.error ?? lostRecordsError(file.path, end.position), mayBeTorn });
-        }
+        } else if (isLast && isBlockEnd(end.position)) visit({ kind: 'block-end' });
         if (found?.followsSyncMark === true) visit({ kind: 'sync' });
         start = found;
       }
