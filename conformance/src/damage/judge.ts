@@ -27,6 +27,10 @@ export function unreportedDifferences(fixture: Fixture, served: Served, report: 
   );
   const isLost = (revision: number) =>
     report.some((line) => line.kind === 'revisions' && line.first <= revision && revision <= (line.last ?? Infinity));
+  // The report names a record with a damaged key under the damaged name.
+  const uncheckedValues = new Set<string | undefined>(
+    [...served.keys].filter(([key]) => doubts.get(key) === 'unchecked').map(([, value]) => value),
+  );
   const differences = [...new Set([...versions.keys(), ...served.keys.keys()])].flatMap((key) => {
     const [all, value] = [versions.get(key) ?? [], served.keys.get(key)];
     if (value !== undefined && !all.some((one) => one.value === value))
@@ -35,6 +39,7 @@ export function unreportedDifferences(fixture: Fixture, served: Served, report: 
     const known = all.findLastIndex(({ revision }) => revision <= knownUpTo);
     const allowed = [all[known] ?? { revision: 0, value: undefined }, ...all.slice(known + 1)];
     if (doubts.has(key) || allowed.some((one) => one.value === value)) return [];
+    if (allowed.some((one) => uncheckedValues.has(one.value))) return [];
     if (value !== undefined) return [`${key} has an old value`];
     return allowed.some(({ revision }) => isLost(revision))
       ? []

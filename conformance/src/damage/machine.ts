@@ -54,7 +54,7 @@ const noHashing = { hash: async () => '', hashNow: () => '', compare: async () =
 export class Machine {
   /** The files after the last healing or recovery. A member that starts raises the cluster version beyond etcd 3.5. */
   repaired: Files | undefined;
-  /** A start has reported that the last writes may be lost. */
+  /** A start, which may have failed later, has reported that the last writes may be lost. */
   hasReportedLogEnd = false;
   private readonly disk = new MemoryDisk();
   private readonly config: MemberConfig;
@@ -101,12 +101,12 @@ export class Machine {
       this.repaired ??= await this.files();
       const started = member;
       await Promise.race([started.start().then(() => started.checkRead(false)), failure]);
-      this.hasReportedLogEnd ||= new RegExp(`^${incompleteLogMetric} [1-9]`, 'm').test(metrics.expose());
       return { keys: keysOf(member), hasAuth: member.isAuthEnabled() };
     } catch (error) {
       return error as Error;
     } finally {
       clearTimeout(timer);
+      this.hasReportedLogEnd ||= new RegExp(`^${incompleteLogMetric} [1-9]`, 'm').test(metrics.expose());
       await member?.stop().catch(() => {});
       process.off('uncaughtException', fail);
     }

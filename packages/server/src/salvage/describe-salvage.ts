@@ -57,7 +57,7 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     counts.missing > 0 && `The report names ${keys(counts.missing)} that may be missing.`,
     counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
     counts.unchecked > 0 &&
-      `${keys(counts.unchecked)} may have a damaged value: a checksum or another copy shows damage, but not its place.`,
+      `${keys(counts.unchecked)} may have a damaged value or name: a checksum or another copy shows damage, but not its place. If a name is damaged, the true key lacks that write.`,
     skippedRequests > 0 &&
       `The salvage skips ${counted(skippedRequests, 'request')} of the log, whose effect depends on lost data.`,
     counts['lost-write'] > 0 && `${keys(counts['lost-write'])} may lack a write that the log has.`,
