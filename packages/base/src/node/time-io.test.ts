@@ -9,25 +9,32 @@ const block = (ms: number) => Atomics.wait(new Int32Array(new SharedArrayBuffer(
 
 /** Measures some work in the thread pool. With `turnMs`, each turn of the event loop takes that time. */
 async function measure(iterations: number, turnMs?: number) {
-  const startMs = performance.now();
-  const turnsMs = [startMs];
+  const turnsMs: number[] = [];
   let immediate: NodeJS.Immediate | undefined;
   const turn = () => {
     block(turnMs ?? 0);
     turnsMs.push(performance.now());
     immediate = setImmediate(turn);
   };
+  // The measurement starts between these two times. A busy machine can pause the process there.
+  const beforeMs = performance.now();
   const measured = timeThreadPool(promisify(pbkdf2)('', '', iterations, 32, 'sha256'));
+  const afterMs = performance.now();
   if (turnMs !== undefined) turn();
   const tookMs = await measured;
-  const elapsedMs = performance.now() - startMs;
+  const endMs = performance.now();
   clearImmediate(immediate);
-  return { tookMs, elapsedMs, turnEndsMs: turnsMs.map((ms) => ms - startMs) };
+  return {
+    tookMs,
+    longestMs: endMs - beforeMs,
+    shortestMs: endMs - afterMs,
+    turnEndsMs: turnsMs.map((ms) => ms - afterMs),
+  };
 }
 
 test('the time in which a result waits for a blocked event loop does not count', async () => {
-  const { tookMs, elapsedMs } = await measure(1, 100);
-  assert.ok(elapsedMs - tookMs >= 99, `${tookMs} of ${elapsedMs} ms`);
+  const { tookMs, longestMs } = await measure(1, 100);
+  assert.ok(longestMs - tookMs >= 99, `${tookMs} of ${longestMs} ms`);
 });
 
 test('a slow operation shows although the event loop is never idle', async () => {
@@ -36,8 +43,8 @@ test('a slow operation shows although the event loop is never idle', async () =>
 });
 
 test('an idle event loop measures the whole operation', async () => {
-  const { tookMs, elapsedMs } = await measure(200_000);
-  assert.ok(tookMs > elapsedMs / 2, `${tookMs} of ${elapsedMs} ms`);
+  const { tookMs, shortestMs } = await measure(200_000);
+  assert.ok(tookMs > shortestMs / 2, `${tookMs} of ${shortestMs} ms`);
 });
 
 test('a failed operation rejects', () => assert.rejects(timeThreadPool(Promise.reject(new RangeError())), RangeError));
