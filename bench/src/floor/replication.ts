@@ -45,6 +45,8 @@ export class Replication {
   }
 
   receive(from: number, type: number, number: number, payload: Buffer): void {
+    // At the start, a heartbeat can arrive before its sender has connected for the response.
+    if (!this.peers.has(from)) return;
     if (type === Type.heartbeat) this.sendTo(from, Type.heartbeatResponse, number);
     else if (type === Type.readIndex) this.sendTo(from, Type.readIndexResponse, number);
     else if (type === Type.heartbeatResponse || type === Type.readIndexResponse) {
