@@ -13,7 +13,7 @@ export const noDatabaseError = (path: string): CodedError =>
 export const lostFilesError = (checksumPath: string): CodedError =>
   new CodedError(
     'member/no-database',
-    `the database and the write-ahead log are lost: ${checksumPath} is left of them. If you have deleted them on purpose, delete that file too`,
+    `the database and the write-ahead log are lost, but ${checksumPath} shows that they have existed. If you have deleted them on purpose, delete that file too`,
     { damage: inDatabase },
   );
 

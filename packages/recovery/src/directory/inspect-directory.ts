@@ -98,7 +98,10 @@ async function findStaleLog(disk: Disk, layout: DataDirectoryLayout): Promise<Co
   return kind === 'stale' ? staleLogError('an earlier start has found that the log is too short.') : undefined;
 }
 
-/** The checksum file is created last. Beside a database without entries, it counts only if it has a later commit. */
+/**
+ * A member creates the checksum file after its database and its log, so the file proves that both have existed. If an
+ * empty database is there, the file counts only if it records an applied entry.
+ */
 async function findLostFiles(disk: Disk, { database }: DataDirectoryLayout): Promise<CodedError | undefined> {
   const path = checksumPathOf(database);
   const isLost = (await disk.exists(database)) ? (await readSavedIndex(disk, database)) > 0 : await disk.exists(path);

@@ -111,9 +111,10 @@ export class Scrubber implements MemberPart {
 
   private async reportHealings(): Promise<void> {
     const { disk, layout, metrics } = this.deps;
+    // The series must also exist after a start that has found a complete log.
+    incompleteLogGauge(metrics);
     const help =
       'The time at which this member has last healed damaged files that it still keeps; 0 without such files.';
-    incompleteLogGauge(metrics);
     const gauge = metrics.gauge('quorate_healed_timestamp_seconds', help);
     gauge.set(((await listHealings(disk, layout)).at(-1) ?? 0) / 1000);
   }

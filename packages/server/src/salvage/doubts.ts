@@ -32,8 +32,9 @@ export class Doubts {
   skippedRequests = 0;
   /** A lost record may supersede each record up to this revision. */
   private outdatedUpTo = 0;
+  /** The replay may have undone later writes. */
   private isReplayOutdated = false;
-  /** The keys that the replay has deleted from records with a lost end. */
+  /** The keys that the replay has deleted, if the last records of the database are lost. */
   private readonly deleted = new Set<string>();
   /** The values of these keys are right, but their versions and revisions may not be. */
   private readonly inexact = new Set<string>();
@@ -74,8 +75,8 @@ export class Doubts {
   }
 
   /**
-   * Notes that the log may have had more entries. Records with a lost end may be newer than the first replayed entry,
-   * so the replay may have undone a later write.
+   * Notes that the log may have had more entries. If the last records of the database are lost too, the remaining ones
+   * may be newer than the replayed entries. The replay may then have undone a later write.
    */
   addShortLog(): void {
     this.isReplayOutdated = this.hasLostEnd;
