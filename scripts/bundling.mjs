@@ -74,7 +74,9 @@ const embeddedWorker = {
   setup({ onLoad }) {
     onLoad({ filter: /node[\\/]worker-script\.ts$/ }, async ({ path }) => {
       const entryPoints = [join(dirname(path), 'bcrypt-worker.ts')];
-      const { outputFiles } = await build({ entryPoints, bundle: true, write: false, minify: true, platform: 'node' });
+      const plugins = [workspaceSources([])];
+      const options = { entryPoints, bundle: true, minify: true, plugins };
+      const { outputFiles } = await build({ ...options, write: false, platform: 'node' });
       const script = `import('node:module').then(({ createRequire }) => { const require = createRequire(process.execPath); ${outputFiles[0]?.text} })`;
       return { contents: `export const workerScript = () => ${JSON.stringify(script)};` };
     });
