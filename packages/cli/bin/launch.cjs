@@ -3,11 +3,9 @@
 const { existsSync } = require('node:fs');
 const { basename, join } = require('node:path');
 const { pathToFileURL } = require('node:url');
+const { plainCommands, serverOptions } = require('./v8-options.cjs');
 
-/** The shell script explains these options. V8 reads them only when a process starts. */
-const serverOptions = '--max-semi-space-size=32 --initial-old-space-size=128';
 const tools = ['etcdctl', 'etcdutl'];
-const shortCommands = [...tools, 'ctl', 'utl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
 
 /** @param {string} name the command, unless a link with the name of a program of etcd leads to it */
@@ -19,8 +17,9 @@ exports.launch = (name) => {
   const main = join(bundle, isCtl ? 'ctl.cjs' : 'main.js');
   const isEtcd = args[0] === 'etcd';
   const command = isEtcd ? args[1] : args[0];
-  const options = process.env.QUORATE_NODE_OPTIONS || (shortCommands.includes(command) ? '' : serverOptions);
+  const options = process.env.QUORATE_NODE_OPTIONS || (plainCommands.includes(command) ? '' : serverOptions.join(' '));
   if (options !== '' && hasSmallMemoryLimit(args)) process.env.MALLOC_MMAP_THRESHOLD_ ??= '32768';
+  // V8 reads its options only when a process starts.
   if (options !== '' && canRestart(args))
     require('./restart.cjs').restart(
       [...options.split(/\s+/).filter(Boolean), ...process.execArgv, main, ...args],

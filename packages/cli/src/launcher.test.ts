@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { scratchDir } from '@quorate/harness';
 
 const launcher = (name: string) => fileURLToPath(new URL(`../bin/${name}.cjs`, import.meta.url));
-const options = { skip: process.platform === 'win32', timeout: 60_000 };
+const options = { skip: process.platform === 'win32' && 'this test does not run on Windows', timeout: 60_000 };
 
 /** Starts a member in a process group of its own, and returns the output of all its processes when they have ended. */
 async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process' | 'group'): Promise<string> {
@@ -35,6 +35,27 @@ async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process
 test('the installed server has its options of V8, and stops orderly at a signal', options, async (t) => {
   assert.match(await runUntil(t, 'SIGTERM', 'process'), /--max-semi-space-size=32.*closed etcd server/s);
   assert.match(await runUntil(t, 'SIGINT', 'group'), /closed etcd server/);
+});
+
+test('both launchers give each command the same options of V8', options, () => {
+  const preload = join(scratchDir('launcher'), 'options.cjs');
+  // The script for Node.js runs without options before it starts Node.js again.
+  const code = 'console.log(process.execArgv.filter((word) => word.includes("-size")).length); process.exit();';
+  writeFileSync(preload, `if (/(main\\.js|ctl\\.cjs)$/.test(process.argv[1])) { ${code} }`);
+  const env = { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
+  const script = fileURLToPath(new URL('../bin/quorate', import.meta.url));
+  for (const [words, hasOptions] of [
+    ['recover', true],
+    ['etcd', true],
+    ['utl', false],
+    ['cert', false],
+    ['etcd version', false],
+  ] as const) {
+    for (const command of [script, launcher('quorate')]) {
+      const { stdout } = spawnSync(command, [...words.split(' '), '--help'], { env, encoding: 'utf8' });
+      assert.equal(stdout === '2\n', hasOptions, `${command} ${words}`);
+    }
+  }
 });
 
 test('no process of the installed server survives SIGKILL', options, async (t) => {

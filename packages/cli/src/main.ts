@@ -1,4 +1,3 @@
-#!/usr/bin/env -S node --max-semi-space-size=32 --initial-old-space-size=128
 import { ownArguments } from './command-line/words.ts';
 import { useCompileCache } from './compile-cache.ts';
 import { endOnSignals } from './end-on-signals.ts';
