@@ -13,7 +13,7 @@ export interface CommandLine extends Options {
 }
 
 export const usage = `usage: node conformance/dist/main.js [options]
-  --suite a,b              ${suiteNames.join(', ')} (default: all but ${slowSuites.join(', ')})
+  --suite a,b              ${suiteNames.join(', ')} or all (default: all but ${slowSuites.join(', ')})
   --server-under-test s    ${serverKinds.join(', ')} (default quorate)
   --reference s            the reference server of the gRPC suites (default etcd37)
   --client 3.4,3.7         etcdctl versions to run (default both; each has its own server as reference)
@@ -34,7 +34,7 @@ ${soakUsage}
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup, agreement, damage and guards
+  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage and guards
   --keep                   keep scratch directories
   --help`;
 
@@ -106,7 +106,10 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
   if (!(Number(values['dns-seconds']) >= 0)) throw new Error('--dns-seconds needs a number of 0 or more');
   return {
     // `upkeep` is the former name of a suite, which scripts may still use.
-    suites: parseList(values.suite.replace('upkeep', 'maintenance'), suiteNames, 'suite'),
+    suites:
+      values.suite === 'all'
+        ? suiteNames
+        : parseList(values.suite.replace('upkeep', 'maintenance'), suiteNames, 'suite'),
     serverUnderTest: oneOf(values['server-under-test'], serverKinds, 'server-under-test'),
     reference: oneOf(values.reference, serverKinds, 'reference'),
     clients: parseList(values.client, ['3.4', '3.7'] as const, 'client'),

@@ -40,7 +40,7 @@ async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, 
 /** Runs clusters of etcd members together with members under test. */
 export async function runMixedSuite(options: Options, report: Report): Promise<void> {
   const isQuick = options.minutes === 0;
-  for (const etcdKind of mixedKindsOf(options)) {
+  for (const etcdKind of options.quick ? mixedKindsOf(options).slice(-1) : mixedKindsOf(options)) {
     if (report.lacks(`mixed with ${etcdKind}`, serverProgram(etcdKind))) continue;
     const isBothEtcd = etcdKind !== 'quorate' && options.serverUnderTest !== 'quorate';
     if (isBothEtcd && Math.abs(minorVersion(etcdKind) - minorVersion(options.serverUnderTest)) > 1) {

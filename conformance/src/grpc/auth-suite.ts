@@ -15,6 +15,7 @@ import { runPart, type ServerPair, type ServerRole } from './pair.ts';
 import { ALL_KEYS } from './requests.ts';
 
 const STEPS = 1500;
+const QUICK_STEPS = 400;
 const WAIT_MS = 10_000;
 
 interface Call extends GeneratedCall {
@@ -191,10 +192,10 @@ async function authRules(pair: ServerPair, seed: number): Promise<void> {
   for (const authCase of enabledCases) await client.send(authCase);
 }
 
-async function randomAuth(pair: ServerPair, seed: number): Promise<void> {
+async function randomAuth(pair: ServerPair, seed: number, steps: number): Promise<void> {
   const client = new AuthClient(pair, seed);
   await client.setUp();
-  await client.run(STEPS);
+  await client.run(steps);
   await client.compareAll();
   // Users and roles survive a restart. Simple tokens do not, unless the member replays their log entries, so a
   // defragmentation first commits the database.
@@ -269,14 +270,15 @@ export async function runAuthSuite(options: Options, report: Report): Promise<vo
   const part = (name: string, flags: readonly string[], body: (pair: ServerPair, seed: number) => Promise<void>) =>
     runPart(name, options, report, directory, ['--bcrypt-cost=4', ...flags], (pair) => body(pair, options.seed));
   await part('auth rules', [], authRules);
-  await part('auth simple', [], randomAuth);
+  await part('auth simple', [], (pair, seed) => randomAuth(pair, seed, options.quick ? QUICK_STEPS : STEPS));
   const jwtFlag = (method: (typeof signMethods)[number]) => {
     const { publicKey, privateKey } = writeKeys(directory, method);
     const pub = method === 'HS256' ? '' : `pub-key=${publicKey},`;
     return `--auth-token=jwt,${pub}priv-key=${privateKey},sign-method=${method},ttl=10m`;
   };
   await part('auth jwt', [jwtFlag('RS256')], jwtAuth);
-  for (const method of signMethods) await part(`auth jwt ${method}`, [jwtFlag(method)], jwtRules);
+  for (const method of options.quick ? (['ES256'] as const) : signMethods)
+    await part(`auth jwt ${method}`, [jwtFlag(method)], jwtRules);
   const verifying = `--auth-token=jwt,pub-key=${writeKeys(directory, 'RS256').publicKey},sign-method=RS256`;
   await part('auth verify only', [verifying], noTokens);
   await part('auth without tokens', ['--auth-token='], noTokens);

@@ -10,6 +10,7 @@ import type { Message } from './services.ts';
 /** The number of concurrent reads between two writes. */
 const READS_BETWEEN_WRITES = 3;
 const RESTARTS = 2;
+const QUICK_OPERATIONS = 1500;
 
 /** Updates the revision and compaction from the response of the reference. */
 function observe(view: StoreView, call: GeneratedCall, result: CallResult): void {
@@ -55,10 +56,11 @@ async function compareState(pair: ServerPair, name: string, view: StoreView): Pr
 async function randomOperations(pair: ServerPair, options: Options): Promise<void> {
   const generator = new Generator(new SeededRandom(options.seed));
   const { view } = generator;
-  const restartEvery = Math.ceil(options.operations / (RESTARTS + 1));
+  const operations = options.quick ? Math.min(options.operations, QUICK_OPERATIONS) : options.operations;
+  const restartEvery = Math.ceil(operations / (RESTARTS + 1));
   let operation = 0;
   let nextRestart = restartEvery;
-  while (operation < options.operations) {
+  while (operation < operations) {
     const write = generator.write();
     const written = await compareCall(pair, `seed ${options.seed} operation ${operation++}`, write);
     observe(view, write, written);
@@ -69,7 +71,7 @@ async function randomOperations(pair: ServerPair, options: Options): Promise<voi
         observe(view, read, result);
       }),
     );
-    if (operation >= nextRestart && operation < options.operations) {
+    if (operation >= nextRestart && operation < operations) {
       nextRestart += restartEvery;
       const how = generator.chance(50) ? 'stop' : 'kill';
       await compareState(pair, `before ${how} at operation ${operation}`, view);

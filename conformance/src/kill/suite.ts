@@ -29,6 +29,7 @@ const WORKERS = 10;
 const ROUNDS_PER_FIXTURE = 8;
 const LOAD_MS_MAX = 1200;
 const OLD_READS = 6;
+const QUICK_ROUNDS = 4;
 const DOWNGRADE_REFUSAL = /cluster cannot be downgraded|invalid downgrade; server version is lower/;
 
 interface Fixture {
@@ -64,7 +65,8 @@ class KillSuite {
     const openers = this.openers();
     const underTest = this.options.serverUnderTest;
     let fixture: Fixture | undefined;
-    for (let round = 1; round <= this.options.rounds; round++) {
+    const rounds = this.options.quick ? Math.min(this.options.rounds, QUICK_ROUNDS) : this.options.rounds;
+    for (let round = 1; round <= rounds; round++) {
       const name = `kill seed ${this.options.seed} round ${round}`;
       try {
         fixture ??= await this.createFixture(underTest);

@@ -27,7 +27,7 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
   const [server, client] = [await authority.issue('server'), await authority.issue('client')];
   const fixture: TlsFixture = { folder, authority, other, server, client };
   const parts = await makeClientParts(fixture);
-  for (const version of options.clients) {
+  for (const version of options.quick ? options.clients.slice(-1) : options.clients) {
     const reference = referenceOf(version);
     if (report.lacks(`tls with etcdctl ${version}`, serverProgram(reference), toolProgram('etcdctl', version)))
       continue;
@@ -42,7 +42,7 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
   }
   await runStartParts(fixture, options, report);
   await runPeerParts(fixture, options, report);
-  await runShapeParts(fixture, options, report);
+  if (!options.quick) await runShapeParts(fixture, options, report);
   if (!options.keep) removeScratchDir(folder);
 }
 
