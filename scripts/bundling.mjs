@@ -1,14 +1,12 @@
-// Bundles sources of the workspace with esbuild. The packages of the workspace are read from their sources, so no other
-// build is needed.
+// Bundles sources of the workspace with esbuild, for the command, its workers, the pages, the packages and the single
+// file.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin, SourceMap } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
+import { root } from './checkout.mjs';
 import { sourceOf } from './portable.mjs';
-
-export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** esbuild omits the unused parts of a package only if it reads its ES modules. */
 const mainFields = ['module', 'main'];
@@ -32,7 +30,7 @@ export function workspaceExport(specifier, condition) {
  * @param {readonly string[]} imported
  * @returns {import('esbuild').Plugin}
  */
-export const workspaceSources = (imported) => ({
+const workspaceSources = (imported) => ({
   name: 'workspace-sources',
   setup({ onResolve }) {
     onResolve({ filter: /^(@quorate\/[^/]+|quorate)(\/|$)/ }, ({ path }) => {
@@ -42,6 +40,27 @@ export const workspaceSources = (imported) => ({
     });
   },
 });
+
+/**
+ * Runs esbuild. Every bundle comes from this function, and reads the packages of the workspace from their sources. So
+ * no bundle depends on what an earlier build has left in `dist`.
+ * @param {import('esbuild').BuildOptions} options
+ * @param {readonly string[]} imported packages of the workspace that are not bundled
+ */
+export function bundle({ plugins = [], ...options }, imported = []) {
+  return build({
+    ...options,
+    absWorkingDir: root,
+    bundle: true,
+    write: false,
+    metafile: true,
+    plugins: [...plugins, workspaceSources(imported)],
+    logLevel: 'warning',
+  });
+}
+
+/** @type {import('esbuild').BuildOptions} */
+const forNode = { platform: 'node', mainFields, target: 'node20.19' };
 
 /**
  * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail
@@ -74,9 +93,7 @@ const embeddedWorker = {
   setup({ onLoad }) {
     onLoad({ filter: /node[\\/]worker-script\.ts$/ }, async ({ path }) => {
       const entryPoints = [join(dirname(path), 'bcrypt-worker.ts')];
-      const plugins = [workspaceSources([])];
-      const options = { entryPoints, bundle: true, minify: true, plugins };
-      const { outputFiles } = await build({ ...options, write: false, platform: 'node' });
+      const { outputFiles } = await bundle({ ...forNode, entryPoints, minify: true });
       const script = `import('node:module').then(({ createRequire }) => { const require = createRequire(process.execPath); ${outputFiles[0]?.text} })`;
       return { contents: `export const workerScript = () => ${JSON.stringify(script)};` };
     });
@@ -125,25 +142,21 @@ function positionTable(sourceMap, bundled, folder) {
  * @returns {Promise<Bundle>}
  */
 export async function bundleModules(folder, entryPoints, imported = [], plugins = []) {
-  const { outputFiles, metafile } = await build({
-    absWorkingDir: root,
-    entryPoints,
-    outdir: folder,
-    chunkNames: '[name]-[hash]',
-    bundle: true,
-    splitting: true,
-    write: false,
-    metafile: true,
-    sourcemap: 'external',
-    sourcesContent: false,
-    platform: 'node',
-    format: 'esm',
-    mainFields,
-    target: 'node20.19',
-    define: withoutNativeModules,
-    plugins: [...plugins, embeddedWorker, workspaceSources(imported), importedBuiltins],
-    logLevel: 'warning',
-  });
+  const { outputFiles, metafile } = await bundle(
+    {
+      ...forNode,
+      entryPoints,
+      outdir: folder,
+      chunkNames: '[name]-[hash]',
+      splitting: true,
+      sourcemap: 'external',
+      sourcesContent: false,
+      format: 'esm',
+      define: withoutNativeModules,
+      plugins: [...plugins, embeddedWorker, importedBuiltins],
+    },
+    imported,
+  );
   /** @type {Map<string, Buffer>} */
   const files = new Map();
   for (const { path, contents, text } of outputFiles) {
@@ -165,21 +178,18 @@ export async function bundleModules(folder, entryPoints, imported = [], plugins 
  * @returns {Promise<Buffer>}
  */
 export async function bundleCommonJs(contents, plugins = [], imported = []) {
-  const { outputFiles } = await build({
-    absWorkingDir: root,
-    stdin: { contents, resolveDir: root },
-    bundle: true,
-    write: false,
-    platform: 'node',
-    format: 'cjs',
-    mainFields,
-    target: 'node20.19',
-    minifyWhitespace: true,
-    minifySyntax: true,
-    define: { ...withoutNativeModules, 'import.meta.url': 'fileUrl' },
-    plugins: [...plugins, embeddedWorker, workspaceSources(imported)],
-    logLevel: 'warning',
-  });
+  const { outputFiles } = await bundle(
+    {
+      ...forNode,
+      stdin: { contents, resolveDir: root },
+      format: 'cjs',
+      minifyWhitespace: true,
+      minifySyntax: true,
+      define: { ...withoutNativeModules, 'import.meta.url': 'fileUrl' },
+      plugins: [...plugins, embeddedWorker],
+    },
+    imported,
+  );
   const code = outputFiles[0]?.text ?? '';
   // A library that needs nothing of Node.js also runs in browsers.
   const banner = code.includes('fileUrl')

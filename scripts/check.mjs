@@ -1,10 +1,8 @@
-// Runs all checks of CI: types (the build of setup.mjs), lint and format, dead code, the generated references, the size
-// report, and all tests. The tests include the layer check.
+// Runs the static checks and the quick tests: types (with the build of setup.mjs), lint and format, dead code, and the
+// generated references. The tests include the layer check.
 import { spawnSync } from 'node:child_process';
-import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { root } from './checkout.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const skipTests = process.argv.includes('--no-tests');
 /** @type {[name: string, args: string[]][]} */
 const steps = [
@@ -12,7 +10,6 @@ const steps = [
   ['lint and format', ['node_modules/@biomejs/biome/bin/biome', 'ci', '--error-on-warnings', '.']],
   ['dead code', ['node_modules/knip/bin/knip.js', '--no-progress', '--no-config-hints']],
   ['generated references', ['scripts/docs/main.mjs', '--check']],
-  ['size report', ['scripts/size-report.mjs']],
 ];
 if (!skipTests) steps.push(['tests', ['scripts/test.mjs']]);
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { posix, win32 } from 'node:path';
+import { join, posix, win32 } from 'node:path';
 import { test } from 'node:test';
+import { root } from './checkout.mjs';
+import { libraries } from './package/modules.mjs';
 import { sourceOf } from './portable.mjs';
 
 test('a program in a built checkout imports and requires every module of the package', async () => {
@@ -12,6 +14,23 @@ test('a program in a built checkout imports and requires every module of the pac
     assert.notDeepEqual(Object.keys(await import(name)), []);
     assert.notDeepEqual(Object.keys(createRequire(import.meta.url)(name)), []);
   }
+});
+
+test('packages/README.md names each package once, and only the published libraries are not private', () => {
+  const read = (/** @type {string} */ path) => readFileSync(join(root, 'packages', path), 'utf8');
+  const rows = read('README.md')
+    .split('\n')
+    .filter((line) => /^\| .* \| `/.test(line));
+  const [published, ...others] = rows.map((row) => row.split('|')[2].match(/[a-z-]+/g) ?? []);
+  const folders = readdirSync(join(root, 'packages')).filter((name) =>
+    existsSync(join(root, 'packages', name, 'package.json')),
+  );
+  assert.deepEqual([published, ...others].flat().sort(), folders.sort());
+  assert.deepEqual(published, libraries.toSorted());
+  assert.deepEqual(
+    folders.filter((name) => !JSON.parse(read(`${name}/package.json`)).private),
+    published,
+  );
 });
 
 test('the source of a module is found with drives, backslashes, spaces and a checkout in a folder dist', () => {

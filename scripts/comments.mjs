@@ -3,7 +3,8 @@
 import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { columnsMax, fillLines, repositoryPaths, root } from './pages.mjs';
+import { root } from './checkout.mjs';
+import { columnsMax, fillLines, repositoryPaths } from './pages.mjs';
 
 const commentLine = /^( *(?:\/\/| \*) )(\S.*)$/;
 /** The text of a line that begins a paragraph: a tag of JSDoc or an item of a list. */

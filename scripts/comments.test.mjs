@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { root } from './checkout.mjs';
 import { sourcePaths, wrapComments } from './comments.mjs';
-import { root } from './pages.mjs';
 
 const words = (count) => Array(count).fill('word').join(' ');
 

@@ -3,11 +3,10 @@
 // code must not import edge files either. It also reports files that import each other in a circle.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, posix, relative, sep } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { root } from './checkout.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const layers = JSON.parse(readFileSync(join(root, 'layers.json'), 'utf8')).packages;
 const folderOf = (packageName) => layers[packageName].folder ?? join('packages', packageName);
 const nameOfPackage = (specifier) => {

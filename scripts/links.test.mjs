@@ -1,14 +1,12 @@
 // `npm run package` checks the pages of the installed packages in the same way.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { root } from './checkout.mjs';
 import { brokenCitations, brokenLinks, unreachablePages } from './docs/links.mjs';
 import { temporaryFolder } from './docs/temporary-folder.mjs';
 import { relinkPages } from './package/relink.mjs';
-
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** The paths of the examples are put together, so that they are no citations themselves. */
 const docs = 'docs';

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './pages.mjs';
+import { root } from './checkout.mjs';
 
 const values = 'image.repository=quorate,tls.secretName=quorate-tls,backup.enabled=true,snapshots.enabled=true';
 const manifests = [

@@ -1,10 +1,10 @@
 // Finds the Markdown pages of the repository and wraps their prose. As a program it rewrites the pages, for
 // `npm run format`.
 import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { root } from './checkout.mjs';
 
-export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 export const columnsMax = 120;
 const builtFolders = new Set(['node_modules', 'dist', 'target', 'results', 'code-cache', 'simulator-failures']);
 

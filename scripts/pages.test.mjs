@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { repositoryPaths, root, wrap } from './pages.mjs';
+import { root } from './checkout.mjs';
+import { repositoryPaths, wrap } from './pages.mjs';
 
 const paths = repositoryPaths();
 const pages = paths

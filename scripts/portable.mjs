@@ -24,3 +24,14 @@ export function sourceOf(root, built, paths = path) {
   const index = parts.indexOf('dist');
   return index === -1 ? built : paths.join(root, ...parts.with(index, 'src')).replace(/\.js$/, '.ts');
 }
+
+/**
+ * Returns the compiled form of a module in TypeScript. Any other file runs as it is.
+ * @param {string} root
+ * @param {string} source
+ */
+export function builtOf(root, source) {
+  const parts = path.relative(root, source).split(path.sep);
+  if (!source.endsWith('.ts')) return source;
+  return path.join(root, ...parts.with(parts.indexOf('src'), 'dist')).replace(/\.ts$/, '.js');
+}

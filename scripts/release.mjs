@@ -3,12 +3,11 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { root } from './checkout.mjs';
 import { npmCommand } from './portable.mjs';
 import { changelogOf, withVersion } from './release-text.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const packages = join(root, '.build', 'packages');
 
 /** @param {string} message @returns {never} */
@@ -61,7 +60,7 @@ for (const path of run('git', 'ls-files', ...versioned)
 }
 writeRepository();
 run('npm', 'install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund');
-process.stdout.write(run('npm', 'run', '--silent', 'package'));
+process.stdout.write(run('npm', 'run', '--silent', 'package', '--', '--test'));
 const materials = run('npm', 'sbom', '--sbom-format=cyclonedx', '--omit=dev', '--workspace=@quorate/cli');
 writeFileSync(join(packages, `quorate-${version}.cdx.json`), materials);
 const sums = readdirSync(packages)

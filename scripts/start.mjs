@@ -1,6 +1,10 @@
-// `npm start` prepares the checkout and then runs the server in the same process, so that Ctrl-C reaches it.
-import { setUp } from './setup.mjs';
+// `npm start` builds the command, and then starts it as the installed package does.
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { launch } from '../packages/cli/bin/launch.cjs';
 
-await setUp(false);
-const command = new URL('../packages/cli/dist/bundle/main.js', import.meta.url);
-await import(command.href);
+// The build has its own process, so that its memory is free while the member runs.
+const setup = fileURLToPath(new URL('setup.mjs', import.meta.url));
+const { status } = spawnSync(process.execPath, [setup, '--command'], { stdio: ['ignore', 2, 2] });
+if (status !== 0) process.exit(status ?? 1);
+launch('quorate');

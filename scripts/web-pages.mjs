@@ -1,8 +1,8 @@
 // Bundles the web pages: the dashboard, which a member serves at /dashboard/, and the playground.
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { build } from 'esbuild';
-import { root, workspaceSources } from './bundling.mjs';
+import { bundle } from './bundling.mjs';
+import { root } from './checkout.mjs';
 import { bundledLicenses } from './package/licenses.mjs';
 
 export const pages = ['dashboard', 'playground'];
@@ -28,15 +28,11 @@ export async function bundlePage(page) {
   const folder = join(root, 'packages', page);
   // A browser loads no modules from `file:`, where the playground works too.
   const isModule = page === 'dashboard';
-  const { outputFiles, metafile } = await build({
-    absWorkingDir: root,
+  const { outputFiles, metafile } = await bundle({
     entryPoints: { app: join(folder, 'src/app/main.tsx'), style: join(folder, 'src/app/app.css') },
     outdir: folder,
-    bundle: true,
     splitting: isModule,
     minify: true,
-    write: false,
-    metafile: true,
     format: isModule ? 'esm' : 'iife',
     target: ['chrome111', 'firefox113', 'safari16.4'],
     jsx: 'automatic',
@@ -44,9 +40,7 @@ export async function bundlePage(page) {
     // The content security policy forbids WebAssembly, and Firefox logs each attempt as an error.
     define: { 'globalThis.WebAssembly': 'undefined' },
     legalComments: 'none',
-    // `npm start` bundles the pages without compiling the packages.
-    plugins: [workspaceSources([]), unusedBuiltins],
-    logLevel: 'warning',
+    plugins: [unusedBuiltins],
   });
   /** @type {Map<string, Buffer>} */
   const files = new Map([['icon.svg', readFileSync(join(root, 'packages/dashboard/static/icon.svg'))]]);

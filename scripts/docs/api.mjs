@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { SyntaxKind } from 'typescript/unstable/ast';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { wrapComments } from '../comments.mjs';
 import { internalModules, libraries, modules } from '../package/modules.mjs';
 import { children, docsOf, isPrivate, PublicApi } from '../public-api.mjs';

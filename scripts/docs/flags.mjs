@@ -10,7 +10,7 @@ import { environmentName } from '../../packages/server/dist/config/environment.j
 import { flagSubjects } from '../../packages/server/dist/config/flag-subjects.js';
 import { featureGates, fileOnlySettings } from '../../packages/server/dist/config/flag-table.js';
 import { describeFlag } from '../../packages/server/dist/config/help.js';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { anchorOf, code, codeList, compare, page, plain, sentence, table, wrap } from './markdown.mjs';
 
 /** @typedef {import('../../packages/cli/dist/command-line/command.js').Command} Command */

@@ -2,7 +2,7 @@
 // writes nothing, and fails if a page is stale.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { apiPage, publishedModules } from './api.mjs';
 import { memberFlagsPage, subcommandPage, subcommands, summaryOf } from './flags.mjs';
 import { code, codeList, page, table } from './markdown.mjs';

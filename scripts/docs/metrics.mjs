@@ -1,7 +1,7 @@
 // Generates the reference of the metrics.
 import { relative, sep } from 'node:path';
 import { replicaName } from '../../packages/replica/dist/library/node-metrics.js';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { findMetrics } from './find-metrics.mjs';
 import { code, codeList, compare, page, plain, sentence, table, wrap } from './markdown.mjs';
 import { productSources } from './sources.mjs';

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
+import { root } from '../checkout.mjs';
 import { productSources } from './sources.mjs';
 
-const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 const read = (/** @type {string} */ path) => readFileSync(`${root}/docs/${path}`, 'utf8');
 
 /** The lines of the product, without comments: a comment may quote a message that no longer exists. */

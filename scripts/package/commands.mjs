@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { npmCommand } from '../portable.mjs';
 
 export const tarballFolder = join(root, '.build', 'packages');
@@ -31,8 +31,11 @@ export function run(cwd, [program, ...args], variables = {}) {
   });
 }
 
+/** With these variables, npm asks the registry only for packages. */
+export const quietNpm = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_update_notifier: 'false' };
+
 /** @param {string} folder @param {string[]} args */
-export const npmInstall = (folder, ...args) => run(folder, npmCommand('install', '--no-audit', '--no-fund', ...args));
+export const npmInstall = (folder, ...args) => run(folder, npmCommand('install', ...args), quietNpm);
 
 /** Creates a project without dependencies. @param {string} folder */
 export function createProject(folder) {

@@ -2,7 +2,8 @@
 // to.
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { root, workspaceExport } from '../bundling.mjs';
+import { workspaceExport } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 
 const packages = join(root, 'packages');
 

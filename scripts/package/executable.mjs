@@ -15,7 +15,9 @@ import {
 import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
-import { bundleCommonJs, root } from '../bundling.mjs';
+import { serverOptions } from '../../packages/cli/bin/v8-options.cjs';
+import { bundleCommonJs } from '../bundling.mjs';
+import { buildOrExit, root } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 
 const folder = join(root, '.build', 'executable');
@@ -24,9 +26,8 @@ const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-/** The launcher of the package explains these options. Older versions of Node.js ignore those of an executable. */
-const options =
-  major > 24 || (major === 24 && minor >= 6) ? ['--max-semi-space-size=32', '--initial-old-space-size=128'] : [];
+/** Older versions of Node.js ignore the options of an executable. */
+const options = major > 24 || (major === 24 && minor >= 6) ? serverOptions : [];
 
 /** A CommonJS script cannot wait for the command, as packages/cli/src/main.ts does. */
 const entryPoint = `
@@ -92,6 +93,6 @@ async function tryAsEtcd() {
   await checkProcessName({ command: 'etcd', env: { PATH: `${links}:${process.env.PATH}` } });
 }
 
-await buildExecutable();
+await buildOrExit(buildExecutable);
 await tryExecutable();
 await tryAsEtcd();

@@ -2,7 +2,8 @@
 // depends on nothing that is not published.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { bundleCommonJs, bundleModules, root } from '../bundling.mjs';
+import { bundleCommonJs, bundleModules } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { collectDeclarations, commonJsDeclarations, publishedPath } from './declarations.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { internalModules } from './modules.mjs';

@@ -1,7 +1,7 @@
 // Lists the licences of the packages that a bundle contains.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 
 /**
  * Returns the name, version and licence text of each bundled package from outside the workspace.

@@ -1,9 +1,9 @@
 // The modules that the package `quorate` exports.
+import { existsSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import { replaceFile, root } from '../bundling.mjs';
+import { replaceFile } from '../bundling.mjs';
+import { compile, root } from '../checkout.mjs';
 import { publishedPath } from './declarations.mjs';
-
-export const dist = join(root, 'dist');
 
 /** The sources by the names of their files in `dist`. */
 export const modules = {
@@ -31,6 +31,15 @@ const compiled = (source, extension) => join(root, source.replace('/src/', '/dis
 /** @param {string} source */
 export const declarationsOf = (source) => compiled(source, '.d.ts');
 
+/** Compiles the declarations of all that is published, without the tests. */
+export function compileDeclarations() {
+  const names = new Set([...Object.values(modules).map((source) => source.split('/')[1]), ...libraries]);
+  const projects = [...names].flatMap((name) =>
+    ['tsconfig.json', 'tsconfig.node.json'].map((file) => join(root, 'packages', name, file)),
+  );
+  compile({ projects: projects.filter((project) => existsSync(project)) });
+}
+
 /**
  * Lets a program in the checkout import `quorate`, which Node.js resolves to `dist`: the files there forward to the
  * compiled packages.
@@ -38,7 +47,7 @@ export const declarationsOf = (source) => compiled(source, '.d.ts');
 export function forwardModules() {
   for (const [name, source] of Object.entries(modules)) {
     for (const file of [`${name}.js`, `${name}.d.cts`, publishedPath(declarationsOf(source))]) {
-      const path = join(dist, file);
+      const path = join(root, 'dist', file);
       const target = relative(dirname(path), compiled(source, '.js')).replaceAll(sep, '/');
       replaceFile(path, Buffer.from(`export * from '${target}';\n`));
     }

@@ -1,23 +1,24 @@
 // Builds the packages that are published, as tarballs in `.build/packages`.
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { npmCommand } from '../portable.mjs';
+import { buildPackage } from './build.mjs';
 import { run, tarballFolder } from './commands.mjs';
 import { stageLibrary } from './library.mjs';
 import { libraries } from './modules.mjs';
 import { relinkPages } from './relink.mjs';
 
 /**
- * Copies what the package `quorate` contains. Its manifest has nothing that only a checkout needs.
- * @returns {string} the folder
+ * Writes what the package `quorate` contains. Its manifest has nothing that only a checkout needs.
+ * @returns {Promise<string>} the folder
  */
-function stageMember() {
+async function stageMember() {
   const folder = join(root, '.build', 'libraries', 'quorate');
   rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  await buildPackage(join(folder, 'dist'));
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  for (const file of [...manifest.files, 'README.md', 'LICENSE'])
+  for (const file of [...manifest.files, 'README.md', 'LICENSE'].filter((name) => name !== 'dist'))
     cpSync(join(root, file), join(folder, file), { recursive: true });
   relinkPages(root, root, folder);
   const { scripts: _, devDependencies: __, workspaces: ___, ...published } = manifest;
@@ -25,21 +26,18 @@ function stageMember() {
   return folder;
 }
 
-/** @param {string} folder */
-const pack = (folder) => run(folder, npmCommand('pack', `--pack-destination=${tarballFolder}`));
-
 /** @returns {Promise<string[]>} the tarballs */
 export async function packAll() {
   rmSync(tarballFolder, { recursive: true, force: true });
   mkdirSync(tarballFolder, { recursive: true });
-  await import('./build.mjs');
-  await pack(stageMember());
+  const folders = [await stageMember()];
   for (const name of libraries) {
     const folder = join(root, '.build', 'libraries', name);
     await stageLibrary(name, folder);
-    await pack(folder);
+    folders.push(folder);
   }
-  const names = readdirSync(tarballFolder);
-  console.error(names.join('\n'));
-  return names.map((name) => join(tarballFolder, name));
+  await run(folders[0], npmCommand('pack', `--pack-destination=${tarballFolder}`, ...folders));
+  const tarballs = readdirSync(tarballFolder).map((name) => join(tarballFolder, name));
+  console.error(tarballs.join('\n'));
+  return tarballs;
 }

@@ -1,19 +1,26 @@
 // Follows each README in an empty project: runs its `npm install`, and then each of its blocks of JavaScript. Only two
-// things are replaced: the path of the clone with the tarball that it builds, and the default endpoint with that of a
-// member on a free port.
+// things are replaced: the path of the clone, and the default endpoint with that of a member on a free port.
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestCluster } from '@quorate/testing';
-import { root } from '../bundling.mjs';
-import { createProject, npmInstall, run, tarballOf } from './commands.mjs';
+import { root } from '../checkout.mjs';
+import { createProject, quietNpm, run } from './commands.mjs';
 
-/** Returns the name of the tarball that a page installs. @param {string} page @param {string} text */
-export function installedBy(page, text) {
-  const [, source = ''] = /^npm install (?:--save-dev )?(\S+)/m.exec(text) ?? [];
-  if (source === 'git+file:///path/to/the/clone') return 'quorate';
-  const [, name] = /^\/path\/to\/the\/clone\/\.build\/packages\/([a-z-]+)-\*\.tgz$/.exec(source) ?? [];
-  if (name === undefined) throw new Error(`${page} installs "${source}", which is not published`);
-  return name;
+/** Puts the path of this checkout into the commands of a page. @param {string} text */
+export const withClonePath = (text) => text.replaceAll('/path/to/the/clone', `'${root.replaceAll("'", `'\\''`)}'`);
+
+/**
+ * Runs the first `npm install` of a page in a project. Pages with the same command share the project.
+ * @param {string} parent
+ * @param {string} page
+ * @param {string} text
+ */
+async function installAsOn(parent, page, text) {
+  const [command] = /^npm install [^#\n]*[^#\s]/m.exec(text) ?? [];
+  if (command === undefined) throw new Error(`${page} has code, but installs nothing`);
+  const project = join(parent, command.replace(/\W+/g, '-'));
+  if (!existsSync(project)) await run(createProject(project), ['sh', '-c', withClonePath(command)], quietNpm);
+  return project;
 }
 
 /** @param {string} parent a folder outside any project */
@@ -25,9 +32,7 @@ export async function tryReadmes(parent) {
     for (const page of folders.map((folder) => join(folder, 'README.md')).filter(existsSync)) {
       const text = readFileSync(page, 'utf8');
       for (const [, code] of text.matchAll(/^```[jt]s\n(.*?)^```/gms)) {
-        const name = installedBy(page, text);
-        const project = join(parent, name);
-        if (!existsSync(project)) await npmInstall(createProject(project), tarballOf(name));
+        const project = await installAsOn(parent, page, text);
         cpSync(new URL('project/readme-context.mjs', import.meta.url), join(project, 'context.mjs'));
         writeFileSync(join(project, 'block.mjs'), code.replace(/(http:\/\/)?(127\.0\.0\.1|localhost):2379/g, endpoint));
         const isFragment = !/^import /m.test(code) || (/\bclient\s*\./.test(code) && !/\bclient =/.test(code));

@@ -2,7 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { brokenLinks } from '../docs/links.mjs';
 import { npmCommand } from '../portable.mjs';
 import { addPrograms, createProject, npmInstall, run } from './commands.mjs';

@@ -6,9 +6,9 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@quorate/harness';
-import { root } from '../bundling.mjs';
-import { tarballOf } from './commands.mjs';
-import { installedBy } from './readmes.mjs';
+import { root } from '../checkout.mjs';
+import { quietNpm } from './commands.mjs';
+import { withClonePath } from './readmes.mjs';
 
 const timeoutMs = 240_000;
 const endOfBlock = '--- end of block ---';
@@ -64,12 +64,11 @@ export async function tryTutorial(parent) {
   const [client, peer] = (await freePorts(2)).map((port) => `http://${host}:${port}`);
   const flags = `--listen-client-urls=${client} --advertise-client-urls=${client} --listen-peer-urls=${peer}`;
   if (!/^quorate >/m.test(text)) throw new Error('the tutorial no longer starts a member without flags');
-  const page = text
+  const page = withClonePath(text)
     .replaceAll('127.0.0.1', host)
-    .replace(/^quorate >/gm, `quorate ${flags} >`)
-    .replace(/^(npm install) \S+/m, `$1 --no-audit --no-fund '${tarballOf(installedBy('the tutorial', text))}'`);
+    .replace(/^quorate >/gm, `quorate ${flags} >`);
   const folder = join(parent, 'tutorial');
   mkdirSync(folder);
-  await runPage(page, folder, { ETCDCTL_ENDPOINTS: client.replace('http://', '') });
+  await runPage(page, folder, { ...quietNpm, ETCDCTL_ENDPOINTS: client.replace('http://', '') });
   if (readdirSync(folder).length > 0) throw new Error(`the tutorial has left files in ${folder}`);
 }

@@ -1,10 +1,10 @@
-// `npm run package` runs the tutorial itself. These tests show that it notices a wrong page.
+// `npm run package -- --test` runs the tutorial itself. These tests show that it notices a wrong page.
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { runPage } from './tutorial.mjs';
 
-const options = { skip: process.platform !== 'linux' };
+const options = { skip: process.platform !== 'linux' && 'the tutorial needs Linux' };
 
 /** @param {string} commands @param {string} [shown] */
 const block = (commands, shown) =>

@@ -6,9 +6,10 @@ import { delimiter, dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { build } from 'esbuild';
-import { addPrograms, createProject, run, tarballOf } from '../package/commands.mjs';
+import { root } from '../checkout.mjs';
+import { addPrograms, createProject, quietNpm, run, tarballOf } from '../package/commands.mjs';
 import { npmCommand } from '../portable.mjs';
-import { tool, toolFolder } from './tools.mjs';
+import { tool, toolCommand, toolFolder } from './tools.mjs';
 
 /**
  * @typedef {object} Folders
@@ -24,33 +25,52 @@ import { tool, toolFolder } from './tools.mjs';
 
 const node = process.execPath;
 
-/** Creates a project that depends on `quorate` alone. @param {string} folder */
-function dependentProject(folder) {
+/** Creates a project that depends on `quorate` alone. @param {string} folder @param {object} dependencies */
+function dependentProject(folder, dependencies = { quorate: 'file:./quorate.tgz' }) {
   cpSync(tarballOf('quorate'), join(addPrograms(folder), 'quorate.tgz'));
   const scripts = { try: 'node commands.mjs && node everything.mjs' };
-  const manifest = { private: true, dependencies: { quorate: 'file:./quorate.tgz' }, scripts };
-  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+  writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true, dependencies, scripts }));
 }
 
-/** @param {string} name @param {[specifier: string, file: string]} [source] @returns {Row} */
-const packageManager = (name, source) => ({
+/** Returns the README's command that installs the last commit of this checkout. @param {string} program */
+function gitInstall(program) {
+  const lines = readFileSync(join(root, 'README.md'), 'utf8').split('\n');
+  const line = lines.find((one) => one.startsWith(`${program} `) && one.includes(' git+file:')) ?? '';
+  assert.ok(line !== '', `the README has no git URL for ${program}`);
+  return line.replaceAll('file:///path/to/the/clone', pathToFileURL(root).href).split(' ').slice(1);
+}
+
+/**
+ * @param {string} name
+ * @param {string} program
+ * @param {{ specifier?: string, nodeMajor?: number, isFromGit?: boolean }} options The defaults are the installed
+ * program, this Node.js and the tarball.
+ * @returns {Row}
+ */
+const packageManager = (name, program, { specifier, nodeMajor, isFromGit } = {}) => ({
   kind: 'package manager',
   name,
+  skip: isFromGit === true && !existsSync(join(root, '.git')) && 'the checkout is no git repository',
   async check({ own }) {
-    const command = source === undefined ? npmCommand() : [node, await tool(...source)];
-    dependentProject(own);
+    const folders = [
+      ...(specifier === undefined ? [] : [dirname(await toolCommand(specifier, program))]),
+      ...(nodeMajor === undefined ? [] : [dirname(await toolCommand(`node@${nodeMajor}`, 'node'))]),
+    ];
+    const command = specifier === undefined && program === 'npm' ? npmCommand() : [program];
+    dependentProject(own, isFromGit ? {} : undefined);
     // A shared cache could have an earlier tarball of the same version.
     const variables = {
-      npm_config_audit: 'false',
-      npm_config_update_notifier: 'false',
+      ...quietNpm,
+      PATH: [...folders, process.env.PATH].join(delimiter),
       npm_config_store_dir: join(own, '.store'),
+      pnpm_config_store_dir: join(own, '.store'),
       YARN_CACHE_FOLDER: join(own, '.cache'),
       YARN_GLOBAL_FOLDER: join(own, '.global'),
       YARN_ENABLE_IMMUTABLE_INSTALLS: 'false',
       YARN_ENABLE_TELEMETRY: 'false',
     };
     writeFileSync(join(own, '.yarnrc'), 'disable-self-update-check true\n');
-    await run(own, [...command, 'install'], variables);
+    await run(own, [...command, ...(isFromGit ? gitInstall(program) : ['install'])], variables);
     await run(own, [...command, 'run', 'try'], variables);
   },
 });
@@ -165,10 +185,15 @@ export const rows = [
     skip: spawnSync('wine', ['--version']).status !== 0 && 'there is no wine',
   },
   { kind: 'system', name: process.platform, check: ({ installed }) => runAll(installed, node, ['disk.mjs']) },
-  packageManager('npm'),
-  packageManager('pnpm 10', ['pnpm@10', 'bin/pnpm.cjs']),
-  packageManager('Yarn 1', ['yarn@1', 'bin/yarn.js']),
-  packageManager('Yarn 4', ['@yarnpkg/cli-dist@4', 'bin/yarn.js']),
+  packageManager('npm', 'npm'),
+  packageManager('npm 12', 'npm', { specifier: 'npm@12', nodeMajor: 24 }),
+  packageManager('pnpm 10', 'pnpm', { specifier: 'pnpm@10' }),
+  packageManager('pnpm 12', 'pnpm', { specifier: 'pnpm@12' }),
+  packageManager('Yarn 1', 'yarn', { specifier: 'yarn@1' }),
+  packageManager('Yarn 4', 'yarn', { specifier: '@yarnpkg/cli-dist@4' }),
+  packageManager('git URL with npm 11', 'npm', { specifier: 'npm@11', isFromGit: true }),
+  packageManager('git URL with npm 12', 'npm', { specifier: 'npm@12', nodeMajor: 24, isFromGit: true }),
+  packageManager('git URL with pnpm 12', 'pnpm', { specifier: 'pnpm@12', isFromGit: true }),
   bundler('esbuild ESM', 'mjs', esbuild('esm')),
   bundler('esbuild CommonJS', 'cjs', esbuild('cjs')),
   bundler('Vite 7', 'mjs', vite),

@@ -1,7 +1,7 @@
 // Installs the package managers, bundlers and runtimes from npm into `.build/tools`, where they stay for the next run.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../bundling.mjs';
+import { root } from '../checkout.mjs';
 import { createProject, npmInstall } from '../package/commands.mjs';
 
 export const toolFolder = join(root, '.build', 'tools');
@@ -21,3 +21,7 @@ export async function tool(specifier, file, ...options) {
   }
   return join(folder, 'node_modules', specifier.slice(0, specifier.lastIndexOf('@')), file);
 }
+
+/** Returns the path of a command that a package installs. @param {string} specifier @param {string} name */
+export const toolCommand = (specifier, name) =>
+  tool(specifier, join(specifier.startsWith('@') ? '../..' : '..', '.bin', name));

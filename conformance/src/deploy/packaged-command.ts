@@ -6,8 +6,9 @@ import { repositoryDir } from '@quorate/harness';
 import { type DeploySite, withOnly } from './deploy-site.ts';
 import { chartFolder, deployFile, readDeployFile, readDockerfile } from './settings.ts';
 
-/** `npm run package` builds this file. */
-export const packagedCommand = join(repositoryDir, 'dist', 'bin', 'quorate');
+/** `npm run package` builds this folder. */
+const packagedDist = join(repositoryDir, '.build', 'libraries', 'quorate', 'dist');
+export const packagedCommand = join(packagedDist, 'bin', 'quorate');
 
 export async function checkUnits(site: DeploySite): Promise<void> {
   for (const name of ['quorate.service', 'quorate-backup.service']) {
@@ -23,7 +24,7 @@ export async function checkUnits(site: DeploySite): Promise<void> {
 /** Runs the commands of the image as Kubernetes does, and as Docker does: after the entry point. */
 export async function checkImageCommands(site: DeploySite): Promise<void> {
   cpSync(deployFile('entrypoint.sh'), site.path('entrypoint.sh'));
-  symlinkSync(join(repositoryDir, 'dist'), site.path('dist'));
+  symlinkSync(packagedDist, site.path('dist'));
   for (const name of readDockerfile().commands) symlinkSync('entrypoint.sh', site.path(name));
   for (const [name, argument] of Object.entries({ etcd: '--version', etcdctl: 'version', etcdutl: 'version' })) {
     const version = new RegExp(`^${name} version`, 'im');

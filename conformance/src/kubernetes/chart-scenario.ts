@@ -7,7 +7,7 @@ import { checkCertManager, checkObjects, checkWithoutTls } from './chart-install
 import { checkUpgrades } from './chart-upgrades.ts';
 import { step } from './step.ts';
 
-assert.equal(process.pid, 1, 'this program changes the network and the mounts; start it with `npm run kubernetes`');
+assert.equal(process.pid, 1, 'this program changes the network and the mounts; the suite kubernetes starts it');
 process.umask(0o022);
 const site = new DeploySite(process.cwd());
 const [part, ...definitions] = process.argv.slice(2);

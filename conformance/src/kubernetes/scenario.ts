@@ -12,7 +12,7 @@ import { createStatefulSet } from './stateful-set.ts';
 import { step } from './step.ts';
 import { startWorkload } from './workload.ts';
 
-assert.equal(process.pid, 1, 'this program changes the network and the mounts; start it with `npm run kubernetes`');
+assert.equal(process.pid, 1, 'this program changes the network and the mounts; the suite kubernetes starts it');
 process.umask(0o022);
 const site = new DeploySite(process.cwd());
 process.on('uncaughtExceptionMonitor', () => console.log(site.logTails().join('\n')));

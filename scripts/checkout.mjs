@@ -1,0 +1,80 @@
+// Installs and compiles a checkout. This module has no dependencies, because it runs before the installation.
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { npmCommand } from './portable.mjs';
+
+export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+
+const stampPath = join(root, 'node_modules', '.quorate-lock-digest');
+
+/**
+ * Runs a build. If the build fails, the process ends with the cause, and without a stack trace.
+ * @template T
+ * @param {() => T | Promise<T>} build
+ * @returns {Promise<T>}
+ */
+export async function buildOrExit(build) {
+  try {
+    checkNodeVersion();
+    return await build();
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    // esbuild has already printed its errors with their lines.
+    const isPrinted = error instanceof Error && 'errors' in error && 'warnings' in error;
+    console.error(`The build failed: ${isPrinted ? 'esbuild has found the errors above' : message}`);
+    process.exit(1);
+  }
+}
+
+function checkNodeVersion() {
+  const [major, minor] = process.versions.node.split('.').map(Number);
+  if (major < 20 || (major === 20 && minor < 19))
+    throw new Error(`Node.js 20.19 or newer is required, and this is ${process.versions.node}`);
+}
+
+/** @param {string} name for the error @param {string[]} words */
+function run(name, [command, ...args]) {
+  const { error, status, signal } = spawnSync(command, args, { cwd: root, stdio: ['ignore', 2, 2] });
+  if (error) throw new Error(`cannot run ${name}: ${error.message}`);
+  if (status !== 0) throw new Error(`${name} exited with ${status ?? signal}`);
+}
+
+/** The build tools are native programs, so an installation fits only one platform. */
+const stamp = () =>
+  createHash('sha256')
+    .update(readFileSync(join(root, 'package-lock.json')))
+    .update(`${process.platform} ${process.arch}`)
+    .digest('hex');
+
+/** Tells whether the build tools are there. An installation for production leaves them out. */
+export function hasBuildTools() {
+  const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  return Object.keys(devDependencies).every((name) => existsSync(join(root, 'node_modules', name, 'package.json')));
+}
+
+/** Notes that the dependencies are those of the lock file. */
+export const markInstalled = () => writeFileSync(stampPath, stamp());
+
+/** Installs the dependencies, unless a complete installation of this lock file is there. */
+export function install() {
+  if (existsSync(stampPath) && readFileSync(stampPath, 'utf8') === stamp() && hasBuildTools()) return;
+  console.error('Installing the dependencies with npm…');
+  rmSync(stampPath, { force: true });
+  // `--include` overrides NODE_ENV=production and the setting `omit`. The lock file has the checksum of each package.
+  const options = ['--include=dev', '--include=optional', '--prefer-offline', '--ignore-scripts'];
+  run('npm ci', npmCommand('ci', ...options, '--no-audit', '--no-fund', '--loglevel=error'));
+  markInstalled();
+}
+
+/**
+ * Compiles packages for their tests and types. No bundle reads the result.
+ * @param {{ projects?: string[], checksTypes?: boolean }} options The default is all projects, without the check of the
+ * types, which takes three times as long as the rest.
+ */
+export function compile({ projects = [], checksTypes = false } = {}) {
+  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
+  run('tsc', [process.execPath, tsc, '-b', ...(checksTypes ? [] : ['--noCheck']), ...projects]);
+}

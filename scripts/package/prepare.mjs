@@ -1,0 +1,12 @@
+// Builds the package `quorate` into the folder `dist` of the checkout. npm runs this script after an installation in
+// the checkout or from git, and before it packs the checkout.
+import { join } from 'node:path';
+import { buildOrExit, hasBuildTools, install, markInstalled, root } from '../checkout.mjs';
+
+await buildOrExit(async () => {
+  if (!hasBuildTools()) install();
+  const { buildPackage } = await import('./build.mjs');
+  await buildPackage(join(root, 'dist'));
+  // The build has shown that this installation works, so it need not be repeated.
+  if (['install', 'ci'].includes(process.env.npm_command ?? '')) markInstalled();
+});
