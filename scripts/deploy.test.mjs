@@ -13,7 +13,9 @@ const deploy = fileURLToPath(new URL('../deploy', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quorate deploy '));
 after(() => rmSync(folder, { recursive: true }));
 
-test('a flag replaces each variable of the image, and no other', { skip: process.platform === 'win32' }, () => {
+test('a flag replaces each variable of the image, and no other', {
+  skip: process.platform === 'win32' && 'this test does not run on Windows',
+}, () => {
   const entrypoint = join(folder, 'entrypoint.sh');
   cpSync(join(deploy, 'entrypoint.sh'), entrypoint);
   mkdirSync(join(folder, 'dist', 'bin'), { recursive: true });

@@ -1,48 +1,22 @@
-// Runs the built test files (`*.test.js`) of the workspace and the checks of the repository (`*.test.mjs`).
+// Runs the tests of the workspace (`*.test.ts`) and the checks of the repository (`*.test.mjs`).
 //
-//     npm test                    the quick tests
-//     npm test -- --long          the tests that scripts/long-tests.mjs selects
-//     npm test -- packages/raft   all tests of folders or files; further options go to `node --test`
+//     npm test                        the quick tests
+//     npm test -- --long              the long tests (`*.long.test.ts`)
+//     npm test -- packages/raft/src   all tests of folders, files or modules; further options go to `node --test`
 import { spawnSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { dirname, join, relative, sep } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { isLongTest, shortPathOf } from './long-tests.mjs';
-import { sourceOf } from './portable.mjs';
+import { join, relative, resolve, sep } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { root } from './checkout.mjs';
+import { isLongTest, testFiles } from './test-files.mjs';
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const batchFilesMax = 20;
+const batchFilesMax = 30;
 /** A test file that hangs fails after this time. */
 const timeoutMs = 15 * 60_000;
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
   /^(?:before|after)Each\(|^process\.env\.\w+ =|Reflect\.deleteProperty|setFlagsFromString|syncBuiltinESMExports|memoryUsage|getActiveResourcesInfo/m;
-
-/**
- * Omits the built files whose source no longer exists.
- * @returns {string[]}
- */
-function testFiles(folder) {
-  if (statSync(folder).isFile()) return [folder];
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    if (entry.name === 'node_modules' || entry.name.startsWith('.')) return [];
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) return testFiles(path);
-    return /\.test\.m?js$/.test(entry.name) && existsSync(sourceOf(root, path)) ? [path] : [];
-  });
-}
-
-const nameOf = (path) => relative(root, path).replaceAll(sep, '/');
 
 /**
  * Lets the quick test files of a package share processes, because loading the package takes longer than most tests.
@@ -53,8 +27,10 @@ function batchesOf(files, folder) {
   const alone = [];
   const packages = new Map();
   for (const path of files) {
-    const name = shortPathOf(nameOf(path)).split('/')[0];
-    if (isLongTest(nameOf(path)) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);
+    const name = relative(root, path)
+      .split(sep)
+      .find((part) => part !== 'packages');
+    if (isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);
     else packages.set(name, [...(packages.get(name) ?? []), path]);
   }
   const batches = [...packages].flatMap(([name, paths]) =>
@@ -68,28 +44,36 @@ function batchesOf(files, folder) {
   return [...batches, ...alone];
 }
 
-const words = process.argv.slice(2);
-const folders = words.filter((word) => !word.startsWith('-'));
-const options = words.filter((word) => word.startsWith('-') && word !== '--long');
-const filesIn = (names) => names.flatMap((folder) => testFiles(join(root, folder)));
-const files =
-  folders.length > 0
-    ? filesIn(folders)
-    : filesIn(['packages', 'examples', 'bench', 'conformance', 'fuzz', 'scripts']).filter(
-        (path) => isLongTest(nameOf(path)) === words.includes('--long'),
-      );
-if (files.length === 0) {
-  console.error('test: no test files found');
+/** npm starts a script in the root, so a path may also be relative to the caller's folder. @param {string} name */
+function testsNamed(name) {
+  const folders = [process.env.INIT_CWD ?? '.', root];
+  const found = folders.map((folder) => testFiles(root, resolve(folder, name))).find(({ length }) => length > 0);
+  if (found !== undefined) return found;
+  console.error(`test: ${name} has no tests`);
   process.exit(1);
 }
+
+const words = process.argv.slice(2);
+const names = words.filter((word) => !word.startsWith('-'));
+const options = words.filter((word) => word.startsWith('-') && word !== '--long');
+const isLong = words.includes('--long');
+const workspace = ['packages', 'examples', 'bench', 'conformance/src', 'fuzz', 'scripts'];
+const files =
+  names.length > 0
+    ? [...new Set(names.flatMap(testsNamed))]
+    : workspace.flatMap((name) => testFiles(root, join(root, name))).filter((path) => isLongTest(path) === isLong);
 mkdirSync(join(root, '.build'), { recursive: true });
 const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
-const reporter = options.some((option) => option.startsWith('--test-reporter')) ? [] : ['--test-reporter=dot'];
+const hasReporter = options.some((option) => option.startsWith('--test-reporter='));
+const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.mjs', import.meta.url)}`];
 // Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
 const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${timeoutMs}`];
-const args = ['--enable-source-maps', '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
-// No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts.
-const inherited = Object.entries(process.env).filter(([name]) => !/^(NODE_EXTRA_CA_CERTS$|AWS_)/.test(name));
+const args = ['--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
+// No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts. The
+// user's settings for etcd and its tools would change the members and commands of the tests.
+const inherited = Object.entries(process.env).filter(
+  ([name]) => !/^(NODE_EXTRA_CA_CERTS$|AWS_|ETCD(CTL)?_)/.test(name),
+);
 // A backup without keys would ask the metadata service of a cloud for the role of this machine.
 const env = { ...Object.fromEntries(inherited), AWS_EC2_METADATA_DISABLED: 'true' };
 const result = spawnSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' });

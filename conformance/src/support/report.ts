@@ -54,7 +54,7 @@ export class Report {
     console.log(`skip  ${name}: ${reason}`);
   }
 
-  /** Reports a check that lacks a program or a file. Such a check is skipped, but it fails in CI. */
+  /** Reports a check that lacks a program or a file. Such a check is skipped, but it fails with QUORATE_NO_SKIPS. */
   missing(name: string, reason: string): void {
     try {
       this.skip(name, skipWithout({ found: false, reason }) || reason);

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { sharedFolder, skipWithout } from '@quorate/harness';
 import type { AnyMessageCodec, Field } from './codec.ts';
 import * as api from './index.ts';
 import { messageTypesOf } from './testing/random-message.ts';
@@ -49,12 +47,9 @@ test('gRPC and HTTP paths are unique', () => {
   assert.equal(new Set(http).size, http.length);
 });
 
-// Facts about etcd that the tables must match. They are not part of the package.
-const spec = sharedFolder('spec', 'QUORATE_SPEC');
-const skip = skipWithout(spec);
-
+/** Reads a table of facts about etcd. */
 function readTable(name: string): Record<string, string>[] {
-  const lines = readFileSync(join(spec.path, name), 'utf8').split('\n');
+  const lines = readFileSync(new URL(`../testdata/${name}`, import.meta.url), 'utf8').split('\n');
   const [head, ...rows] = lines.filter((line) => line !== '' && !line.startsWith('#')).map((line) => line.split('\t'));
   return rows.map((row) => Object.fromEntries(row.map((cell, i) => [(head as string[])[i] as string, cell])));
 }
@@ -72,7 +67,7 @@ function typeText(field: Field): string {
   return field.label === 'repeated' ? `repeated ${base}` : base;
 }
 
-test('the messages and enums are the same as in the specification table', { skip }, () => {
+test('the messages and enums are the same as in the specification table', () => {
   const rows = readTable('api-messages.tsv').filter((row) => row.kind !== 'extension' && row.kind !== 'reserved');
   const fieldsSeen = new Map<string, string[]>();
   const enumsSeen = new Map<string, Record<string, number>>();
@@ -106,7 +101,7 @@ test('the messages and enums are the same as in the specification table', { skip
   }
 });
 
-test('the services and their routes are the same as in the specification table', { skip }, () => {
+test('the services and their routes are the same as in the specification table', () => {
   const rows = readTable('api-services.tsv').map((row) => ({
     service: row.service,
     name: row.method,
@@ -130,7 +125,7 @@ test('the services and their routes are the same as in the specification table',
   assert.deepEqual(ours, rows);
 });
 
-test('the errors are the same as in the specification table', { skip }, () => {
+test('the errors are the same as in the specification table', () => {
   const rows = readTable('api-errors.tsv');
   const publicRows = rows.filter((row) => row.kind === 'error.go');
   const ours = Object.entries(api.errors).filter(([symbol]) => symbol.startsWith('ErrGRPC'));

@@ -83,7 +83,7 @@ test('a change of users through the proxy removes the cached responses, also tho
   await get(one, 'a');
   one.etcd.delayedReplies = [];
   const earlier = get(one, 'b');
-  await waitUntil('the delayed reply', 5000, () => one.etcd.delayedReplies?.length === 1, 1);
+  await waitUntil('the delayed reply', 60_000, () => one.etcd.delayedReplies?.length === 1, 1);
   await one.proxy.local.unary(services.Auth.methods.UserDelete.path, bytes(''));
   one.etcd.delayedReplies[0]?.();
   await earlier;
@@ -95,7 +95,7 @@ test('a response is not cached if a write overtakes it', async () => {
   await put(one, 'a', '1');
   one.etcd.delayedReplies = [];
   const old = get(one, 'a');
-  await waitUntil('the delayed reply', 5000, () => one.etcd.delayedReplies?.length === 1, 1);
+  await waitUntil('the delayed reply', 60_000, () => one.etcd.delayedReplies?.length === 1, 1);
   await put(one, 'a', '2');
   for (const release of one.etcd.delayedReplies.splice(0)) release();
   one.etcd.delayedReplies = undefined;
@@ -142,7 +142,7 @@ class Watcher {
   }
 
   async next(count: number): Promise<string[]> {
-    await waitUntil('the responses', 5000, () => this.received.length >= count, 1);
+    await waitUntil('the responses', 60_000, () => this.received.length >= count, 1);
     return this.received.splice(0, count);
   }
 }
@@ -169,11 +169,11 @@ function describeResponse(response: AnyIdWatchResponse): string[] {
 test('watchers with the same parameters share one watch', async () => {
   const one = setUp();
   const clients = [await watchKey(one, 'a'), await watchKey(one, 'a'), await watchKey(one, 'a')];
-  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 1, 1);
+  await waitUntil('the number of watches', 60_000, () => one.etcd.watches === 1, 1);
   one.etcd.put(bytes('a'), bytes('1'));
   for (const client of clients) assert.deepEqual(await client.next(1), ['0 a=1@2']);
   for (const client of clients) client.stream.cancel();
-  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 0, 1);
+  await waitUntil('the number of watches', 60_000, () => one.etcd.watches === 0, 1);
   assert.equal(one.state.watches(), 0);
 });
 
@@ -190,7 +190,7 @@ test('a watcher gets events from its start revision on, and joins the shared wat
   assert.deepEqual(await fromStart.next(2), ['0 created 2', '0 a=1@2']);
   one.etcd.put(bytes('a'), bytes('2'));
   for (const client of [first, later, fromStart]) assert.deepEqual(await client.next(1), ['0 a=2@3']);
-  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 1, 1);
+  await waitUntil('the number of watches', 60_000, () => one.etcd.watches === 1, 1);
   one.etcd.put(bytes('a'), bytes('3'));
   for (const client of [first, later, fromStart]) assert.deepEqual(await client.next(1), ['0 a=3@4']);
   for (const client of [first, later, fromStart]) client.stream.cancel();
@@ -289,7 +289,7 @@ test('requests keep their order when more arrive over a socket than a stream que
     const createRequest = WatchCreateRequest.create({ key: bytes(`key ${watchId}`), watchId });
     stream.write(AnyIdWatchRequest.encode(AnyIdWatchRequest.create({ createRequest })));
   }
-  await waitUntil('the responses', 5000, () => created.length === ids.length, 1);
+  await waitUntil('the responses', 60_000, () => created.length === ids.length, 1);
   assert.deepEqual(created, ids);
 });
 

@@ -5,7 +5,7 @@ import { printable } from './printable.ts';
 import { shellWord } from './shell-word.ts';
 
 test('bash reads a quoted word as the original text, and the word has no control character', {
-  skip: process.platform === 'win32',
+  skip: process.platform === 'win32' && 'this test does not run on Windows',
 }, () => {
   const texts = ['a/b', '', "it's $HOME `x` \\n", "\x1b[2J'\\1", 'a\n7\tä\x9b💀$(x)'];
   const words = texts.map(shellWord).join(' ');

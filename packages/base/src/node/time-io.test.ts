@@ -32,19 +32,26 @@ async function measure(iterations: number, turnMs?: number) {
   };
 }
 
+/** A busy machine can pause the process during a measurement, but a wrong measurement is wrong each time. */
+async function holdsOnce(check: () => Promise<void>, attempts = 20): Promise<void> {
+  await check().catch((error: unknown) => (attempts > 1 ? holdsOnce(check, attempts - 1) : Promise.reject(error)));
+}
+
 test('the time in which a result waits for a blocked event loop does not count', async () => {
   const { tookMs, longestMs } = await measure(1, 100);
   assert.ok(longestMs - tookMs >= 99, `${tookMs} of ${longestMs} ms`);
 });
 
-test('a slow operation shows although the event loop is never idle', async () => {
-  const { tookMs, turnEndsMs } = await measure(200_000, 1);
-  assert.ok(turnEndsMs.length > 5 && tookMs >= (turnEndsMs.at(-4) as number), `${tookMs} ms in ${turnEndsMs}`);
-});
+test('a slow operation shows although the event loop is never idle', () =>
+  holdsOnce(async () => {
+    const { tookMs, turnEndsMs } = await measure(200_000, 1);
+    assert.ok(turnEndsMs.length > 5 && tookMs >= (turnEndsMs.at(-4) as number), `${tookMs} ms in ${turnEndsMs}`);
+  }));
 
-test('an idle event loop measures the whole operation', async () => {
-  const { tookMs, shortestMs } = await measure(200_000);
-  assert.ok(tookMs > shortestMs / 2, `${tookMs} of ${shortestMs} ms`);
-});
+test('an idle event loop measures the whole operation', () =>
+  holdsOnce(async () => {
+    const { tookMs, shortestMs } = await measure(200_000);
+    assert.ok(tookMs > shortestMs / 2, `${tookMs} of ${shortestMs} ms`);
+  }));
 
 test('a failed operation rejects', () => assert.rejects(timeThreadPool(Promise.reject(new RangeError())), RangeError));

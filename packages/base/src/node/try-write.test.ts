@@ -19,7 +19,7 @@ async function socketPair(t: TestContext): Promise<[Socket, Socket]> {
 }
 
 test('bytes arrive in order when the buffer of the system fills up', {
-  skip: process.platform === 'win32',
+  skip: process.platform === 'win32' && 'this test does not run on Windows',
 }, async (t) => {
   const [writer, reader] = await socketPair(t);
   const parts: Uint8Array[] = [];

@@ -7,7 +7,7 @@ import { programOnPath, skipWithout } from '@quorate/harness';
 import { startInMemory } from '../testing/servers.ts';
 
 const launcher = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
-const skip = process.platform !== 'linux';
+const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 /** Runs a shell script with a new member, and with the command in `$QUORATE`. @returns what it prints */
 async function runScript(t: TestContext, script: string): Promise<string> {

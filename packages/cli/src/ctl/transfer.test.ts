@@ -20,7 +20,7 @@ const folder = scratchDir('transfer');
 const file = join(folder, 'keys');
 const env = { ETCDCTL_ENDPOINTS: member.clientUrls.join() };
 const bundle = fileURLToPath(new URL('../bundle/ctl.cjs', import.meta.url));
-const skip = process.platform !== 'linux';
+const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 after(async () => {
   await client.close();

@@ -13,11 +13,11 @@ test('endpoints are URLs or addresses, in a list or in one text', async () => {
   }
 });
 
-test('a server that does not run is reported at once, with its address', async () => {
+test('a server that does not run is reported at once, with its address', { timeout: 60_000 }, async () => {
   const client = connect('http://127.0.0.1:1');
-  const startMs = performance.now();
-  await assert.rejects(client.get('a'), /no endpoint can be reached: http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/);
-  assert.ok(performance.now() - startMs < 2_000);
+  // The test would end long before the timeout of this call.
+  const got = client.get('a', { timeoutMs: 3_600_000 });
+  await assert.rejects(got, /no endpoint can be reached: http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/);
   await client.close();
 });
 

@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { sharedFolder, skipWithout } from '@quorate/harness';
 import { describeFailures, isScenarioName, rewriteScenarioFile, runScenarioFile } from './suites.ts';
 
 // Runs the scenarios of this package and those in the folder RAFT_TESTDATA. QUORATE_REWRITE=1 updates the expected
 // output of this package's files.
 const own = fileURLToPath(new URL('../../testdata', import.meta.url));
-const foreign = sharedFolder('raft-testdata', 'RAFT_TESTDATA');
+const foreign = process.env.RAFT_TESTDATA;
 
 function scenarioFiles(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
@@ -48,5 +47,5 @@ test('every scenario of this package is in the table of testdata/README.md', () 
   const missing = scenarioFiles(own).filter((name) => !readme.includes(basename(name, '.txt')));
   assert.deepEqual(missing, []);
 });
-if (foreign.found) testFolder('scenario', foreign.path);
-else test('the scenarios of the reference Raft', { skip: skipWithout(foreign) });
+if (foreign) testFolder('scenario', resolve(foreign));
+else test('the scenarios of the reference Raft', { skip: "RAFT_TESTDATA names no folder with etcd's Raft scenarios" });

@@ -151,11 +151,12 @@ describe('methods and paths', () => {
   test('the query is ignored, and probes accept any method', async () => {
     assert.equal((await sendRequest({ path: '/members?x=1' })).status, 200);
     for (const method of ['GET', 'POST', 'PUT']) {
+      const beforeMs = Date.now();
       const response = await sendRequest({ method, path: '/raft/probing' });
       assert.equal(response.headers['content-type'], 'text/plain; charset=utf-8');
       assert.match(response.body, /^\{"OK":true,"Now":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z"\}\n$/);
       const now = Date.parse((JSON.parse(response.body) as { Now: string }).Now);
-      assert.ok(Math.abs(now - Date.now()) < 5000);
+      assert.ok(beforeMs <= now && now <= Date.now());
     }
     assert.equal((await sendRequest({ method: 'HEAD', path: '/raft/probing' })).body, '');
   });

@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { sharedFolder, skipWithout } from '@quorate/harness';
 import { featureGates, flags } from './flag-table.ts';
 
-const spec = sharedFolder('spec', 'QUORATE_SPEC');
-
-test('the flag table has exactly the flags and feature gates of the specification', { skip: skipWithout(spec) }, () => {
-  const rows = readFileSync(join(spec.path, 'server-flags.tsv'), 'utf8')
+test('the flag table has exactly the flags and feature gates of etcd', () => {
+  const rows = readFileSync(new URL('../../testdata/server-flags.tsv', import.meta.url), 'utf8')
     .trim()
     .split('\n')
     .slice(1)

@@ -71,7 +71,9 @@ test('the metric shows a blocked event loop', async () => {
   assert.ok((await longestDelayMs(`clock.defer(() => { ${block} report(); });`)) >= 89);
 });
 
-test('the metric shows that the idle process was suspended', { skip: process.platform === 'win32' }, async () => {
+test('the metric shows that the idle process was suspended', {
+  skip: process.platform === 'win32' && 'this test does not run on Windows',
+}, async () => {
   const delayMs = await longestDelayMs(`
     let timer;
     const tick = () => (timer = clock.setTimer(50, tick));

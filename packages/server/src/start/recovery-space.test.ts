@@ -6,7 +6,9 @@ import { scratchDir } from '@quorate/harness';
 import { layoutOf } from '@quorate/storage';
 import { checkSpace } from './recovery-space.ts';
 
-test('a recovery is refused if its copy does not fit', { skip: process.platform !== 'linux' }, async () => {
+test('a recovery is refused if its copy does not fit', {
+  skip: process.platform !== 'linux' && 'this test needs Linux',
+}, async () => {
   const folder = scratchDir('space');
   const database = join(folder, 'saved.db');
   const work = { kind: 'restore', source: { ...layoutOf(database), database }, revisionBump: 0 } as const;

@@ -91,9 +91,10 @@ test('HTTP requests are served on the same port', async () => {
 });
 
 test('open watches of keys and of health do not delay a stop, and a second stop succeeds', {
-  timeout: 5_000,
+  timeout: 60_000,
 }, async () => {
-  const member = await startQuorate({ inMemory: true });
+  // With this election timeout, a stop waits more than a minute for active calls.
+  const member = await startQuorate({ inMemory: true, flags: { 'election-timeout': '50000' } });
   const client = clientOf(member);
   const ends: Promise<number>[] = [];
   for (const [path, request] of [

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdserverpb, services } from '@quorate/api';
+import { errors, etcdserverpb, services } from '@quorate/api';
 import { MemoryDisk, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { freePorts, waitUntil } from '@quorate/harness';
 import type { GrpcClient } from '@quorate/transport';
@@ -97,15 +97,13 @@ test('a leader that stops under load ends no watch and fails no write of another
   assert.deepEqual(ended, []);
 });
 
-test('a stop that is not graceful closes connections at once', { timeout: 20_000 }, async (t) => {
-  const { member, client } = await startWithClient(t);
+test('a stop that is not graceful closes connections at once', { timeout: 60_000 }, async (t) => {
+  // A graceful stop would outlast the test.
+  const { member, client } = await startWithClient(t, { flags: { 'shutdown-delay': '1h' } });
   const open = watch(client);
   await open.created;
-  const startMs = performance.now();
   await member.stop({ graceful: false });
-  const tookMs = performance.now() - startMs;
-  assert.ok(tookMs < 500, `${tookMs} ms`);
-  await open.ended;
+  assert.notEqual(await open.ended, errors.ErrGRPCStopped.message);
 });
 
 test('an acknowledged write survives a power loss that leaves the member no time to stop', async (t) => {

@@ -83,7 +83,9 @@ test('only readers share a directory, and every program waits for another, excep
   }
 });
 
-test('the log says when etcd cannot be kept out', { skip: process.platform !== 'linux' }, async () => {
+test('the log says when etcd cannot be kept out', {
+  skip: process.platform !== 'linux' && 'this test needs Linux',
+}, async () => {
   const root = scratchDir('datadir');
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };

@@ -18,15 +18,15 @@ function writeRepeatedly(bytes: number, isOver: () => boolean): { writes: number
 }
 
 test('long writes that complete at once leave turns of the event loop to other work', async () => {
-  const deadlineMs = performance.now() + 5000;
-  let turns = 0;
-  const isOver = () => turns === 5 || performance.now() > deadlineMs;
+  const writesMax = 100_000;
+  let [turns, allWrites] = [0, 0];
+  const isOver = () => turns === 5 || ++allWrites > writesMax;
   const chains = [writeRepeatedly(1_000_000, isOver), writeRepeatedly(1_000_000, isOver)];
   while (turns < 5) {
     await nextTurn();
     turns++;
   }
-  assert.ok(performance.now() < deadlineMs, 'the event loop was kept busy');
+  assert.ok(allWrites < writesMax, 'the event loop was kept busy');
   for (const { writes } of chains) assert.ok(writes >= 5, `one chain had ${writes} writes in 5 turns`);
 });
 

@@ -27,7 +27,7 @@ const run = (value: string) =>
   });
 
 test('QUORATE_SOCKET_INTERNALS=off turns off both uses of private fields', {
-  skip: process.platform === 'win32',
+  skip: process.platform === 'win32' && 'this test does not run on Windows',
 }, () => {
   assert.equal(run(''), '5 private hello');
   assert.equal(run('off'), '0 public hello');

@@ -18,7 +18,9 @@ function setUp(t: TestContext) {
 }
 
 describe('DirectoryStore', () => {
-  it('creates files and folders for their owner only', { skip: process.platform === 'win32' }, async (t) => {
+  it('creates files and folders for their owner only', {
+    skip: process.platform === 'win32' && 'this test does not run on Windows',
+  }, async (t) => {
     const { store, directory } = setUp(t);
     await store.write('a/b', content);
     const modes = ['', 'a', 'a/b'].map((name) => fs.statSync(path.join(directory, name)).mode & 0o777);

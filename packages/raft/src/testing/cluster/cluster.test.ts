@@ -7,7 +7,7 @@ import { failureKind, type Outcome, replay, runSeed, type Scenario } from './run
 import { shrink } from './shrink.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
-// The random clusters are in cluster-even.test.ts and cluster-odd.test.ts. This file tests their parts.
+// The random clusters are in cluster-even.long.test.ts and cluster-odd.long.test.ts. This file tests their parts.
 
 function firstFailure(run: (seed: number) => Outcome): Outcome {
   for (let seed = 0; seed < 200; seed++) {

@@ -3,8 +3,8 @@ import { reportFailure } from './report.ts';
 import { runSeed } from './run.ts';
 import type { Activity } from './simulated-cluster.ts';
 
-// Random clusters of the whole library, with checks after every step. `cluster-even.test.ts` and `cluster-odd.test.ts`
-// run them.
+// Random clusters of the whole library, with checks after every step. `cluster-even.long.test.ts` and
+// `cluster-odd.long.test.ts` run them.
 //
 //     npm test -- packages/raft/dist/testing/cluster                        as in every test run
 //     QUORATE_SEED=17 npm test -- packages/raft/dist/testing/cluster        only this seed

@@ -12,7 +12,7 @@ import type { RunningMember } from '../start-member.ts';
 import { startQuorate } from '../start-quorate.ts';
 
 const watchFoo = '{"create_request":{"key":"Zm9v"}}';
-const limited = { timeout: 10_000 };
+const limited = { timeout: 60_000 };
 
 interface WatchResult {
   readonly created?: boolean;

@@ -8,7 +8,7 @@ import { PeerNetwork } from '@quorate/testing/network';
 import * as harness from './index.ts';
 
 const { cutLink, freePorts, launch, launchCluster, prepareServer, programOnPath, run, skipWithout, slowDisk } = harness;
-const skip = process.platform !== 'linux';
+const skip = process.platform !== 'linux' && 'this test needs Linux';
 
 async function durationMs(work: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
@@ -63,9 +63,10 @@ for (const [end, code] of [
   });
 }
 
-test('a missing program is a reason to skip, but a failure in CI', async () => {
+test('a missing program is a reason to skip, but a failure with QUORATE_NO_SKIPS', async () => {
   const body = `console.error(harness.skipWithout(harness.programOnPath('no-such-program')))`;
-  const [local, ci] = [await runTest(body, { CI: undefined }), await runTest(body, { CI: '1' })];
+  const local = await runTest(body, { CI: 'true', QUORATE_NO_SKIPS: undefined });
+  const ci = await runTest(body, { QUORATE_NO_SKIPS: '1' });
   assert.deepEqual([local.exit, local.stderr, ci.exit], [0, 'no-such-program is not on the PATH\n', 1]);
 });
 

@@ -1,0 +1,47 @@
+// Finds test files by their sources. A file `NAME.long.test.ts` is a long test, which `npm test` leaves out.
+import { readdirSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { builtOf, sourceOf } from './portable.mjs';
+
+/** @param {string} path */
+const isTest = (path) => /\.test\.(?:ts|mjs)$/.test(path);
+
+/** @param {string} path */
+export const isLongTest = (path) => /\.long\.test\.\w+$/.test(path);
+
+/** @param {string} folder @returns {string[]} */
+function testsIn(folder) {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    if (['node_modules', 'dist'].includes(entry.name) || entry.name.startsWith('.')) return [];
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return testsIn(path);
+    return isTest(path) ? [path] : [];
+  });
+}
+
+/**
+ * Returns the quick and the long test of a module, or of the module that a test is named after.
+ * @param {string} path
+ */
+function testsBeside(path) {
+  const stemOf = (/** @type {string} */ name) => name.replace(/(?:\.long)?(?:\.test)?(?:\.(?:tsx?|m?js))?$/, '');
+  if (!statSync(dirname(path), { throwIfNoEntry: false })?.isDirectory()) return [];
+  return readdirSync(dirname(path))
+    .filter((name) => isTest(name) && stemOf(name) === stemOf(basename(path)))
+    .map((name) => join(dirname(path), name));
+}
+
+/**
+ * Returns the files that Node.js runs for the tests of a folder, a test file or a module.
+ * @param {string} root the checkout
+ * @param {string} path an absolute path of a source or of its compiled form
+ */
+export function testFiles(root, path) {
+  const source = sourceOf(root, path);
+  const stats = statSync(source, { throwIfNoEntry: false });
+  if (stats?.isDirectory()) return testsIn(source).map((one) => builtOf(root, one));
+  // A file such as `testing/installed.ts` has tests that run only by its name.
+  const beside = stats !== undefined && isTest(source) ? [] : testsBeside(source);
+  const isProgram = stats !== undefined && (isTest(source) || basename(dirname(source)) === 'testing');
+  return (beside.length === 0 && isProgram ? [source] : beside).map((one) => builtOf(root, one));
+}
