@@ -1,64 +1,81 @@
 // Runs .ci/run with stubs in place of all programs that it starts.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { scratchDir } from '@quorate/harness';
+import { root } from './checkout.mjs';
 
-const skip = process.platform === 'win32';
+const skip = process.platform === 'win32' && 'Windows has no sh';
 
-const installed =
-  'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script pgrep busybox go helm node';
+const installed = `etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script pgrep ip busybox
+  systemd-analyze go helm actionlint prometheus promtool protoc mvn cargo kube-apiserver kubectl micromamba cp`;
+const print = 'echo "$NODE_EXTRA_CA_CERTS:$QUORATE_NO_SKIPS: $*"';
 
-/** @param {Record<string, string | undefined>} stubs the shell code of programs by their names; undefined if missing */
-function runCi(stubs) {
+/**
+ * @param {string[]} stages
+ * @param {Record<string, string | undefined>} stubs the shell code of programs by their names; undefined if missing
+ */
+function runCi(stages, stubs = {}) {
   const folder = scratchDir('ci');
+  cpSync(join(root, '.ci'), join(folder, '.ci'), { recursive: true });
+  const PATH = join(folder, 'stubs');
+  mkdirSync(PATH);
   const programs = {
-    dirname: 'echo .',
-    ...Object.fromEntries(installed.split(' ').map((name) => [name, ''])),
-    nice: 'shift 2; exec "$@"',
-    npm: 'echo "$@"',
+    ...Object.fromEntries(installed.split(/\s+/).map((name) => [name, ''])),
+    dirname: 'echo .ci',
+    date: 'echo 0',
+    id: 'echo 0',
+    env: 'shift; exec "$@"',
+    npm: print,
+    node: print,
     ...stubs,
   };
   for (const [name, code] of Object.entries(programs))
-    if (code !== undefined) writeFileSync(join(folder, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
-  const script = fileURLToPath(new URL('../.ci/run', import.meta.url));
-  return spawnSync('/bin/sh', [script], {
-    cwd: folder,
-    env: { PATH: folder, NODE_EXTRA_CA_CERTS: 'ca.pem', POLICY_RC: join(folder, 'npm') },
-    encoding: 'utf8',
-  });
+    if (code !== undefined) writeFileSync(join(PATH, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
+  const env = { PATH, NODE_EXTRA_CA_CERTS: 'ca.pem', POLICY_RC: join(PATH, 'npm') };
+  return spawnSync('/bin/sh', ['.ci/run', ...stages], { cwd: folder, env, encoding: 'utf8' });
 }
 
-test('CI passes when every step passes, and fails when a step fails', { skip }, () => {
-  const { status, stdout, stderr } = runCi({});
+const failing = (/** @type {string} */ word) => ({ node: `case $* in *${word}*) exit 7 ;; esac; echo "$*"` });
+
+test('CI begins with the README, prints the time of each stage, and leaves nightly out', { skip }, () => {
+  const { status, stdout, stderr } = runCi([]);
   assert.equal(status, 0, stderr);
-  assert.match(stdout, /^test -- --long$.*^run check .*^run -s conformance /ms);
-  assert.equal(runCi({ npm: 'case $* in *--long*) exit 7 ;; esac' }).status, 7);
+  assert.match(stdout, /^== readme\nca\.pem:: scripts\/first-commands\.mjs\n== readme passed in 0 s\n/);
+  assert.doesNotMatch(stdout, /nightly/);
+  const workflow = readFileSync(join(root, '.github', 'workflows', 'ci.yml'), 'utf8');
+  for (const [, stage] of stdout.matchAll(/^== (\w+) passed/gm))
+    assert.ok(stage === 'tools' || workflow.includes(`"${stage}"`), `the workflow lacks the stage ${stage}`);
 });
 
-test("CI fails when etcd's tests cannot be built", { skip }, () => {
-  assert.equal(runCi({ node: 'case $* in *e2e.test*) exit 7 ;; esac' }).status, 7);
+test('a failed step ends CI, also if it runs in the background', { skip }, () => {
+  const steps = { '--long': 'tests', 'e2e.test': 'tools', playground: 'random', 'main.mjs': 'packages', grpc: 'etcd' };
+  for (const [word, stage] of Object.entries(steps)) {
+    const { status, stdout } = runCi([stage, 'faults'], failing(word));
+    assert.equal(status, 7, word);
+    assert.match(stdout, new RegExp(`^== ${stage} FAILED in 0 s\n$`, 'm'));
+    assert.doesNotMatch(stdout, /partition/);
+  }
+  assert.match(runCi(['test']).stderr, /there is no stage test; choose from: readme /);
 });
 
-test('CI fails when a step in the background fails', { skip }, () => {
-  for (const word of ['--replica', 'playground', 'mistakes'])
-    assert.equal(runCi({ node: `case $* in *${word}*) exit 7 ;; esac` }).status, 7, word);
-  assert.equal(runCi({ helm: undefined, micromamba: 'exit 7' }).status, 7);
+test('the stage nightly runs all its parts before it fails', { skip }, () => {
+  const { status, stdout, stderr } = runCi(['nightly'], failing('--suite'));
+  assert.deepEqual([status, stderr], [1, 'ci: these parts have failed: suites\n']);
+  assert.match(stdout, /simulator\/scripts\/mutations/);
 });
 
-test('only the steps that use a registry load extra authorities', { skip }, () => {
-  const print = 'echo "$NODE_EXTRA_CA_CERTS: $*"';
-  const { stdout } = runCi({ npm: print, node: print });
-  assert.match(stdout, /^ca\.pem: test$.*^: test -- --long$.*^ca\.pem: run -s package .*^: .*--suite partition$/ms);
-});
-
-test('CI installs missing programs and builds etcd before the tests, or fails', { skip }, () => {
+test('a stage installs its programs, builds etcd and forbids skipped tests, or fails', { skip }, () => {
   const lacking = { etcd: undefined, go: undefined, 'apt-get': 'echo "$@" >&2', micromamba: 'echo "$@"' };
-  const { stdout, stderr } = runCi({ ...lacking, node: 'echo "$@"' });
+  const { stdout, stderr } = runCi(['tests'], lacking);
   assert.match(stderr, /^install .* etcd-server$/m);
-  assert.match(stdout, /^create .*\n.*build-go.mjs etcd37 .*\ntest\n/);
-  for (const name of ['apt-get', 'micromamba']) assert.equal(runCi({ ...lacking, [name]: 'exit 7' }).status, 7);
+  assert.match(stdout, /^create .*\n.*build-go.mjs .*etcd37.*\nca\.pem:: scripts\/setup.mjs\n:1: scripts\/test.mjs\n/m);
+  for (const name of ['apt-get', 'micromamba'])
+    assert.equal(runCi(['tests'], { ...lacking, [name]: 'exit 7' }).status, 7);
+  assert.match(
+    runCi(['tests'], { ...lacking, id: 'echo 1000' }).stderr,
+    /install these packages of Debian: etcd-server/,
+  );
 });

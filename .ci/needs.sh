@@ -1,0 +1,56 @@
+# shellcheck shell=sh
+# Installs and builds what the stages of .ci/run need. Each function does nothing if its result is there.
+
+# Node.js 20 loads extra authorities at each of its thousands of starts. Only the steps that use a registry need them.
+authorities=${NODE_EXTRA_CA_CERTS-}
+unset NODE_EXTRA_CA_CERTS
+online() (
+  [ -z "$authorities" ] || export NODE_EXTRA_CA_CERTS="$authorities"
+  "$@"
+)
+
+# Installs a program from conda-forge. The arguments are the program and its package.
+need() {
+  PATH=$PATH:$PWD/.build/$1/bin
+  command -v "$1" >/dev/null && return
+  command -v micromamba >/dev/null || fail "install $1, or micromamba, which then installs it"
+  micromamba create -y -q -p "$PWD/.build/$1" -c conda-forge "$2"
+}
+
+# Installs programs from Debian. Each argument is PROGRAM:PACKAGE, or the name of both.
+need_debian() {
+  packages=
+  for need; do command -v "${need%:*}" >/dev/null || packages="$packages ${need#*:}"; done
+  [ -n "$packages" ] || return 0
+  { [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; } || fail "install these packages of Debian:$packages"
+  (
+    # The packages of etcd and Prometheus would start services of their own.
+    policy=${POLICY_RC:-/usr/sbin/policy-rc.d}
+    [ -e "$policy" ] || { printf '#!/bin/sh\nexit 101\n' >"$policy" && chmod +x "$policy" && trap 'rm -f "$policy"' EXIT; }
+    apt-get update -qq
+    # shellcheck disable=SC2086
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq $packages >/dev/null
+  )
+}
+
+# etcd's scenario files for Raft are not part of the repository. Without them, their test is reported as skipped.
+need_build() {
+  online node scripts/setup.mjs
+  [ ! -d ../shared/raft-testdata ] || export RAFT_TESTDATA="${RAFT_TESTDATA:-$PWD/../shared/raft-testdata}"
+}
+
+# Provides the programs that tests start. From now on, a test that lacks a program fails instead of being skipped.
+need_etcd() {
+  need_debian etcd:etcd-server etcdctl:etcd-client chromium-headless-shell curl openssl strace perl python3 \
+    flock:util-linux script:bsdutils pgrep:procps ip:iproute2 systemd-analyze:systemd busybox
+  # The Go of Debian is too old for etcd.
+  need go 'go-nocgo>=1.26'
+  node conformance/scripts/build-go.mjs etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck
+  need_build
+  export QUORATE_NO_SKIPS=1
+}
+
+need_etcd_tests() {
+  need_etcd
+  node conformance/scripts/build-go.mjs e2e.test common.test robustness.test
+}
