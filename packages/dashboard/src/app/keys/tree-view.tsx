@@ -1,5 +1,6 @@
 import type { Sizes } from '@quorate/api';
-import { useRef } from 'preact/hooks';
+import type { RefObject } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { explain } from '../../gateway/errors.ts';
 import { formatBytes, formatNumber } from '../shell/format.ts';
@@ -49,9 +50,25 @@ function Size({ sizes }: { readonly sizes: Sizes | undefined }) {
   );
 }
 
+/** Keeps the focus in the tree when rows move or disappear. The row that replaces a deleted row gets its focus. */
+function useKeptFocus(element: RefObject<HTMLElement | null>, rows: readonly Row[]): void {
+  const shown = useRef(rows);
+  // The document still has the old rows here.
+  const oldIndex = [...(element.current?.children ?? [])].indexOf(document.activeElement as Element);
+  const focusedId = shown.current[oldIndex]?.id;
+  useLayoutEffect(() => {
+    shown.current = rows;
+    if (focusedId === undefined || document.activeElement !== document.body) return;
+    const index = rows.findIndex(({ id }) => id === focusedId);
+    const row = element.current?.children[index < 0 ? Math.min(oldIndex, rows.length - 1) : index];
+    if (row instanceof HTMLElement) row.focus({ preventScroll: true });
+  });
+}
+
 /** Shows folders and keys. The arrow keys move and open as in other trees, and Tab leaves the tree. */
 export function TreeView({ tree, rows, sizes, selected, onSelect }: TreeViewProps) {
   const element = useRef<HTMLDivElement>(null);
+  useKeptFocus(element, rows);
   const activate = (row: Row) => {
     if (row.kind === 'key') {
       tree.chooseFolderOf(row.key);
