@@ -21,7 +21,12 @@ export interface CallOptions {
    * The index in `Gateway.endpoints` of the endpoint that shall answer.
    */
   readonly endpoint?: number | undefined;
+  /** The user has not asked for the call, so it fails if the cluster wants a login. */
+  readonly isBackground?: boolean;
 }
+
+/** The part of the gateway that reading keys needs. */
+export type GatewayCalls = Pick<Gateway, 'call' | 'user'>;
 
 interface SendOptions extends CallOptions {
   /** The member rejects the call at once if it has no leader, and ends a stream when it loses the leader. */
@@ -173,7 +178,7 @@ export class Gateway {
           endpoint: options.endpoint ?? this.preferredEndpoint,
         });
       } catch (error) {
-        if (!isFailure(error, 'login')) throw error;
+        if (!isFailure(error, 'login') || options.isBackground) throw error;
         await this.renewLogin(token);
       }
     }

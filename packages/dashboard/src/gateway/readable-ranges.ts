@@ -1,6 +1,6 @@
 import type { ByteString } from './bytes.ts';
 import { ifPermitted, isFailure } from './errors.ts';
-import type { Gateway } from './gateway.ts';
+import type { GatewayCalls } from './gateway.ts';
 import type { Calls, RangeResponse, WireKeyValue } from './messages.ts';
 
 /** The keys from `key` up to `end`, which is excluded. The end `\0` means all keys from `key` on. */
@@ -38,7 +38,10 @@ export function rangesWithin(ranges: readonly KeyRange[], bounds: KeyRange): rea
  * Returns the ranges that the user's roles allow to read, or undefined if no restriction is known. Users may read their
  * own roles.
  */
-export async function readableRanges(gateway: Gateway, signal?: AbortSignal): Promise<readonly KeyRange[] | undefined> {
+export async function readableRanges(
+  gateway: GatewayCalls,
+  signal?: AbortSignal,
+): Promise<readonly KeyRange[] | undefined> {
   const name = gateway.user;
   const user = name === '' ? undefined : await ifPermitted(gateway.call('auth/user/get', { name }, { signal }));
   if (user === undefined || user.roles?.includes(rootRole)) return undefined;
@@ -55,14 +58,13 @@ export async function readableRanges(gateway: Gateway, signal?: AbortSignal): Pr
 
 type PageRequest = Calls['kv/range'][0] & { range_end: string; limit: number };
 
+export type RangeReader = (request: PageRequest) => Promise<RangeResponse>;
+
 /**
  * Returns a function that reads a range as if the cluster had only the keys that the user may read. It fails if the
  * user may read none of the first range.
  */
-export function permittedReader(
-  gateway: Gateway,
-  signal?: AbortSignal,
-): (request: PageRequest) => Promise<RangeResponse> {
+export function permittedReader(gateway: GatewayCalls, signal?: AbortSignal): RangeReader {
   let ranges: readonly KeyRange[] | undefined;
   return async (request) => {
     const bounds = { key: atob(request.key), end: atob(request.range_end) };

@@ -1,7 +1,8 @@
 import { type Signal, signal } from '@preact/signals';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
-import { type Child, folderOf, readChildren } from './read-children.ts';
+import { permittedReader, type RangeReader } from '../../gateway/readable-ranges.ts';
+import { type Child, folderOf, readChildren, startOf } from './read-children.ts';
 
 interface Folder {
   readonly isOpen: boolean;
@@ -9,6 +10,10 @@ interface Folder {
   readonly next: ByteString | undefined;
   readonly state: 'loading' | 'ready' | 'failed';
   readonly error?: unknown;
+  /** The revision that the oldest children were read at. */
+  readonly revision: number;
+  /** The number of children that the user has asked for. */
+  readonly limit: number;
 }
 
 /** A line of the tree as it is shown. */
@@ -36,6 +41,15 @@ export interface KeyTreeOptions {
 }
 
 const pageSize = 100;
+
+const unreadFolder: Folder = {
+  isOpen: true,
+  children: [],
+  next: undefined,
+  state: 'ready',
+  revision: 0,
+  limit: pageSize,
+};
 
 /** The folders and keys that the user has opened. It reads a folder when it is opened, one page at a time. */
 export class KeyTree {
@@ -105,22 +119,74 @@ export class KeyTree {
       await this.read(prefix, Math.max(children.length + 1, pageSize), undefined);
   }
 
+  /** Returns the visible folders that were not read at a revision, with the oldest first. */
+  outdatedFolders(revision: number): readonly ByteString[] {
+    const folders = this.folders.peek();
+    const outdated: { readonly prefix: ByteString; readonly revision: number }[] = [];
+    const visit = (prefix: ByteString) => {
+      const folder = folders.get(prefix);
+      if (folder === undefined || !folder.isOpen) return;
+      // The revision of the cluster falls if a backup is restored.
+      if (folder.state === 'ready' && folder.revision !== revision)
+        outdated.push({ prefix, revision: folder.revision });
+      for (const child of folder.children) if (child.kind === 'folder') visit(child.prefix);
+    };
+    visit(this.options.prefix);
+    return outdated.sort((a, b) => a.revision - b.revision).map(({ prefix }) => prefix);
+  }
+
+  /**
+   * Reads a folder again, and replaces its rows in one step. Returns whether they have changed.
+   * @throws if a request fails. The rows then stay.
+   */
+  async reread(prefix: ByteString, read: RangeReader): Promise<boolean> {
+    const shown = this.folders.peek().get(prefix);
+    if (shown === undefined) return false;
+    const { separator } = this.options;
+    const limit = Math.max(shown.limit, shown.children.length);
+    let page = await readChildren(read, prefix, { separator, revision: 0, limit });
+    // New children must not push the shown ones behind "Show more", so the folder may grow by one page.
+    const room = shown.limit + pageSize - limit;
+    if (room > 0 && page.next !== undefined && page.next <= (startOf(shown.children.at(-1)) ?? '')) {
+      const rest = await readChildren(read, prefix, {
+        separator,
+        revision: page.revision,
+        limit: room,
+        from: page.next,
+      });
+      page = { ...rest, children: [...page.children, ...rest.children] };
+    }
+    const current = this.folders.peek().get(prefix);
+    // A read that the user has started meanwhile takes precedence.
+    if (current?.state !== 'ready' || current.children !== shown.children) return false;
+    this.update(prefix, { ...current, ...page });
+    if (shown.children.length === 0) this.openFirstFolder(prefix, page.children);
+    return JSON.stringify(page.children) !== JSON.stringify(shown.children);
+  }
+
+  /** Opens the first subfolder of a folder if it is alone there, as `open` does. The subfolder is then outdated. */
+  private openFirstFolder(prefix: ByteString, [only, ...others]: readonly Child[]): void {
+    const hadSubfolder = [...this.folders.peek().keys()].some((one) => one !== prefix && one.startsWith(prefix));
+    if (only?.kind === 'folder' && others.length === 0 && !hadSubfolder) this.update(only.prefix, unreadFolder);
+  }
+
   private async read(prefix: ByteString, limit: number, before: Folder | undefined): Promise<void> {
-    const shown = before ?? this.folders.value.get(prefix) ?? { children: [], next: undefined };
+    const shown = before ?? this.folders.value.get(prefix) ?? unreadFolder;
     this.update(prefix, { ...shown, isOpen: true, state: 'loading' });
-    const show = (found: readonly Child[], state: 'loading' | 'ready', next?: ByteString) => {
+    const total = (before?.children.length ?? 0) + limit;
+    const show = (found: readonly Child[], state: 'loading' | 'ready', next?: ByteString, revision = 0) => {
       const isOpen = this.folders.value.get(prefix)?.isOpen ?? true;
       const children = [...(before?.children ?? []), ...found];
       // A refresh replaces the old lines at its end.
       if (state === 'ready' || children.length > shown.children.length)
-        this.update(prefix, { isOpen, children, next, state });
+        this.update(prefix, { isOpen, children, next, state, revision: before?.revision ?? revision, limit: total });
     };
     try {
       const { separator, revision } = this.options;
       const onFound = (found: readonly Child[]) => show(found, 'loading');
       const options = { separator, revision, limit, from: before?.next, onFound };
-      const page = await readChildren(this.gateway, prefix, options);
-      show(page.children, 'ready', page.next);
+      const page = await readChildren(permittedReader(this.gateway), prefix, options);
+      show(page.children, 'ready', page.next, page.revision);
     } catch (error) {
       this.update(prefix, { ...shown, isOpen: true, state: 'failed', error });
     }

@@ -9,6 +9,7 @@ import { KeyName } from '../shell/text.tsx';
 import { ValuePane } from '../value/value-pane.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
+import { FollowingNote, useFollowedTree } from './followed-tree.tsx';
 import { KeyTree } from './key-tree.ts';
 import { SearchResults } from './search-results.tsx';
 import { SizeSummary, useTreeSizes } from './size-summary.tsx';
@@ -139,6 +140,7 @@ export function KeysView() {
     shownChanges.current = changes;
   }, [changes]);
   const measuring = useTreeSizes(tree, rows, refreshes);
+  const follower = useFollowedTree(tree, measuring, refreshes, text === '' && revision === 0);
   return (
     <div class={`split ${selected === undefined ? '' : 'has-selection'}`}>
       <section class="tree-pane" aria-labelledby="keys-title">
@@ -175,6 +177,7 @@ export function KeysView() {
         ) : (
           <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
         )}
+        {follower !== undefined && <FollowingNote follower={follower} />}
         {text === '' && <SizeSummary tree={tree} measuring={measuring} />}
         {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">

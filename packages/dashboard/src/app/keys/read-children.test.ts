@@ -1,35 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { Gateway } from '../../gateway/gateway.ts';
+import type { Gateway } from '../../gateway/gateway.ts';
+import { permittedReader } from '../../gateway/readable-ranges.ts';
+import { gatewayWith } from '../../testing/fake-gateway.ts';
 import { type Child, readChildren } from './read-children.ts';
-
-interface RangeRequest {
-  readonly key: string;
-  readonly range_end: string;
-  readonly limit: number;
-}
-
-/** Answers range requests from sorted keys, and counts them. */
-function gatewayWith(keys: readonly ByteString[]) {
-  const calls = { count: 0 };
-  const fetch = async (_url: unknown, init?: { body?: unknown }) => {
-    calls.count++;
-    const { key, range_end, limit } = JSON.parse(String(init?.body)) as RangeRequest;
-    const [start, end] = [atob(key), atob(range_end)];
-    const found = keys.filter((one) => one >= start && (end === '\0' || one < end));
-    const kvs = found.slice(0, limit).map((one) => ({ key: btoa(one) }));
-    return Response.json({ header: { revision: '9' }, kvs, count: String(found.length) });
-  };
-  const gateway = new Gateway({ fetch: fetch as typeof globalThis.fetch, baseUrl: '', login: () => Promise.reject() });
-  return { gateway, calls };
-}
 
 async function readAll(gateway: Gateway, prefix: ByteString, separator: ByteString, limit: number): Promise<Child[]> {
   const all: Child[] = [];
   let from: ByteString | undefined;
   do {
-    const page = await readChildren(gateway, prefix, { separator, revision: 0, limit, from });
+    const page = await readChildren(permittedReader(gateway), prefix, { separator, revision: 0, limit, from });
     assert.ok(page.children.length <= limit);
     all.push(...page.children);
     from = page.next;
@@ -76,11 +57,11 @@ test('random trees have the same children and counts, whatever the size of a pag
 
 test('the number of requests depends on the folders and not on the keys', async () => {
   const keys = [1, 2, 3].flatMap((folder) => Array.from({ length: 20_000 }, (_, i) => `/${folder}/${100_000 + i}`));
-  const { gateway, calls } = gatewayWith(keys);
-  const { children } = await readChildren(gateway, '', { separator: '/', revision: 0, limit: 100 });
+  const { gateway, server } = gatewayWith(keys);
+  const { children } = await readChildren(permittedReader(gateway), '', { separator: '/', revision: 0, limit: 100 });
   assert.deepEqual(
     children.map((child) => child.kind === 'folder' && [child.prefix, child.count]),
     [1, 2, 3].map((folder) => [`/${folder}/`, 20_000]),
   );
-  assert.ok(calls.count <= 4, `${calls.count} requests`);
+  assert.ok(server.requests <= 4, `${server.requests} requests`);
 });

@@ -1,7 +1,6 @@
 import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
-import type { Gateway } from '../../gateway/gateway.ts';
 import type { RangeResponse } from '../../gateway/messages.ts';
-import { permittedReader } from '../../gateway/readable-ranges.ts';
+import type { RangeReader } from '../../gateway/readable-ranges.ts';
 
 export type Child =
   | { readonly kind: 'key'; readonly key: ByteString }
@@ -11,6 +10,8 @@ export interface ChildPage {
   readonly children: readonly Child[];
   /** The first key after this page; undefined at the end of the folder. */
   readonly next: ByteString | undefined;
+  /** The revision that the page was read at. */
+  readonly revision: number;
 }
 
 export interface ReadChildrenOptions {
@@ -23,7 +24,6 @@ export interface ReadChildrenOptions {
   readonly from?: ByteString | undefined;
   /** Called with what is found so far, before each further request. */
   readonly onFound?: (children: readonly Child[]) => void;
-  readonly signal?: AbortSignal | undefined;
 }
 
 const keysPerRequestMin = 8;
@@ -64,12 +64,11 @@ function groupKeys(keys: readonly ByteString[], prefix: ByteString, separator: B
  * follow; the difference is the size of a folder.
  */
 export async function readChildren(
-  gateway: Gateway,
+  read: RangeReader,
   prefix: ByteString,
-  { separator, revision, limit, from = prefix, onFound = () => {}, signal }: ReadChildrenOptions,
+  { separator, revision, limit, from = prefix, onFound = () => {} }: ReadChildrenOptions,
 ): Promise<ChildPage> {
   const end = prefixEnd(prefix);
-  const read = permittedReader(gateway, signal);
   const children: Child[] = [];
   // All requests read the same revision, otherwise the numbers would not fit together.
   let readRevision = revision;
@@ -95,9 +94,11 @@ export async function readChildren(
     }
     children.push(...found);
     const afterKeys = hasMore ? `${keys.at(-1)}\0` : undefined;
-    if (children.length >= limit)
-      return { children: children.slice(0, limit), next: startOf(children[limit]) ?? open?.prefix ?? afterKeys };
-    if (afterKeys === undefined) return { children, next: undefined };
+    if (children.length >= limit) {
+      const next = startOf(children[limit]) ?? open?.prefix ?? afterKeys;
+      return { children: children.slice(0, limit), next, revision: readRevision };
+    }
+    if (afterKeys === undefined) return { children, next: undefined, revision: readRevision };
     onFound([...children]);
     cursor = open === undefined ? afterKeys : keyAfter(open.prefix);
     // Keys of a folder that is skipped are read for nothing, so fewer are read next time.
@@ -105,7 +106,7 @@ export async function readChildren(
   }
 }
 
-function startOf(child: Child | undefined): ByteString | undefined {
+export function startOf(child: Child | undefined): ByteString | undefined {
   return child?.kind === 'key' ? child.key : child?.prefix;
 }
 

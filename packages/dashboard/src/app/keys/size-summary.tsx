@@ -17,6 +17,8 @@ export const describeSizes = ({ keys, liveBytes, historyBytes }: Sizes): string 
 export interface Measuring {
   /** It is undefined while the page does not measure. */
   readonly measured: TreeSizes | undefined;
+  /** The database is so small that the page may measure it without being asked. */
+  readonly isAutomatic: boolean;
   /** It is set if the user has to ask for the sizes. */
   readonly start: (() => void) | undefined;
 }
@@ -40,7 +42,7 @@ export function useTreeSizes(tree: KeyTree, rows: readonly Row[], refreshes: num
     if (rows.some(({ kind }) => kind === 'key' || kind === 'folder')) measured?.measure(prefix);
     for (const row of rows) if (row.kind === 'folder' && row.isOpen) measured?.measure(row.prefix);
   });
-  return { measured, start: isPossible && !isOn ? () => setAsked(true) : undefined };
+  return { measured, isAutomatic: size === 'small', start: isPossible && !isOn ? () => setAsked(true) : undefined };
 }
 
 /** Tells how much space the marked folder takes. */

@@ -1,7 +1,7 @@
 import { type Signal, signal } from '@preact/signals';
 import type { Sizes } from '@quorate/api';
 import type { ByteString } from '../../gateway/bytes.ts';
-import type { Gateway } from '../../gateway/gateway.ts';
+import type { Gateway, GatewayCalls } from '../../gateway/gateway.ts';
 import { rowId } from './key-tree.ts';
 
 /** A member returns the sizes of at most this number of entries of a folder, which are the largest ones. */
@@ -16,6 +16,8 @@ export class TreeSizes {
   private readonly gateway: Gateway;
   private readonly separator: ByteString;
   private readonly requested = new Set<ByteString>();
+  /** The last result for each folder, with the newest last. A result replaces the sizes of deleted keys. */
+  private readonly folders = new Map<ByteString, ReadonlyMap<string, Sizes>>();
   private readonly controller = new AbortController();
   private queue: Promise<void> = Promise.resolve();
 
@@ -30,23 +32,31 @@ export class TreeSizes {
     this.requested.add(prefix);
     this.pending.value++;
     this.queue = this.queue
-      .then(() => this.read(prefix))
+      .then(() => this.read(prefix, this.gateway))
       .catch((error: unknown) => {
         this.error.value = error;
       })
       .then(() => void this.pending.value--);
   }
 
+  /** Measures a folder again if it was measured before. The old sizes stay until the response arrives. */
+  async remeasure(prefix: ByteString, gateway: GatewayCalls): Promise<void> {
+    await this.queue;
+    if (this.requested.has(prefix)) await this.read(prefix, gateway);
+  }
+
   stop(): void {
     this.controller.abort();
   }
 
-  private async read(prefix: ByteString): Promise<void> {
+  private async read(prefix: ByteString, gateway: GatewayCalls): Promise<void> {
     if (this.error.peek() !== undefined) return;
     const request = { prefix: btoa(prefix), separator: this.separator, limit: entriesMax };
-    const { total, entries } = await this.gateway.call('quorate/sizes', request, { signal: this.controller.signal });
-    const sizes = new Map(this.sizes.peek()).set(rowId('folder', prefix), total);
-    for (const entry of entries) sizes.set(rowId(entry.isFolder ? 'folder' : 'key', atob(entry.key)), entry);
-    this.sizes.value = sizes;
+    const { total, entries } = await gateway.call('quorate/sizes', request, { signal: this.controller.signal });
+    const found = new Map<string, Sizes>();
+    for (const entry of entries) found.set(rowId(entry.isFolder ? 'folder' : 'key', atob(entry.key)), entry);
+    this.folders.delete(prefix);
+    this.folders.set(prefix, found.set(rowId('folder', prefix), total));
+    this.sizes.value = new Map([...this.folders.values()].flatMap((sizes) => [...sizes]));
   }
 }

@@ -102,6 +102,18 @@ dashboardSuite('the login', {
       await page.getByText('The cluster is healthy.').waitFor();
     });
 
+    testPage('the tree of a restricted user follows the readable keys', async ({ page, open, endpoint }) => {
+      await open('keys');
+      await signIn(page, 'alice');
+      await page.getByRole('treeitem', { name: '/services/' }).click();
+      await page.getByRole('treeitem', { name: 'web/' }).waitFor();
+      const token = await tokenOf(endpoint, 'root');
+      for (const key of ['/private/followed', '/services/followed'])
+        await post(endpoint, 'kv/put', { key: btoa(key) }, token);
+      await page.getByRole('treeitem', { name: 'followed' }).waitFor();
+      assert.equal(await page.getByRole('treeitem', { name: '/private/' }).count(), 0);
+    });
+
     testPage('a missing permission is explained', async ({ page, open }) => {
       await open('keys?prefix=/sessions/');
       await signIn(page, 'alice');
