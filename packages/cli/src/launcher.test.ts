@@ -52,7 +52,7 @@ test('both launchers give each command the same options of V8', options, () => {
     ['etcd version', false],
   ] as const) {
     for (const command of [script, launcher('quorate')]) {
-      const { stdout } = spawnSync(command, [...words.split(' '), '--help'], { env, encoding: 'utf8' });
+      const { stdout } = spawnSync(command, [...words.split(' '), '--no-such-flag'], { env, encoding: 'utf8' });
       assert.equal(stdout === '2\n', hasOptions, `${command} ${words}`);
     }
   }
