@@ -1,0 +1,44 @@
+// This is the main module of the process that runs mutated code. run-mutant.mjs starts it.
+import { register } from 'node:module';
+import { pathToFileURL } from 'node:url';
+import { Worker } from 'node:worker_threads';
+import { watchForBrokenText } from './broken-text.mjs';
+import { progress, report, reportProgress, verdictOfError } from './report.mjs';
+
+/** @type {import('./run-mutant.mjs').Run & { parentPid: number }} */
+const { edits, tests, search, processorMsMax, parentPid } = JSON.parse(process.argv.splice(2)[0]);
+
+new Worker(new URL('watchdog.mjs', import.meta.url), { workerData: { progress, processorMsMax, parentPid } }).unref();
+
+/** @type {Map<string, string>} */
+const sources = new Map();
+process.on('mutated module', ({ url, files, source }) => {
+  sources.set(url, source);
+  for (const file of files) report({ kind: 'loaded', file });
+});
+if (edits.length > 0) {
+  register('./hooks.mjs', import.meta.url, { data: { edits } });
+  watchForBrokenText(edits, sources, (text) => report({ kind: 'invalid', text: `its own text throws ${text}` }));
+}
+
+/** @param {string} path */
+async function load(path) {
+  try {
+    return await import(pathToFileURL(path).href);
+  } catch (error) {
+    report({ kind: 'invalid', text: `a module does not load: ${error}` });
+    process.exit(1);
+  }
+}
+
+if (search === undefined) {
+  // The first test may start before the import of its file ends, so this hook tells the watchdog that the tests run.
+  const { beforeEach } = await import('node:test');
+  beforeEach(() => reportProgress({ kind: 'progress' }));
+  for (const path of tests ?? []) await load(path);
+} else {
+  const module = await load(search.module);
+  process.on('uncaughtException', (error) => report(verdictOfError(error)));
+  const onSeed = (seed) => reportProgress({ kind: 'seed', seed });
+  report(await module.search(search.options, onSeed).catch(verdictOfError));
+}
