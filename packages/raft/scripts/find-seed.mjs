@@ -1,17 +1,19 @@
-// This script runs random clusters of one build of the package until one fails: `node find-seed.mjs DIST SEEDS STEPS`.
-// The script mutations.mjs runs it on each mutated build. It prints a dot for every ten seeds, to show its progress,
-// and the result as JSON.
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
+// Runs random clusters until one fails. This module runs in the process of a mutation; see mutations.mjs.
+import { verdictOfError } from '../../../scripts/mutations/report.mjs';
+import { runSeed } from '../dist/testing/cluster/run.js';
+import { STEPS } from '../dist/testing/cluster/seeds.js';
 
-const [dist, seeds, steps] = process.argv.slice(2);
-const { runSeed } = await import(pathToFileURL(join(resolve(dist), 'testing/cluster/run.js')).href);
-
-/** @type {{ seed: number, events: number, text: string } | null} */
-let found = null;
-for (let seed = 0; seed < Number(seeds) && found === null; seed++) {
-  const { failure, scenario } = runSeed(seed, Number(steps));
-  if (failure !== undefined) found = { seed, events: scenario.events.length, text: failure.message.split('\n')[0] };
-  if (seed % 10 === 0) process.stdout.write('.');
+/**
+ * @param {{ from: number, seeds: number }} options
+ * @param {(seed: number) => void} onSeed
+ * @returns {Promise<import('../../../scripts/mutations/report.mjs').Verdict>}
+ */
+export async function search({ from, seeds }, onSeed) {
+  for (let seed = from; seed < from + seeds; seed++) {
+    onSeed(seed);
+    const { failure } = runSeed(seed, STEPS);
+    // The checks of the clusters throw the same error as the assertions of the library.
+    if (failure !== undefined) return verdictOfError(failure);
+  }
+  return { kind: 'passed' };
 }
-process.stdout.write(`\n${JSON.stringify(found)}\n`);

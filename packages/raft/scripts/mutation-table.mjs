@@ -5,17 +5,10 @@
 // changed, and the entry must be changed too. `clustersMayMiss` gives the reason why an ordinary run of the random
 // clusters need not catch it.
 
-/** @typedef {{ file: string, from: string, to: string }} Edit */
+import { edit } from '../../../scripts/mutations/edit.mjs';
+
+/** @typedef {import('../../../scripts/mutations/edit.mjs').Edit} Edit */
 /** @typedef {{ name: string, why: string, edits: Edit[], clustersMayMiss?: string }} Mutation */
-
-/** @returns {Edit} */
-const edit = (file, from, to) => ({ file, from, to });
-
-/** Returns the text with the edit applied, or undefined if the text to replace does not occur exactly once. */
-export function edited(text, { from, to }) {
-  const parts = text.split(from);
-  return parts.length === 2 ? parts.join(to) : undefined;
-}
 
 /** These mutations concern votes and terms. */
 const elections = [

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { edited, mutations } from './mutation-table.mjs';
+import { applyEdit } from '../../../scripts/mutations/edit.mjs';
+import { mutations } from './mutation-table.mjs';
 
 // These tests check only the table, which is fast. `npm run raft:mutations` runs the mutations.
 
@@ -9,7 +10,7 @@ test('the text that a mutation replaces occurs exactly once in the built library
   const stale = mutations.flatMap(({ name, edits }) => {
     const misses = edits.filter((edit) => {
       const text = readFileSync(new URL(`../dist/${edit.file}`, import.meta.url), 'utf8');
-      return edited(text, edit) === undefined;
+      return applyEdit(text, edit) === undefined;
     });
     return misses.map(({ file, from }) => `${name}: ${file} does not have exactly once: ${from}`);
   });
