@@ -22,12 +22,6 @@ import { space } from './mutations/space.mjs';
 import { store } from './mutations/store.mjs';
 import { watches } from './mutations/watches.mjs';
 
-/** Returns the text with the edit, or undefined when the replaced text does not occur exactly once. */
-export function applyEdit(text, { from, to }) {
-  const parts = text.split(from);
-  return parts.length === 2 ? parts.join(to) : undefined;
-}
-
 /** @type {import('./mutations/edit.mjs').Mutation[]} */
 export const mutations = [
   ...durability,

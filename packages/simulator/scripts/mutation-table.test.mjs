@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { applyEdit, mutations } from './mutation-table.mjs';
+import { fileURLToPath } from 'node:url';
+import { applyEdit } from '../../../scripts/mutations/edit.mjs';
+import { Controls, describeOutcome } from '../../../scripts/mutations/run-mutant.mjs';
+import { sourceOf } from '../../../scripts/portable.mjs';
+import { checkMutation } from './check-mutation.mjs';
+import { mutations } from './mutation-table.mjs';
 
 // These are the quick checks of the mutation table; `npm run sim:mutations` runs the mutations.
 
@@ -41,4 +46,30 @@ test('every mutation that a scenario names exists', () => {
         `${file}: ${mutation}`,
       );
   }
+});
+
+test('every test file that a mutation names exists', () => {
+  // The build may still contain a file whose source has been renamed, so the test looks for the source.
+  const exists = (file) => existsSync(sourceOf(fileURLToPath(packages), fileURLToPath(new URL(file, packages))));
+  assert.deepEqual(
+    mutations.filter(({ test: file }) => file !== undefined && !exists(file)).map(({ name }) => name),
+    [],
+  );
+});
+
+test('a mutation names either a test file or a seed within its limit', () => {
+  const wrong = mutations.filter(({ test: file, seeds, detectedAt }) =>
+    detectedAt === undefined ? file === undefined : file !== undefined || detectedAt > seeds,
+  );
+  assert.deepEqual(
+    wrong.map(({ name }) => name),
+    [],
+  );
+});
+
+test('the simulator does not detect a mutation that does not parse', async () => {
+  const edits = [{ file: 'base/dist/assert.js', from: 'export class', to: '))) export class' }];
+  const mutation = { name: 'broken', why: '', seeds: 1, edits };
+  const outcome = await checkMutation(mutation, { from: 1, operations: 1 }, new Controls());
+  assert.match(describeOutcome(outcome), /^INVALID: a module does not load: SyntaxError/);
 });

@@ -1,20 +1,20 @@
 // Checks whether the simulator detects the bugs of mutation-table.mjs.
 //
-//     npm run sim:mutations                  runs each with its seed in MUTATIONS.md, then with seeds from 1 on
+//     npm run sim:mutations                  runs each with its seed `detectedAt`, then with seeds from 1 on
 //     npm run sim:mutations -- lease watch   only those with one of these words in their name
 //     npm run sim:mutations -- --from 1000   starts with another seed
 //     npm run sim:mutations -- --scenarios   with the scenarios of ../scenarios, each with the mutation that it names
 //     npm run sim:mutations -- --out FOLDER  shrinks each failing scenario and writes it there
 //     npm run sim:mutations -- --markdown    prints the results as a table
 //
-// Each mutation changes the built product while it is loaded, in its own process; the sources contain no hooks for it.
-// The command fails when a mutation is not detected within its number of seeds, when its edits do not match the build,
-// or when a seed fails without a mutation.
-import { spawn } from 'node:child_process';
+// The command fails unless a check detects every mutation, and passes without the mutation. See
+// scripts/mutations/report.mjs in the root folder for what counts as a detection.
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { Controls, describeOutcome } from '../../../scripts/mutations/run-mutant.mjs';
+import { checkMutation } from './check-mutation.mjs';
 import { mutations } from './mutation-table.mjs';
 
 const scripts = dirname(fileURLToPath(import.meta.url));
@@ -42,156 +42,67 @@ function scenarioTasks() {
     const { mutation: name } = JSON.parse(readFileSync(scenario, 'utf8'));
     const mutation = mutations.find((one) => one.name === name);
     if (name !== undefined && mutation === undefined) throw new Error(`${file} names the unknown mutation '${name}'`);
-    return mutation === undefined ? [] : [{ mutation, scenario }];
+    return mutation === undefined ? [] : [{ mutation: { ...mutation, seeds: 1 }, scenario }];
   });
 }
 
+/** @type {Task[]} */
 const tasks = values.scenarios ? scenarioTasks() : mutations.map((mutation) => ({ mutation }));
 const chosen = tasks.filter(
   ({ mutation: { name } }) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
 );
-/** A mutation that needs longer for one seed hangs, which counts as a detection. */
-const hangMs = 120_000;
-const baselineSeeds = 20;
-
-/** @typedef {{ found: { seed: number, checker: string, text: string } | null, runs: number, error?: string }} Result */
-
-/**
- * @param {string} name of a mutation, or `none`
- * @param {string[]} what the options of find-violation.mjs for the seeds or the scenario
- * @returns {Promise<Result>}
- */
-function find(name, what) {
-  return new Promise((resolve, reject) => {
-    const args = [join(scripts, 'find-violation.mjs'), name, ...what];
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-    let output = '';
-    let errors = '';
-    let isHung = false;
-    const hangs = () => {
-      isHung = true;
-      child.kill('SIGKILL');
-    };
-    let timer = setTimeout(hangs, hangMs);
-    child.stdout.on('data', (chunk) => {
-      output += chunk;
-      clearTimeout(timer);
-      timer = setTimeout(hangs, hangMs);
-    });
-    child.stderr.on('data', (chunk) => {
-      errors += chunk;
-    });
-    child.on('close', (code) => {
-      clearTimeout(timer);
-      const done = output.split('\n').filter((line) => line !== '');
-      const seed = Number(done.at(-1)?.slice('seed '.length));
-      const failed = (text) => resolve({ found: { seed, checker: 'process', text }, runs: done.length });
-      if (isHung) failed('hangs');
-      else if (errors.includes('stale mutation')) reject(new Error(/stale mutation.*/.exec(errors)?.[0]));
-      // No seed ran, so nothing was detected.
-      else if (errors.includes('ERR_MODULE_NOT_FOUND')) reject(new Error('a module is missing: run npm run build'));
-      else if (code !== 0) failed(`crashes: ${errors.trim().split('\n')[0]}`);
-      else resolve(JSON.parse(done.at(-1) ?? 'null'));
-    });
-  });
+const jobs = Number(values.jobs);
+if (chosen.length === 0 || !(jobs >= 1)) {
+  console.error(`sim:mutations: ${chosen.length === 0 ? 'no mutation has such a name' : '--jobs must be 1 or more'}`);
+  process.exit(1);
 }
 
 /** Prints progress. With --markdown standard output contains only the table. */
 const log = values.markdown ? console.error : console.log;
 
-/** @param {number} count */
-const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--operations', values.operations];
-
-/** @param {import('./mutations/edit.mjs').Mutation} mutation */
-const modeOf = ({ model, isSlow, hasLimits }) =>
-  model ? [`--model=${model}`] : isSlow ? ['--slow'] : hasLimits ? ['--limits'] : [];
-
-const recordedRows = readFileSync(join(dirname(scripts), 'MUTATIONS.md'), 'utf8').split('\n');
-
-/**
- * The seed that has detected a mutation before usually does so again, which saves the search.
- * @param {import('./mutations/edit.mjs').Mutation} mutation
- */
-function seedsOf({ name, seeds: count }) {
-  const recorded = recordedRows
-    .find((row) => row.startsWith(`| ${name} |`))
-    ?.split(' | ')
-    .at(-2);
-  return [...seeds(count), ...(recorded === undefined ? [] : ['--first', recorded])];
-}
-
-/**
- * Runs a mutation. A scenario must pass without it.
- *
- * @param {Task} task
- * @returns {Promise<Result>}
- */
-async function runMutation({ mutation, scenario }) {
-  const out = values.out === undefined ? [] : ['--out', values.out];
-  if (mutation.test) {
-    const file = ['--test', join(scripts, '../..', mutation.test)];
-    if ((await find('none', file)).found !== null) throw new Error(`${mutation.test} fails without any mutation`);
-    return find(mutation.name, file);
-  }
-  if (scenario === undefined)
-    return find(mutation.name, [...seedsOf(mutation), ...modeOf(mutation), ...(mutation.model ? [] : out)]);
-  const { found } = await find('none', ['--scenario', scenario]);
-  if (found !== null) throw new Error(`${scenario} fails without any mutation: ${found.checker}: ${found.text}`);
-  return find(mutation.name, ['--scenario', scenario, ...out]);
-}
-
-/**
- * @param {Result} result
- * @returns {string} the result as text
- */
-function describe({ found, runs, error }) {
-  if (error !== undefined) return error;
-  if (found === null) return `NOT DETECTED in ${runs} runs`;
-  return `${found.checker === 'unit test' ? '' : `seed ${found.seed}, `}${found.checker}: ${found.text.slice(0, 160)}`;
-}
+/** @typedef {import('../../../scripts/mutations/run-mutant.mjs').Outcome} Outcome */
 
 /**
  * @param {import('./mutations/edit.mjs').Mutation} mutation
- * @param {Result} result
+ * @param {Outcome} outcome
  * @returns {string} a row of the table
  */
-function rowOf({ name, why, seeds, script, test }, { found, error }) {
-  if (test !== undefined && found !== null) return `| ${name} | ${why} | | | unit test |`;
-  const bound = script === undefined ? seeds : `${seeds} (\`${script}\`)`;
-  const detected = found?.seed ?? (error === undefined ? 'not detected' : 'stale');
-  return `| ${name} | ${why} | ${bound} | ${detected} | ${found?.checker ?? ''} |`;
+function rowOf({ name, why, seeds, script, test }, outcome) {
+  const bound = test !== undefined ? '' : script === undefined ? seeds : `${seeds} (\`${script}\`)`;
+  const result =
+    outcome.kind === 'detected'
+      ? `${outcome.seed ?? ''} | ${outcome.checker}`
+      : `${outcome.kind === 'passed' ? 'not detected' : outcome.kind} | `;
+  return `| ${name} | ${why} | ${bound} | ${result} |`;
 }
 
 const startedMs = Date.now();
-const waiting = [...chosen];
-/** @type {Map<Task, Result>} */
-const results = new Map();
-const modes = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => modeOf(mutation)[0]));
-for (const mode of modes) {
-  const { found } = await find('none', [...seeds(baselineSeeds), ...(mode ? [mode] : [])]);
-  if (found !== null) {
-    console.error(`sim:mutations: seed ${found.seed} fails without any mutation: ${found.checker}: ${found.text}`);
-    process.exit(1);
-  }
-}
+const waiting = [...chosen.entries()];
+const controls = new Controls();
+const options = { from: Number(values.from), operations: Number(values.operations), out: values.out };
+/** @type {Outcome[]} */
+const outcomes = [];
 await Promise.all(
-  Array.from({ length: Number(values.jobs) }, async () => {
-    for (let task = waiting.shift(); task !== undefined; task = waiting.shift()) {
-      const result = await runMutation(task).catch((error) => ({ found: null, runs: 0, error: String(error) }));
-      results.set(task, result);
-      log(`${task.mutation.name.padEnd(60)} ${describe(result)}`);
+  Array.from({ length: jobs }, async () => {
+    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+      const [index, { mutation, scenario }] = next;
+      const outcome = await checkMutation(mutation, { ...options, scenario }, controls);
+      outcomes[index] = outcome;
+      const hasShifted = outcome.kind === 'detected' && !values.scenarios && outcome.seed !== mutation.detectedAt;
+      const note = hasShifted ? ` (detectedAt is ${mutation.detectedAt})` : '';
+      log(`${mutation.name.padEnd(60)} ${describeOutcome(outcome)}${note}`);
     }
   }),
 );
 if (values.markdown) {
   console.log('| Bug | Effect | Seeds | Detected at seed | Checker |\n| --- | --- | --: | --: | --- |');
-  for (const task of chosen) {
-    const result = results.get(task);
-    if (result !== undefined) console.log(rowOf(task.mutation, result));
-  }
+  for (const [index, { mutation }] of chosen.entries()) console.log(rowOf(mutation, outcomes[index]));
 }
-const detected = [...results.values()].filter(({ found }) => found !== null).length;
-const seedsRun = [...results.values()].reduce((sum, { runs }) => sum + runs, 0);
+const count = (kind) => outcomes.filter((outcome) => outcome.kind === kind).length;
+const seedsRun = outcomes.reduce((sum, { runs }) => sum + runs, 0);
 const tookSeconds = Math.round((Date.now() - startedMs) / 1000);
-log(`${detected} of ${chosen.length} mutations detected, in ${seedsRun} seeds and ${tookSeconds} s`);
-if (detected < chosen.length) process.exitCode = 1;
+log(`${count('detected')} of ${chosen.length} mutations detected, in ${seedsRun} seeds and ${tookSeconds} s`);
+if (count('detected') < chosen.length) {
+  log(`${count('passed')} not detected, ${count('invalid')} invalid, ${count('inconclusive')} inconclusive`);
+  process.exitCode = 1;
+}

@@ -6,11 +6,13 @@ export const autopilotModel = [
   {
     name: 'silent peers count as empty',
     why: 'A wiped member that cannot reach its peers forms a second cluster.',
+    detectedAt: 25,
     edits: [edit('start/decide-start.js', "kind === 'empty'", "kind === 'empty' || kind === 'silent'")],
   },
   {
     name: 'sender is not looked for at its URLs',
     why: 'A second process with the flags of a running member removes that member.',
+    detectedAt: 41,
     edits: [
       edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
       edit('start/decide-start.js', 'twin !== undefined', 'false'),
@@ -20,11 +22,13 @@ export const autopilotModel = [
   {
     name: 'token is not checked',
     why: 'Anyone who reaches the peer port gets all data.',
+    detectedAt: 42,
     edits: [edit('members/credentials.js', 'deps.joinToken.verify(signedText(request), request.signature)', 'true')],
   },
   {
     name: 'one other hash outvotes a member',
     why: 'Healthy members stop because one damaged member has a different hash.',
+    detectedAt: 36,
     edits: [
       edit(
         'members/judge-hashes.js',
@@ -36,16 +40,19 @@ export const autopilotModel = [
   {
     name: 'outvoted member continues',
     why: 'A member whose keys differ from the keys of the majority serves a damaged value forever.',
+    detectedAt: 1,
     edits: [edit('members/judge-hashes.js', 'majority !== undefined', 'false')],
   },
   {
     name: 'disputed member sends a snapshot',
     why: 'A damaged member sends a snapshot while no majority agrees on the keys. A majority then has the damaged data.',
+    detectedAt: 61,
     edits: [edit('member/outgoing-snapshot.js', 'autopilot?.isDisputed === true', 'false')],
   },
   {
     name: 'repair deletes its own copy',
     why: 'The repair deletes the old files of the damaged member instead of keeping them.',
+    detectedAt: 3,
     edits: [
       edit(
         'directory/repair-journal.js',
@@ -57,16 +64,19 @@ export const autopilotModel = [
   {
     name: 'former leader forwards its decision',
     why: 'The next leader executes a membership change that the former leader chose with outdated information.',
+    detectedAt: 2,
     edits: [edit('member/make-autopilot.js', 'proposeOnce(change, term,', 'proposeOnce(change, undefined,')],
   },
   {
     name: 'repairs overlap',
     why: 'The leader removes the old id of a member, although it cannot add the new id yet.',
+    detectedAt: 57,
     edits: [edit('members/decide-change.js', 'blocking.length > 0', '(former === undefined && blocking.length > 0)')],
   },
   {
     name: 'files are moved without a majority',
     why: 'A damaged member moves its files aside while the cluster has no majority. A recovery may need these files.',
+    detectedAt: 1,
     edits: [
       edit('start/place-search.js', '!(await diagnosis.hasMajority(running))', 'false'),
       edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),
@@ -75,11 +85,13 @@ export const autopilotModel = [
   {
     name: 'repairs have no limit',
     why: 'A failing disk makes a member fetch all data again and again.',
+    detectedAt: 4,
     edits: [edit('start/place-search.js', 'pauseMs > 0', 'false')],
   },
   {
     name: 'history is not compacted early',
     why: 'Overwritten values fill the quota.',
+    detectedAt: 4,
     edits: [edit('space/space-keeper.js', 'compaction === undefined', 'true')],
   },
 ].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

@@ -7,12 +7,14 @@ export const client = [
     name: 'client trusts an expired lease',
     why: 'The client believes that it holds a lock, but another client holds the lock now.',
     seeds: 60,
+    detectedAt: 10,
     edits: [edit('leases/lease.js', 'this.ttl * 1000 - elapsedMs', 'this.ttl * 4000 - elapsedMs')],
   },
   {
     name: 'client overlooks the client before it in a queue',
     why: 'Two clients have the lock if they joined the queue at successive revisions.',
     seeds: 60,
+    detectedAt: 3,
     edits: [
       edit('locks/owner-queue.js', 'maxCreateRevision: createRevision - 1', 'maxCreateRevision: createRevision - 2'),
     ],
@@ -21,12 +23,14 @@ export const client = [
     name: 'client resumes a watch one revision too late',
     why: 'The client misses the change that directly follows the last received change.',
     seeds: 30,
+    detectedAt: 1,
     edits: [edit('watch/watch-position.js', 'this.repeated = this.arrived;', 'this.next += this.next > 0 ? 1 : 0;')],
   },
   {
     name: 'client keeps deleted keys when it lists again',
     why: 'After a compaction, the client reads all keys again. Its local copy still has keys that were deleted in the compacted revisions.',
     seeds: 200,
+    detectedAt: 15,
     edits: [edit('mirror/mirror.js', 'this.loading = new SortedEntries();', 'this.loading = this.entries;')],
   },
 ];

@@ -7,12 +7,14 @@ export const consensus = [
     name: 'follower applies before commit',
     why: 'The follower applies entries that only it has received. Another leader may overwrite these entries.',
     seeds: 100,
+    detectedAt: 52,
     edits: [edit('log/raft-log.js', 'this.commitTo(Math.min(committed, lastNew));', 'this.commitTo(lastNew);')],
   },
   {
     name: 'heartbeat commits entries that do not match',
     why: 'A member that was isolated commits its last entries, although they may differ from the entries of the leader.',
     seeds: 20,
+    detectedAt: 2,
     edits: [
       edit(
         'core/replication.js',
@@ -25,12 +27,14 @@ export const consensus = [
     name: 'vote for an outdated log',
     why: 'A candidate that lacks committed entries becomes the leader, and overwrites these entries.',
     seeds: 100,
+    detectedAt: 23,
     edits: [edit('core/election.js', 'canVote && raft.log.isUpToDate(message.logTerm, message.index)', 'canVote')],
   },
   {
     name: 'read index without a quorum',
     why: 'A leader that was replaced without knowing it serves stale reads.',
     seeds: 250,
+    detectedAt: 4,
     edits: [
       edit('core/read-index.js', 'if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {', 'if (true) {'),
     ],
@@ -39,6 +43,7 @@ export const consensus = [
     name: 'read index before the first commit of a term',
     why: 'A new leader may not know yet which entries its predecessor committed.',
     seeds: 700,
+    detectedAt: 107,
     edits: [
       edit(
         'core/read-index.js',
@@ -52,6 +57,7 @@ export const consensus = [
     why: 'A late response to an earlier read request counts as the response to the current request. The current request needs a higher index.',
     seeds: 20,
     script: 'stale-leader',
+    detectedAt: 7,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -65,6 +71,7 @@ export const consensus = [
     why: 'The response only proves that the member was the leader at an earlier time. Another member may be the leader now.',
     seeds: 150,
     script: 'stale-leader',
+    detectedAt: 37,
     edits: [
       edit(
         'core/read-only-queue.js',
@@ -77,6 +84,7 @@ export const consensus = [
     name: 'read does not wait until its index is applied',
     why: 'A follower that lags behind the read index serves a stale read.',
     seeds: 20,
+    detectedAt: 4,
     edits: [
       edit(
         'loop/pending-reads.js',
@@ -95,6 +103,7 @@ export const consensus = [
     name: 'request IDs restart with each process',
     why: 'After a restart, an entry from before the restart completes a new request that has the same ID.',
     seeds: 250,
+    detectedAt: 168,
     edits: [
       edit(
         'member/make-replica.js',
@@ -107,6 +116,7 @@ export const consensus = [
     name: 'request IDs are equal on all members',
     why: 'An entry of another member completes a local request with the same ID, although that request is not applied yet.',
     seeds: 20,
+    detectedAt: 4,
     edits: [
       edit('member/make-replica.js', 'new RequestIds(storage.memberId, deps.clock.wallMs())', 'new RequestIds(0n, 0)'),
     ],

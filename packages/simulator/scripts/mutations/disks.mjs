@@ -13,26 +13,31 @@ export const disks = [
   {
     name: 'page is not checked',
     why: 'A read returns a damaged value.',
+    detectedAt: 4,
     edits: [edit('dist/pager.js', 'this.verify(id, target);', '')],
   },
   {
     name: 'page of a scan is not checked',
     why: 'A start or a defragmentation takes over a damaged value.',
+    detectedAt: 2,
     edits: [edit('dist/read-ahead-pages.js', 'pager.verify(id, bytes);', '')],
   },
   {
     name: 'page of a snapshot is not checked',
     why: 'A saved snapshot has a damaged page.',
+    detectedAt: 89,
     edits: [edit('dist/image.js', 'await this.verify?.(position / pageSize, slots);', '')],
   },
   {
     name: 'copy of a defragmentation has no stamp',
     why: 'Damage to the copy gets new checksums.',
+    detectedAt: 4,
     edits: [edit('dist/compact.js', 'stamp && new PageChecksums(pageSize, 0)', 'undefined')],
   },
   {
     name: 'digest is not checked',
     why: 'Without the checksum file, a damaged page gets a new checksum.',
+    detectedAt: 32,
     edits: [edit('dist/load-checksums.js', 'stamp !== undefined && stamp.digest !== digest', 'false')],
   },
   {
@@ -47,11 +52,13 @@ export const disks = [
   {
     name: 'pages of a checkpoint are reused',
     why: 'After damage to a new page, no older commit is intact.',
+    detectedAt: 77,
     edits: [edit('dist/free-pages.js', 'if (!this.isKept(id))', 'if (true)')],
   },
   {
     name: 'damaged read ends the process',
     why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
+    detectedAt: 150,
     edits: [edit('services/damaged-pages.js', "!hasCode(error, 'bbolt/corrupt')", 'true')],
   },
   {
@@ -75,6 +82,7 @@ export const disks = [
   {
     name: 'sync mark does not disprove a torn end',
     why: 'A healing drops acknowledged entries after a zeroed block.',
+    detectedAt: 111,
     edits: [edit('wal/log-outline.js', 'this.beforeTear = undefined;', '')],
   },
   {
@@ -170,16 +178,19 @@ export const disks = [
   {
     name: 'log of a checkpoint is purged',
     why: 'The older checkpoint is intact, but the entries after it are gone.',
+    detectedAt: 17,
     edits: [edit('member/database-snapshots.js', 'this.deps.state.backend.protection?.keptIndex', 'undefined')],
   },
   {
     name: 'scrubber does not write a page again',
     why: 'The damage stays on the disk until the good copy is gone.',
+    detectedAt: 236,
     edits: [edit('dist/scrub-pages.js', '// A sync here', 'return copy; //')],
   },
   {
     name: 'scrubber reads the cache',
     why: 'The scrubber misses damage on the device.',
+    detectedAt: 389,
     edits: [edit('dist/scrub-pages.js', '(file.readUncached ?? file.read)', 'file.read')],
   },
   {
@@ -197,6 +208,7 @@ export const disks = [
   {
     name: 'damaged database is not kept',
     why: 'The healed database replaces the only copy of the damaged one.',
+    detectedAt: 2,
     edits: [
       edit(
         healing,

@@ -14,18 +14,21 @@ export const durability = [
     name: 'follower acknowledges before fsync',
     why: 'After a power loss, the follower lacks entries that the leader has counted as stored on that follower.',
     seeds: 50,
+    detectedAt: 4,
     edits: [sendsAtOnce('MsgAppResp')],
   },
   {
     name: 'log is never synced',
     why: 'Acknowledged writes exist only in the page cache, and a power loss discards them.',
     seeds: 20,
+    detectedAt: 1,
     edits: [edit('wal/segment-writer.js', 'if (!sync || this.options.unsafeNoSync)', 'if (true)')],
   },
   {
     name: 'term and vote are not synced',
     why: 'After a power loss, the member votes for a second candidate in the same term. So the term gets two leaders.',
     seeds: 100,
+    detectedAt: 20,
     edits: [
       edit(
         'raft/dist/raw-node.js',
@@ -43,6 +46,7 @@ export const durability = [
     name: 'failed fsync is retried',
     why: 'After a failed fsync the kernel has discarded the pages: the retry succeeds, but the data is lost.',
     seeds: 50,
+    detectedAt: 35,
     edits: [
       edit(
         'wal/segment-writer.js',
@@ -55,6 +59,7 @@ export const durability = [
     name: 'consistent index is stored without its data',
     why: 'The member commits the index of an entry in one transaction, and the writes of the entry in the next transaction. A crash between the two loses the writes.',
     seeds: 100,
+    detectedAt: 96,
     edits: [
       edit(
         'apply/applier.js',
@@ -78,12 +83,14 @@ export const durability = [
     name: 'data is stored without its consistent index',
     why: 'A transaction ends in the middle of an entry: after a crash the entry is applied again.',
     seeds: 20,
+    detectedAt: 2,
     edits: [commitsBatchAtOnce],
   },
   {
     name: 'entries in the database are applied again',
     why: 'After a restart the member replays the log from its snapshot, although the database contains newer entries.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit(
         'apply/applier.js',
@@ -118,6 +125,7 @@ export const durability = [
     name: 'new log segment without a synced directory',
     why: 'A power loss removes the new segment file, with all its acknowledged entries.',
     seeds: 20,
+    detectedAt: 6,
     edits: [edit('wal/segment-writer.js', 'await this.timeSync(this.disk.syncDirectory(directory));', '')],
   },
   {
@@ -151,6 +159,7 @@ export const durability = [
     name: 'database commit without a sync',
     why: 'After a snapshot, the member deletes old log entries. A power loss then removes the writes of these entries from the database too.',
     seeds: 50,
+    detectedAt: 2,
     edits: [edit('bbolt/dist/database.js', 'writeMs += await timeIo(this.clock, file.datasync());', '')],
   },
   {
@@ -175,6 +184,7 @@ export const durability = [
     name: 'defragmentation loses the running batch',
     why: 'The new file lacks writes that are committed to the old file during the copy.',
     seeds: 100,
+    detectedAt: 55,
     edits: [edit('backend/bbolt-backend.js', 'await this.frozenCommitted();\n            this.writable();', '')],
   },
   {
@@ -195,6 +205,7 @@ export const durability = [
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
     seeds: 50,
+    detectedAt: 1,
     edits: [edit('backend/bbolt-backend.js', 'this.pause = done.promise;', '')],
   },
 ];

@@ -14,56 +14,67 @@ export const histories = [
   {
     name: 'requests of another instance are served',
     why: 'A cluster that was started without its volumes exchanges log entries with members that have the real volumes.',
+    detectedAt: 9,
     edits: [edit('instance/instance-handler.js', 'areCompatible(instance.current, other)', 'true')],
   },
   {
     name: 'restored member adopts any id',
     why: 'A restored member joins the members from before the restore, which undoes the restore.',
+    detectedAt: 5,
     edits: [edit(judge, "origin !== 'restored'", 'true')],
   },
   {
     name: 'data without an id adopts any id',
     why: 'A member with data but no instance id adopts the id of an empty cluster. Its data then counts as an outdated copy of that cluster.',
+    detectedAt: 14,
     edits: [edit(judge, ' ?? objectToData(own, other)', '')],
   },
   {
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its instance id waits forever, although its log matches the logs of its peers.',
+    detectedAt: 3,
     edits: [edit(judge, "log === 'same'", 'false')],
   },
   {
     name: 'forced cluster keeps its id',
     why: 'The instance id stays the same after `--force-new-cluster`. So a removed member joins the new cluster, and loses writes that the new cluster lacks.',
+    detectedAt: 8,
     edits: [edit('bootstrap/open-storage.js', 'await recordForcedStart(deps, layout, ids);', '')],
   },
   {
     name: 'id is proposed while a member is silent',
     why: 'A member already has an instance id, but does not respond. The cluster chooses a second id, and then refuses that member.',
+    detectedAt: 60,
     edits: [edit('instance/instance-monitor.js', 'id === memberId || reports.some(', 'true || reports.some(')],
   },
   {
     name: 'repair ignores the instance',
     why: 'A member moves its damaged directory aside, and replaces it with the data of another history.',
+    detectedAt: 5,
     edits: [edit(prove, 'ownInstance.id !== undefined && ownInstance.id === witness.instance.id', 'true')],
   },
   {
     name: 'any cluster that makes contact is joined',
     why: 'A member should start a new cluster alone. Instead, it joins an old cluster that still contacts its address.',
+    detectedAt: 35,
     edits: [edit(recognize, '!isNamed &&', 'false &&')],
   },
   {
     name: 'cluster token is not compared',
     why: 'A member with a wrong `--join` address becomes a voter of another cluster, such as the production cluster.',
+    detectedAt: 7,
     edits: [edit(recognize, '!hasOwnId && !tokens.includes(flags.clusterToken)', 'false')],
   },
   {
     name: 'refused join token keeps the id',
     why: 'A process whose join token was refused still takes the id of a member that is down.',
+    detectedAt: 12,
     edits: [edit(recognize, 'statuses.length > 0 &&', 'false &&')],
   },
   {
     name: 'name is not compared',
     why: 'A process with another name replaces a member that is down.',
+    detectedAt: 21,
     edits: [edit(recognize, 'listed.name === flags.name', 'true')],
   },
   {

@@ -7,12 +7,14 @@ export const leases = [
     name: 'lease is renewed after its revocation',
     why: 'The client believes that it still has a lease that no longer exists.',
     seeds: 20,
+    detectedAt: 3,
     edits: [edit('lease/lessor.js', 'this.leases.delete(id);', '')],
   },
   {
     name: 'expired lease is renewed',
     why: 'The log already contains the revocation of the lease. So the client loses a lease that it has just renewed.',
     seeds: 450,
+    detectedAt: 140,
     edits: [
       edit(
         'lease/lease-expiry.js',
@@ -38,12 +40,14 @@ export const leases = [
     name: 'old leader revokes leases after its demotion',
     why: 'The old leader still uses the expiry times from its term. Its revocations are forwarded to the new leader.',
     seeds: 20,
+    detectedAt: 5,
     edits: [edit('member/leadership.js', 'if (!role.isLeader)\n            this.deps.expiry.demote();', '')],
   },
   {
     name: 'new leader keeps the expiry times of the grants',
     why: 'The log contains no renewals, so a new leader must extend all leases. With the bug, leases expire although clients renew them.',
     seeds: 20,
+    detectedAt: 12,
     edits: [
       edit(
         'lease/lease-expiry.js',
@@ -79,6 +83,7 @@ export const leases = [
     name: 'follower renews leases itself',
     why: 'The leader does not learn of the renewal, so the lease expires too early.',
     seeds: 50,
+    detectedAt: 5,
     edits: [
       edit(
         'lease/lease-expiry.js',
@@ -101,12 +106,14 @@ export const leases = [
     name: 'leases are restored after the keys',
     why: 'The member cannot attach the keys to their leases. So the keys remain on this member when the lease expires.',
     seeds: 20,
+    detectedAt: 2,
     edits: [edit('mvcc/store.js', 'if (lease === 0n || this.leases?.has(lease) !== true)', 'if (true)')],
   },
   {
     name: 'renewal keeps the old checkpoint',
     why: 'The next leader uses the remaining TTL from before the renewal, and the lease expires too early.',
     seeds: 60,
+    detectedAt: 28,
     edits: [
       edit(
         'lease/lease-expiry.js',
@@ -119,12 +126,14 @@ export const leases = [
     name: 'checkpoints are not stored',
     why: 'After each power loss all leases have their full TTL again.',
     seeds: 150,
+    detectedAt: 102,
     edits: [edit('lease/lessor.js', 'if (this.options.persistsCheckpoints?.() ?? true)', 'if (false)')],
   },
   {
     name: 'new leader ignores checkpoints',
     why: 'A lease never expires if the time between leader changes is shorter than its TTL.',
     seeds: 60,
+    detectedAt: 12,
     edits: [
       edit(
         'lease/spread-expiries.js',

@@ -6,6 +6,7 @@ export const limits = [
   {
     name: 'limits: rejected write is proposed',
     why: 'A client learns that its write was rejected, but the write takes effect.',
+    detectedAt: 1,
     edits: [
       edit('limits/write-limits.js', 'refusal);\n        return undefined;', 'refusal);\n        return outcome;'),
     ],
@@ -13,6 +14,7 @@ export const limits = [
   {
     name: 'limits: writes in flight do not count',
     why: 'Concurrent puts together exceed a limit.',
+    detectedAt: 2,
     edits: [
       edit('limits/write-limit.js', ' + this.reserved.keys', ''),
       edit('limits/write-limit.js', ' - this.reserved.bytes', ''),
@@ -21,6 +23,7 @@ export const limits = [
   {
     name: 'limits: warning rejects',
     why: 'A limit that should only warn rejects writes.',
+    detectedAt: 1,
     edits: [edit('limits/write-limits.js', "limit.config.mode === 'enforce'", 'true')],
   },
 ].map((mutation) => ({ ...mutation, seeds: 40, hasLimits: true }));

@@ -13,6 +13,7 @@ export const membership = [
     name: 'membership comes from two sources',
     why: 'After a restart, Raft has the voters of the last snapshot, but the database also contains later membership changes.',
     seeds: 200,
+    detectedAt: 71,
     edits: [
       edit(
         'bootstrap/start-point.js',
@@ -25,12 +26,14 @@ export const membership = [
     name: 'membership change is validated again after a restart',
     why: 'A change that was rejected is valid with the later member list. So this member gets different voters than the other members.',
     seeds: 250,
+    detectedAt: 158,
     edits: [edit('member/member-state-machine.js', 'if (entry.index > backend.consistentIndex) {', 'if (true) {')],
   },
   {
     name: 'snapshot contains a later membership',
     why: 'The member list of the snapshot is newer than its database. So the receiver applies some membership changes twice.',
     seeds: 200,
+    detectedAt: 50,
     edits: [
       edit(
         'member/outgoing-snapshot.js',
@@ -44,6 +47,7 @@ export const membership = [
     why: 'A new member runs at the address of a removed member, and accepts messages that are meant for the removed member.',
     seeds: 150,
     script: 'replaced-member',
+    detectedAt: 1,
     edits: [
       edit('rafthttp/dist/peer-source.js', 'return message.to !== memberId;', 'return false;'),
       // The guard would take the new member for one that has lost its log, and repair it.
@@ -55,6 +59,7 @@ export const membership = [
     why: 'The wiped member and a minority that lags behind elect a leader that lacks acknowledged writes.',
     seeds: 50,
     script: 'wiped-member',
+    detectedAt: 2,
     edits: [withoutLostLogGuard],
   },
   {
@@ -62,18 +67,21 @@ export const membership = [
     why: 'The member votes because its directory is no longer empty, although it still lacks the lost entries.',
     seeds: 100,
     script: 'wiped-member',
+    detectedAt: 19,
     edits: [edit('bootstrap/open-storage.js', 'await files.logStatusFile.load()', "{ kind: 'complete' }")],
   },
   {
     name: 'wiped member follows a leader of its lost terms',
     why: 'The leader believes that the member still has the entries that it acknowledged before the wipe. So the leader never sends these entries again.',
     seeds: 200,
+    detectedAt: 17,
     edits: [edit('lost-log/lost-log-guard.js', 'if (term <= lostTerm) {', 'if (false) {')],
   },
   {
     name: 'added member is not connected',
     why: 'No member sends anything to the new member.',
     seeds: 50,
+    detectedAt: 1,
     edits: [
       edit(
         'membership/cluster-peers.js',
@@ -86,6 +94,7 @@ export const membership = [
     name: 'removed member is not notified',
     why: 'A member was down when it was removed. After its restart, the member campaigns and serves stale reads.',
     seeds: 150,
+    detectedAt: 69,
     edits: [
       edit(
         'membership/cluster.js',

@@ -6,36 +6,43 @@ export const replicaModel = [
   {
     name: 'repeated batch is applied again',
     why: 'A command that the old leader had stored is applied twice.',
+    detectedAt: 1,
     edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence <= session.sequence + 1')],
   },
   {
     name: 'batch overtakes a lost one',
     why: 'A batch is lost, and the next batch is applied. The commands of the lost batch then count as applied.',
+    detectedAt: 5,
     edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
   },
   {
     name: 'snapshot lacks the clients',
     why: 'A node that has restored the snapshot applies a retried command a second time.',
+    detectedAt: 1,
     edits: [edit('state/cluster-state.js', 'clients = this.clients.list()', 'clients = []')],
   },
   {
     name: 'read has no barrier',
     why: 'A read does not wait for a confirmation by the leader. So an isolated node returns old state.',
+    detectedAt: 1,
     edits: [edit('calls/when-readable.js', 'loop.linearizableRead({', '((pending) => pending.readable())({')],
   },
   {
     name: 'sent command counts as refused',
     why: 'The error wrongly says that the command cannot be applied. If the caller proposes the command again, it is applied twice.',
+    detectedAt: 1,
     edits: [edit('calls/command-sender.js', 'call.mayBeApplied = true;', '')],
   },
   {
     name: 'wiped node counts as complete',
     why: 'The node votes and acknowledges entries, although it has lost its log.',
+    detectedAt: 3,
     edits: [edit('library/open-files.js', "? 'unverified' :", "? 'complete' :")],
   },
   {
     name: 'applied index does not wait for the log',
     why: 'After a power loss, the stored index is ahead of the log, and the node refuses to start.',
+    detectedAt: 68,
     edits: [edit('library/node-parts.js', 'await this.loop.whenLogDurable();', '')],
   },
   {
@@ -53,6 +60,7 @@ export const replicaModel = [
   {
     name: 'machine with a stored position applies before the sync',
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
+    detectedAt: 17,
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'true')],
   },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));

@@ -8,21 +8,25 @@ export const slowMembers = [
   {
     name: 'acknowledgement does not wait for the sync',
     why: 'After a power loss, a follower with a slow disk lacks entries that the leader has counted.',
+    detectedAt: 1,
     edits: [sendsAtOnce('MsgAppResp')],
   },
   {
     name: 'vote does not wait for the sync',
     why: 'After a power loss, the member can vote for a second candidate in the same term.',
+    detectedAt: 1,
     edits: [sendsAtOnce('MsgVoteResp')],
   },
   {
     name: 'vote request does not wait for the sync',
     why: 'A candidate wins without its own vote, and forgets its term in a power loss. It can then lead that term again.',
+    detectedAt: 11,
     edits: [edit('loop/ready-messages.js', 'message.type === MessageType.MsgVote)', 'false)')],
   },
   {
     name: 'leader counts itself before its sync',
     why: 'An entry is committed although only a minority has it on disk. A power loss then removes an acknowledged write.',
+    detectedAt: 9,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -35,6 +39,7 @@ export const slowMembers = [
   {
     name: 'database commit does not wait for the log',
     why: 'After a power loss, the database is ahead of the log, and the member refuses to start.',
+    detectedAt: 3,
     edits: [edit('backend/bbolt-backend.js', 'await this.whenLogDurable?.();', '')],
   },
   {
@@ -46,21 +51,25 @@ export const slowMembers = [
   {
     name: 'entries are applied only after the own sync',
     why: 'A put on a member with a slow disk waits for that disk.',
+    detectedAt: 2,
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'false')],
   },
   {
     name: 'follower ignores a refused connection',
     why: 'The followers of a dead leader wait for the election timeout.',
+    detectedAt: 12,
     edits: [edit('loop/replica-loop.js', 'this.failover.peerRefused(id);', ';')],
   },
   {
     name: 'follower forgets its leader at once',
     why: 'The former leader still uses its last confirmation, and renews a lease that the new leader has revoked.',
+    detectedAt: 24,
     edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, ', 'this.after(0, ')],
   },
   {
     name: 'refused follower campaigns without a pre-vote',
     why: 'One follower behind a refusing proxy raises its term, and so deposes a leader that the majority still hears.',
+    detectedAt: 29,
     edits: [
       edit(
         'loop/failover.js',
@@ -72,6 +81,7 @@ export const slowMembers = [
   {
     name: 'former leader tells the times while it renews',
     why: 'The new leader does not learn of a later renewal, so the lease ends early.',
+    detectedAt: 113,
     edits: [
       edit(handover, 'expiry.isPrimary || this.appliedTerm <= term', 'false'),
       edit(
@@ -102,11 +112,13 @@ export const slowMembers = [
   {
     name: 'renewed lease adopts its old time',
     why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
+    detectedAt: 18,
     edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],
   },
   {
     name: 'times are adopted over a term in between',
     why: 'The times of an earlier leader lack the renewals of a later leader, so a lease ends early.',
+    detectedAt: 91,
     edits: [
       edit('loop/replica.js', 'offer?.term === this.term - 1', 'offer !== undefined'),
       edit(handover, ' || term !== this.primaryTerm', ''),
@@ -115,6 +127,7 @@ export const slowMembers = [
   {
     name: 'transfer restarts the TTLs',
     why: 'A lease that nobody renews never ends while the leadership moves often.',
+    detectedAt: 1,
     edits: [edit(handover, 'expiry.adoptExpiries(expiriesMs);', ';')],
   },
   {

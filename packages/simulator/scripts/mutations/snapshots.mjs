@@ -7,6 +7,7 @@ export const snapshots = [
     name: 'snapshot is recorded before the database commit',
     why: 'The member deletes log entries whose writes are not committed in the database. After a crash, the member needs these entries.',
     seeds: 20,
+    detectedAt: 2,
     edits: [edit('member/database-snapshots.js', 'await backend.commit();', '')],
   },
   {
@@ -14,12 +15,14 @@ export const snapshots = [
     why: 'A power loss corrupts the database of the received snapshot.',
     seeds: 20,
     script: 'lagging-member',
+    detectedAt: 2,
     edits: [edit('snap/snapshot-store.js', '(await timeIo(clock, file.sync())) / 1000', '0')],
   },
   {
     name: 'snapshot is acknowledged before it is durable',
     why: 'The leader counts the entries of the snapshot as stored on the follower, but a crash of the follower removes them.',
     seeds: 300,
+    detectedAt: 13,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -33,6 +36,7 @@ export const snapshots = [
     why: 'The member installs two snapshots at a time, and the older snapshot may finish last.',
     seeds: 300,
     script: 'two-snapshots',
+    detectedAt: 4,
     edits: [
       edit('loop/replica-loop.js', 'await this.applying.whenIdle();', ''),
       edit('loop/snapshot-restore.js', 'isOutdated || !this.mustQueue', 'true'),
@@ -42,6 +46,7 @@ export const snapshots = [
     name: 'configuration of a snapshot is lost',
     why: 'After a restart the member has no voters and waits forever.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit(
         'log/recovery.js',
@@ -72,12 +77,14 @@ export const snapshots = [
     name: 'lessor keeps the old leases after a snapshot',
     why: 'The member keeps leases that expired while it was isolated, and lacks the leases that were granted in that time.',
     seeds: 20,
+    detectedAt: 2,
     edits: [edit('member/member-state.js', 'this.lessor.restore(backend);', '')],
   },
   {
     name: 'snapshot has another index than its database',
     why: 'Entries between the two indexes are applied twice, or never.',
     seeds: 20,
+    detectedAt: 4,
     edits: [
       edit(
         'member/outgoing-snapshot.js',
@@ -121,6 +128,7 @@ export const snapshots = [
     name: 'interrupted compaction is hashed',
     why: 'A snapshot or a crash interrupts a compaction. The hash then lacks the revisions that are already deleted, so a correct member counts as corrupt.',
     seeds: 250,
+    detectedAt: 59,
     edits: [
       edit('mvcc/store.js', 'this.compactor.schedule(scheduled);', 'this.compactor.schedule(scheduled, compacted);'),
     ],
@@ -129,6 +137,7 @@ export const snapshots = [
     name: 'saved snapshot lacks pending writes',
     why: 'The backup lacks writes that were acknowledged before the administrator requested it.',
     seeds: 60,
+    detectedAt: 46,
     edits: [edit('backend/bbolt-backend.js', 'async snapshot() {\n        await this.commit();', 'async snapshot() {')],
   },
   {
@@ -148,6 +157,7 @@ export const snapshots = [
     name: 'restored member uses the voters of the backup',
     why: 'A restored database contains the voters of the old cluster, and Raft waits for these voters forever.',
     seeds: 40,
+    detectedAt: 16,
     edits: [
       edit(
         'bootstrap/start-point.js',
@@ -165,6 +175,7 @@ export const snapshots = [
     name: 'scheduled compaction of a restored database is skipped',
     why: 'A watch of the old cluster receives events of the restored cluster instead of a compaction error.',
     seeds: 40,
+    detectedAt: 13,
     edits: [
       edit(
         'mvcc/restore.js',

@@ -7,6 +7,7 @@ export const store = [
     name: 'previous value is read after the put',
     why: 'The response contains the new value instead of the previous value.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit('mvcc/store.js', 'return call.prevKv ? prevKv : undefined;', 'return call.prevKv ? record : undefined;'),
     ],
@@ -15,6 +16,7 @@ export const store = [
     name: 'nested compare sees writes of the transaction',
     why: 'A compare in a nested transaction sees earlier writes of the same transaction. All compares must use the state before the transaction.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit(
         'mvcc/txn.js',
@@ -31,6 +33,7 @@ export const store = [
     name: 'failed transaction keeps some writes',
     why: 'A range at a compacted or future revision makes the transaction fail, but the earlier writes of the transaction remain.',
     seeds: 20,
+    detectedAt: 9,
     edits: [
       edit('mvcc/txn.js', 'error = precheckRange(run.store, requestRange.revision);', 'error = undefined;'),
       edit(
@@ -59,6 +62,7 @@ export const store = [
     name: 'ranges in transactions depend on the member',
     why: 'A member without a waiting client skips the ranges of a transaction. If a range fails, only the other members roll back the transaction.',
     seeds: 20,
+    detectedAt: 4,
     edits: [
       edit(
         'mvcc/txn.js',
@@ -71,6 +75,7 @@ export const store = [
     name: 'compaction is lost in a crash',
     why: 'After a restart, the member serves revisions whose data it has partly deleted.',
     seeds: 50,
+    detectedAt: 13,
     edits: [
       edit(
         'mvcc/store.js',
@@ -83,6 +88,7 @@ export const store = [
     name: 'compaction removes the tombstone at its revision',
     why: 'A watch that starts at the revision of the compaction never receives the delete event of that revision.',
     seeds: 250,
+    detectedAt: 74,
     edits: [
       edit('key-index/key-index.js', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
       edit(
@@ -96,6 +102,7 @@ export const store = [
     name: 'revision decreases after a compaction and a crash',
     why: 'The newest revision is a delete, and a compaction removes its tombstone. After a restart, the member has the lower revision of the last remaining key.',
     seeds: 250,
+    detectedAt: 70,
     edits: [
       edit('key-index/key-index.js', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
       edit(
@@ -109,6 +116,7 @@ export const store = [
     name: 'compacted revisions can be read',
     why: 'A read at a compacted revision returns incomplete data instead of an error.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit(
         'mvcc/store.js',
@@ -121,6 +129,7 @@ export const store = [
     name: 'key keeps the lease of an earlier put',
     why: 'When the earlier lease expires, the member deletes a key that has another lease now.',
     seeds: 20,
+    detectedAt: 5,
     edits: [edit('mvcc/store.js', 'if (from !== 0n)\n            leases.detach(from, key);', '')],
   },
 ];

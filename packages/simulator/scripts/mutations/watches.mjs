@@ -7,6 +7,7 @@ export const watches = [
     name: 'progress notice overtakes events',
     why: 'A client that resumes after the notice never receives the events that were still pending.',
     seeds: 20,
+    detectedAt: 2,
     edits: [
       edit(
         'watch/watch-stream.js',
@@ -19,6 +20,7 @@ export const watches = [
     name: 'watch from the current revision misses it',
     why: 'A watch that starts at the newest revision does not receive the events of that revision.',
     seeds: 50,
+    detectedAt: 2,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -31,18 +33,21 @@ export const watches = [
     name: 'watch of a future revision receives earlier events',
     why: 'The member treats the watch as up to date, and sends it events from before its start revision.',
     seeds: 20,
+    detectedAt: 3,
     edits: [edit('watch/watch-hub.js', 'if (watcher.nextRevision > revision)\n                continue;', '')],
   },
   {
     name: 'progress notice before the start revision',
     why: 'The revision of the notice is smaller than the start revision of the watch.',
     seeds: 20,
+    detectedAt: 1,
     edits: [edit('watch/watch-stream.js', 'if (watcher.startRevision > current)', 'if (false)')],
   },
   {
     name: 'previous value of a watch event is its own value',
     why: 'The member reads the previous value at the revision of the event, instead of the revision before the event.',
     seeds: 20,
+    detectedAt: 1,
     edits: [
       edit(
         'watch/event-batch.js',
@@ -55,6 +60,7 @@ export const watches = [
     name: 'slow watch loses an event',
     why: 'When the stream of a watch is full, the watch resumes one revision too late.',
     seeds: 20,
+    detectedAt: 2,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -67,6 +73,7 @@ export const watches = [
     name: 'compacted watch continues',
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
+    detectedAt: 7,
     edits: [
       edit('watch/watch-hub.js', 'if (watcher.nextRevision < this.currentHistory.compactRevision)', 'if (false)'),
     ],
@@ -75,6 +82,7 @@ export const watches = [
     name: 'watch repeats events after a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date receives earlier events again.',
     seeds: 50,
+    detectedAt: 22,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -87,6 +95,7 @@ export const watches = [
     name: 'watch skips the events of a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date misses the events in that snapshot.',
     seeds: 50,
+    detectedAt: 15,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -99,12 +108,14 @@ export const watches = [
     name: 'watch ignores the compaction of a snapshot',
     why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
+    detectedAt: 31,
     edits: [edit('watch/watch-hub.js', 'this.compacted(history.compactRevision);', '')],
   },
   {
     name: 'watches keep the old store after a snapshot',
     why: 'The watches read the old database, which gets no more changes.',
     seeds: 20,
+    detectedAt: 2,
     edits: [edit('member/member-parts.js', 'hub.restore(state.store);', '')],
   },
 ];
