@@ -15,6 +15,9 @@ const names = JSON.parse(readFileSync(join(released, 'names.json'), 'utf8'));
 const folder = mkdtempSync(join(root, 'node_modules', '.released-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
+/** In the workspace, `quorate` is the package of the server, and these modules are packages of their own. */
+const inWorkspace = (entry) => entry.replace(/^quorate\/(?=backup|replica)/, '@quorate/');
+
 /**
  * Returns code that imports every released name of an entry point. Generic types get the right number of type
  * arguments.
@@ -30,13 +33,24 @@ function importAll([entry, { values, types }], index) {
     const parameters = count === 0 ? '' : `<${Array.from({ length: count }, () => 'any').join(', ')}>`;
     return `  | t${index}_${name}${parameters}`;
   });
-  return `import { ${imports.join(', ')} } from '${entry}';
+  return `import { ${imports.join(', ')} } from '${inWorkspace(entry)}';
 for (const value of [${values.map((name) => `v${index}_${name}`).join(', ')}]) if (value === undefined) throw new Error('${entry}');
 export type Types${index} = never\n${used.join('\n')};\n`;
 }
 
+test('the package quorate exports every released module, and the names of each of its modules are recorded', () => {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const exported = Object.keys(exports).filter((path) => path !== './package.json');
+  // The package also exports these libraries, whose names are recorded under the library.
+  const recorded = Object.keys(names)
+    .map((entry) => entry.replace(/^@(?=quorate\/(?:client|raft|testing)$)/, ''))
+    .filter((entry) => entry.startsWith('quorate'));
+  assert.deepEqual(exported.map((path) => path.replace('.', 'quorate')).sort(), recorded.sort());
+});
+
 test('programs written against the released version compile and run', () => {
-  copyFileSync(join(released, 'program.ts'), join(folder, 'program.ts'));
+  const programs = ['program.ts', 'backup-and-replica.ts'];
+  for (const file of programs) copyFileSync(join(released, file), join(folder, file));
   writeFileSync(join(folder, 'names.ts'), Object.entries(names).map(importAll).join('\n'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const compilerOptions = {
@@ -47,12 +61,12 @@ test('programs written against the released version compile and run', () => {
     skipLibCheck: true,
     types: ['node'],
   };
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['program.ts', 'names.ts'] }));
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: [...programs, 'names.ts'] }));
   const run = (...args) => {
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
     assert.equal(status, 0, `${stdout}${stderr}`);
   };
   run(join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', '.');
   run('names.js');
-  run('program.js');
+  for (const file of programs) run(file.replace(/\.ts$/, '.js'));
 });
