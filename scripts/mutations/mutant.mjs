@@ -32,10 +32,12 @@ async function load(path) {
 }
 
 if (search === undefined) {
-  // The first test may start before the import of its file ends, so this hook tells the watchdog that the tests run.
   const { beforeEach } = await import('node:test');
-  beforeEach(() => reportProgress({ kind: 'progress' }));
-  for (const path of tests ?? []) await load(path);
+  // The tests wait until all files have loaded, because a failure before that could hide a file that does not load.
+  beforeEach(() => loading.then(() => reportProgress({ kind: 'progress' })));
+  const loading = (async () => {
+    for (const path of tests ?? []) await load(path);
+  })();
 } else {
   const module = await load(search.module);
   process.on('uncaughtException', (error) => report(verdictOfError(error)));

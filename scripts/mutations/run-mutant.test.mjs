@@ -49,6 +49,7 @@ const cases = [
     { tests: testsOf('assert(add(1, 2) > 0);'), edits: wrong },
     /^INVALID/,
   ],
+  ['a later file that does not load is invalid', { tests: [...tests, write(')))')], edits: wrong }, /^INVALID/],
   ['an error of the runner is inconclusive', { search: searchOf('null.a;'), edits: wrong }, /^INCONCLUSIVE.*TypeError/],
   [
     'a kill is inconclusive',
