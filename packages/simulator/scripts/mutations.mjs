@@ -89,7 +89,7 @@ await Promise.all(
       const outcome = await checkMutation(mutation, { ...options, scenario }, controls);
       outcomes[index] = outcome;
       const hasShifted = outcome.kind === 'detected' && !values.scenarios && outcome.seed !== mutation.detectedAt;
-      const note = hasShifted ? ` (detectedAt is ${mutation.detectedAt})` : '';
+      const note = hasShifted ? ` (detectedAt is ${mutation.detectedAt ?? 'missing'})` : '';
       log(`${mutation.name.padEnd(60)} ${describeOutcome(outcome)}${note}`);
     }
   }),

@@ -12,7 +12,7 @@ export const autopilotModel = [
   {
     name: 'sender is not looked for at its URLs',
     why: 'A second process with the flags of a running member removes that member.',
-    detectedAt: 41,
+    detectedAt: 12,
     edits: [
       edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
       edit('start/decide-start.js', 'twin !== undefined', 'false'),
@@ -22,7 +22,7 @@ export const autopilotModel = [
   {
     name: 'token is not checked',
     why: 'Anyone who reaches the peer port gets all data.',
-    detectedAt: 42,
+    detectedAt: 8,
     edits: [edit('members/credentials.js', 'deps.joinToken.verify(signedText(request), request.signature)', 'true')],
   },
   {
@@ -40,13 +40,13 @@ export const autopilotModel = [
   {
     name: 'outvoted member continues',
     why: 'A member whose keys differ from the keys of the majority serves a damaged value forever.',
-    detectedAt: 1,
+    detectedAt: 3,
     edits: [edit('members/judge-hashes.js', 'majority !== undefined', 'false')],
   },
   {
     name: 'disputed member sends a snapshot',
     why: 'A damaged member sends a snapshot while no majority agrees on the keys. A majority then has the damaged data.',
-    detectedAt: 61,
+    detectedAt: 58,
     edits: [edit('member/outgoing-snapshot.js', 'autopilot?.isDisputed === true', 'false')],
   },
   {
@@ -64,19 +64,19 @@ export const autopilotModel = [
   {
     name: 'former leader forwards its decision',
     why: 'The next leader executes a membership change that the former leader chose with outdated information.',
-    detectedAt: 2,
+    detectedAt: 1,
     edits: [edit('member/make-autopilot.js', 'proposeOnce(change, term,', 'proposeOnce(change, undefined,')],
   },
   {
     name: 'repairs overlap',
     why: 'The leader removes the old id of a member, although it cannot add the new id yet.',
-    detectedAt: 57,
+    detectedAt: 89,
     edits: [edit('members/decide-change.js', 'blocking.length > 0', '(former === undefined && blocking.length > 0)')],
   },
   {
     name: 'files are moved without a majority',
     why: 'A damaged member moves its files aside while the cluster has no majority. A recovery may need these files.',
-    detectedAt: 1,
+    detectedAt: 14,
     edits: [
       edit('start/place-search.js', '!(await diagnosis.hasMajority(running))', 'false'),
       edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),

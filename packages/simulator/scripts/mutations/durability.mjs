@@ -14,7 +14,7 @@ export const durability = [
     name: 'follower acknowledges before fsync',
     why: 'After a power loss, the follower lacks entries that the leader has counted as stored on that follower.',
     seeds: 50,
-    detectedAt: 4,
+    detectedAt: 3,
     edits: [sendsAtOnce('MsgAppResp')],
   },
   {
@@ -46,7 +46,7 @@ export const durability = [
     name: 'failed fsync is retried',
     why: 'After a failed fsync the kernel has discarded the pages: the retry succeeds, but the data is lost.',
     seeds: 50,
-    detectedAt: 35,
+    detectedAt: 2,
     edits: [
       edit(
         'wal/segment-writer.js',
@@ -59,7 +59,7 @@ export const durability = [
     name: 'consistent index is stored without its data',
     why: 'The member commits the index of an entry in one transaction, and the writes of the entry in the next transaction. A crash between the two loses the writes.',
     seeds: 100,
-    detectedAt: 96,
+    detectedAt: 40,
     edits: [
       edit(
         'apply/applier.js',

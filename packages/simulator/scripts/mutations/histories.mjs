@@ -20,7 +20,7 @@ export const histories = [
   {
     name: 'restored member adopts any id',
     why: 'A restored member joins the members from before the restore, which undoes the restore.',
-    detectedAt: 5,
+    detectedAt: 25,
     edits: [edit(judge, "origin !== 'restored'", 'true')],
   },
   {
@@ -32,13 +32,13 @@ export const histories = [
   {
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its instance id waits forever, although its log matches the logs of its peers.',
-    detectedAt: 3,
+    detectedAt: 10,
     edits: [edit(judge, "log === 'same'", 'false')],
   },
   {
     name: 'forced cluster keeps its id',
     why: 'The instance id stays the same after `--force-new-cluster`. So a removed member joins the new cluster, and loses writes that the new cluster lacks.',
-    detectedAt: 8,
+    detectedAt: 3,
     edits: [edit('bootstrap/open-storage.js', 'await recordForcedStart(deps, layout, ids);', '')],
   },
   {
@@ -50,7 +50,7 @@ export const histories = [
   {
     name: 'repair ignores the instance',
     why: 'A member moves its damaged directory aside, and replaces it with the data of another history.',
-    detectedAt: 5,
+    detectedAt: 3,
     edits: [edit(prove, 'ownInstance.id !== undefined && ownInstance.id === witness.instance.id', 'true')],
   },
   {
@@ -68,13 +68,13 @@ export const histories = [
   {
     name: 'refused join token keeps the id',
     why: 'A process whose join token was refused still takes the id of a member that is down.',
-    detectedAt: 12,
+    detectedAt: 41,
     edits: [edit(recognize, 'statuses.length > 0 &&', 'false &&')],
   },
   {
     name: 'name is not compared',
     why: 'A process with another name replaces a member that is down.',
-    detectedAt: 21,
+    detectedAt: 30,
     edits: [edit(recognize, 'listed.name === flags.name', 'true')],
   },
   {

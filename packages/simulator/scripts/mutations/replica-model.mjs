@@ -12,7 +12,7 @@ export const replicaModel = [
   {
     name: 'batch overtakes a lost one',
     why: 'A batch is lost, and the next batch is applied. The commands of the lost batch then count as applied.',
-    detectedAt: 5,
+    detectedAt: 14,
     edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
   },
   {
@@ -36,13 +36,13 @@ export const replicaModel = [
   {
     name: 'wiped node counts as complete',
     why: 'The node votes and acknowledges entries, although it has lost its log.',
-    detectedAt: 3,
+    detectedAt: 10,
     edits: [edit('library/open-files.js', "? 'unverified' :", "? 'complete' :")],
   },
   {
     name: 'applied index does not wait for the log',
     why: 'After a power loss, the stored index is ahead of the log, and the node refuses to start.',
-    detectedAt: 68,
+    detectedAt: 5,
     edits: [edit('library/node-parts.js', 'await this.loop.whenLogDurable();', '')],
   },
   {
@@ -60,7 +60,7 @@ export const replicaModel = [
   {
     name: 'machine with a stored position applies before the sync',
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
-    detectedAt: 17,
+    detectedAt: 28,
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'true')],
   },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));

@@ -14,19 +14,19 @@ export const slowMembers = [
   {
     name: 'vote does not wait for the sync',
     why: 'After a power loss, the member can vote for a second candidate in the same term.',
-    detectedAt: 1,
+    detectedAt: 41,
     edits: [sendsAtOnce('MsgVoteResp')],
   },
   {
     name: 'vote request does not wait for the sync',
     why: 'A candidate wins without its own vote, and forgets its term in a power loss. It can then lead that term again.',
-    detectedAt: 11,
+    detectedAt: 10,
     edits: [edit('loop/ready-messages.js', 'message.type === MessageType.MsgVote)', 'false)')],
   },
   {
     name: 'leader counts itself before its sync',
     why: 'An entry is committed although only a minority has it on disk. A power loss then removes an acknowledged write.',
-    detectedAt: 9,
+    detectedAt: 10,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -51,25 +51,25 @@ export const slowMembers = [
   {
     name: 'entries are applied only after the own sync',
     why: 'A put on a member with a slow disk waits for that disk.',
-    detectedAt: 2,
+    detectedAt: 16,
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'false')],
   },
   {
     name: 'follower ignores a refused connection',
     why: 'The followers of a dead leader wait for the election timeout.',
-    detectedAt: 12,
+    detectedAt: 3,
     edits: [edit('loop/replica-loop.js', 'this.failover.peerRefused(id);', ';')],
   },
   {
     name: 'follower forgets its leader at once',
     why: 'The former leader still uses its last confirmation, and renews a lease that the new leader has revoked.',
-    detectedAt: 24,
+    detectedAt: 14,
     edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, ', 'this.after(0, ')],
   },
   {
     name: 'refused follower campaigns without a pre-vote',
     why: 'One follower behind a refusing proxy raises its term, and so deposes a leader that the majority still hears.',
-    detectedAt: 29,
+    detectedAt: 92,
     edits: [
       edit(
         'loop/failover.js',
@@ -81,7 +81,7 @@ export const slowMembers = [
   {
     name: 'former leader tells the times while it renews',
     why: 'The new leader does not learn of a later renewal, so the lease ends early.',
-    detectedAt: 113,
+    detectedAt: 29,
     edits: [
       edit(handover, 'expiry.isPrimary || this.appliedTerm <= term', 'false'),
       edit(
@@ -112,13 +112,13 @@ export const slowMembers = [
   {
     name: 'renewed lease adopts its old time',
     why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
-    detectedAt: 18,
+    detectedAt: 29,
     edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],
   },
   {
     name: 'times are adopted over a term in between',
     why: 'The times of an earlier leader lack the renewals of a later leader, so a lease ends early.',
-    detectedAt: 91,
+    detectedAt: 171,
     edits: [
       edit('loop/replica.js', 'offer?.term === this.term - 1', 'offer !== undefined'),
       edit(handover, ' || term !== this.primaryTerm', ''),
@@ -127,27 +127,31 @@ export const slowMembers = [
   {
     name: 'transfer restarts the TTLs',
     why: 'A lease that nobody renews never ends while the leadership moves often.',
-    detectedAt: 1,
+    detectedAt: 12,
     edits: [edit(handover, 'expiry.adoptExpiries(expiriesMs);', ';')],
   },
   {
     name: 'proposal is not bound to its term',
     why: 'A delayed copy of a proposal is applied after the copy that was proposed again.',
+    detectedAt: 10,
     edits: [edit('loop/raft-node.js', 'bindProposalsToTerm: true', 'bindProposalsToTerm: false')],
   },
   {
     name: 'proposal is repeated before an entry of a later term is applied',
     why: 'The new leader commits the first copy too.',
+    detectedAt: 1,
     edits: [edit('loop/proposer.js', 'term <= sent.term || !this.hasSent', 'term < sent.term || !this.hasSent')],
   },
   {
     name: 'proposal is repeated after a snapshot',
     why: 'The snapshot already has the effect of the proposal.',
+    detectedAt: 11,
     edits: [edit('loop/proposer.js', 'this.sent.dropBefore(endSequence);', '')],
   },
   {
     name: 'later proposals do not wait for the lost ones',
     why: 'The writes of a connection are applied in another order, or not at all.',
+    detectedAt: 24,
     edits: [edit('loop/proposer.js', 'term !== this.sent.term && this.hasSent', 'false')],
   },
   {
@@ -171,6 +175,7 @@ export const slowMembers = [
   {
     name: 'election timer ignores slow disks',
     why: 'Each election ends before the votes are durable, so the cluster never gets a leader.',
+    detectedAt: 18,
     edits: [
       edit('loop/election-timer.js', 'this.elections++;', ';'),
       edit('loop/election-timer.js', 'syncMs > this.options.heartbeatMs', 'false'),
@@ -179,21 +184,25 @@ export const slowMembers = [
   {
     name: 'follower proposes before it has synced the term',
     why: 'A former leader whose log hangs lets writes time out that another member could have served.',
+    detectedAt: 147,
     edits: [edit('loop/replica-loop.js', '!this.isSyncingTerm()', 'true')],
   },
   {
     name: 'stalled member keeps its streams',
     why: 'A waiter never learns that it owns a lock, so the lock is blocked for everybody.',
+    detectedAt: 17,
     edits: [edit('member/stall-monitor.js', "streams.endAll('MemberStalled');", '')],
   },
   {
     name: 'health ignores a majority that stores nothing',
     why: 'A member is healthy although no write succeeds.',
+    detectedAt: 199,
     edits: [edit('member/stall-monitor.js', 'waitedMs >= hangMs', 'false')],
   },
   {
     name: 'leader keeps its role with a hanging database',
     why: 'Its leases stop expiring when its memory is full.',
+    detectedAt: 56,
     edits: [edit('member/stall-monitor.js', 'this.handOver();', ';')],
   },
 ].map((mutation) => ({ ...mutation, name: `slow members: ${mutation.name}`, seeds: 300, isSlow: true }));
