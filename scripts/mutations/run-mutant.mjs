@@ -115,6 +115,6 @@ export class Controls {
 export function describeOutcome(outcome) {
   if (outcome.kind === 'passed') return `NOT DETECTED${outcome.runs > 0 ? ` in ${outcome.runs} runs` : ''}`;
   const seed = outcome.seed === undefined ? '' : `seed ${outcome.seed}, `;
-  if (outcome.kind === 'detected') return `${seed}${outcome.checker}: ${outcome.text.slice(0, 160)}`;
+  if (outcome.kind === 'detected') return `${seed}${outcome.checker}: ${outcome.text.split('\n')[0].slice(0, 160)}`;
   return `${outcome.kind.toUpperCase()}: ${seed}${outcome.text}`;
 }
