@@ -27,14 +27,14 @@ export const consensus = [
     name: 'vote for an outdated log',
     why: 'A candidate that lacks committed entries becomes the leader, and overwrites these entries.',
     seeds: 100,
-    detectedAt: 23,
+    detectedAt: 57,
     edits: [edit('core/election.js', 'canVote && raft.log.isUpToDate(message.logTerm, message.index)', 'canVote')],
   },
   {
     name: 'read index without a quorum',
     why: 'A leader that was replaced without knowing it serves stale reads.',
     seeds: 250,
-    detectedAt: 4,
+    detectedAt: 23,
     edits: [
       edit('core/read-index.js', 'if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {', 'if (true) {'),
     ],
@@ -57,7 +57,7 @@ export const consensus = [
     why: 'A late response to an earlier read request counts as the response to the current request. The current request needs a higher index.',
     seeds: 20,
     script: 'stale-leader',
-    detectedAt: 7,
+    detectedAt: 1,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -116,7 +116,7 @@ export const consensus = [
     name: 'request IDs are equal on all members',
     why: 'An entry of another member completes a local request with the same ID, although that request is not applied yet.',
     seeds: 20,
-    detectedAt: 4,
+    detectedAt: 2,
     edits: [
       edit('member/make-replica.js', 'new RequestIds(storage.memberId, deps.clock.wallMs())', 'new RequestIds(0n, 0)'),
     ],

@@ -22,7 +22,7 @@ export const snapshots = [
     name: 'snapshot is acknowledged before it is durable',
     why: 'The leader counts the entries of the snapshot as stored on the follower, but a crash of the follower removes them.',
     seeds: 300,
-    detectedAt: 13,
+    detectedAt: 3,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -175,7 +175,7 @@ export const snapshots = [
     name: 'scheduled compaction of a restored database is skipped',
     why: 'A watch of the old cluster receives events of the restored cluster instead of a compaction error.',
     seeds: 40,
-    detectedAt: 13,
+    detectedAt: 14,
     edits: [
       edit(
         'mvcc/restore.js',

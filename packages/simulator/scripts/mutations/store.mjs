@@ -75,7 +75,7 @@ export const store = [
     name: 'compaction is lost in a crash',
     why: 'After a restart, the member serves revisions whose data it has partly deleted.',
     seeds: 50,
-    detectedAt: 13,
+    detectedAt: 14,
     edits: [
       edit(
         'mvcc/store.js',
@@ -88,7 +88,7 @@ export const store = [
     name: 'compaction removes the tombstone at its revision',
     why: 'A watch that starts at the revision of the compaction never receives the delete event of that revision.',
     seeds: 250,
-    detectedAt: 74,
+    detectedAt: 137,
     edits: [
       edit('key-index/key-index.js', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
       edit(

@@ -20,7 +20,7 @@ export const watches = [
     name: 'watch from the current revision misses it',
     why: 'A watch that starts at the newest revision does not receive the events of that revision.',
     seeds: 50,
-    detectedAt: 2,
+    detectedAt: 3,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -82,7 +82,7 @@ export const watches = [
     name: 'watch repeats events after a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date receives earlier events again.',
     seeds: 50,
-    detectedAt: 22,
+    detectedAt: 11,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -108,7 +108,7 @@ export const watches = [
     name: 'watch ignores the compaction of a snapshot',
     why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
-    detectedAt: 31,
+    detectedAt: 15,
     edits: [edit('watch/watch-hub.js', 'this.compacted(history.compactRevision);', '')],
   },
   {
