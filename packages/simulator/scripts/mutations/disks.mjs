@@ -3,9 +3,9 @@ import { edit } from './edit.mjs';
 
 const healing = 'healing/heal-directory.js';
 const logTest = 'storage/dist/wal/damaged-end.test.js';
-const filesTest = 'simulator/dist/disk-model/mixed-files.test.js';
-const healingTest = 'server/dist/healing/healing.test.js';
-const salvageTest = 'server/dist/salvage/salvage.test.js';
+const filesTest = 'simulator/dist/disk-model/mixed-files.long.test.js';
+const healingTest = 'server/dist/healing/healing.long.test.js';
+const salvageTest = 'server/dist/salvage/salvage.long.test.js';
 const plan = 'healing/plan-healing.js';
 
 /** @type {import('./edit.mjs').Mutation[]} */

@@ -103,7 +103,7 @@ export const durability = [
     name: 'torn last record is an error',
     why: 'A power loss during a log write leaves an incomplete (torn) record. The member treats this record as corruption, and never starts again.',
     seeds: 1,
-    test: 'storage/dist/wal/wal-crash.test.js',
+    test: 'storage/dist/wal/wal-crash.long.test.js',
     edits: [
       edit('wal/wal.js', "if (!hasCode(error, 'wal/unexpected-eof'))\n                throw error;", 'throw error;'),
     ],
@@ -112,7 +112,7 @@ export const durability = [
     name: 'torn last record is accepted',
     why: 'A power loss leaves a part of a record followed by zeros: the member reads an entry that nobody wrote.',
     seeds: 1,
-    test: 'storage/dist/wal/wal-crash.test.js',
+    test: 'storage/dist/wal/wal-crash.long.test.js',
     edits: [
       edit(
         'wal/record-reader.js',
