@@ -1,10 +1,10 @@
 // `npm start` builds the command, and then starts it as the installed package does.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { launch } from '../packages/cli/bin/launch.cjs';
 
 // The build has its own process, so that its memory is free while the member runs.
 const setup = fileURLToPath(new URL('setup.mjs', import.meta.url));
 const { status } = spawnSync(process.execPath, [setup, '--command'], { stdio: ['ignore', 2, 2] });
 if (status !== 0) process.exit(status ?? 1);
+const { launch } = await import('../packages/cli/bin/launch.cjs');
 launch('quorate');

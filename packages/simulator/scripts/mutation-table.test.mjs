@@ -14,6 +14,7 @@ const packages = new URL('../../', import.meta.url);
 
 const modules = readdirSync(packages).flatMap((name) => {
   const folder = new URL(`${name}/dist/`, packages);
+  if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.js') && !file.endsWith('.test.js'))
     .map((file) => new URL(file.replaceAll('\\', '/'), folder));
