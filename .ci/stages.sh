@@ -9,21 +9,21 @@ fail() {
 # Starts a step in the background. The next `join`, or the end of the stage, waits for the step and fails with it.
 beside() {
   "$@" &
-  steps="$steps $!"
+  steps="${steps-} $!"
 }
 
 join() {
   status=0
-  for step in $steps; do wait "$step" || status=$?; done
+  for step in ${steps-}; do wait "$step" || status=$?; done
   steps=
   return "$status"
 }
 
-run_stages() {
+# Runs stages one after the other, and ends with the first stage that fails.
+run() {
   for stage; do
-    command -v "stage_$stage" >/dev/null || fail "there is no stage $stage; choose from: ${stages-} nightly"
+    command -v "stage_$stage" >/dev/null || fail "there is no stage $stage; CONTRIBUTING.md lists the stages"
   done
-  times='' result=0
   for stage; do
     echo "== $stage"
     began=$(date +%s)
@@ -39,12 +39,16 @@ run_stages() {
     result=$?
     set -e
     [ "$result" = 0 ] && outcome=passed || outcome=FAILED
-    line="== $stage $outcome in $(($(date +%s) - began)) s"
-    echo "$line"
-    times="$times$line
-"
-    [ "$result" = 0 ] || break
+    echo "== $stage $outcome in $(($(date +%s) - began)) s"
+    [ "$result" = 0 ] || exit "$result"
   done
-  [ $# = 1 ] || printf '\n%s' "$times"
-  exit "$result"
+}
+
+# Runs a stage, and prints its output in one piece at its end.
+run_quietly() {
+  set +e
+  output=$(run "$1" 2>&1)
+  result=$?
+  printf '%s\n' "$output"
+  return "$result"
 }

@@ -27,7 +27,7 @@ function runCi(stages, stubs = {}) {
     dirname: 'echo .ci',
     date: 'echo 0',
     id: 'echo 0',
-    env: 'shift; exec "$@"',
+    nice: 'shift 2; exec "$@"',
     npm: print,
     node: print,
     ...stubs,
@@ -51,14 +51,18 @@ test('CI begins with the README, prints the time of each stage, and leaves night
 });
 
 test('a failed step ends CI, also if it runs in the background', { skip }, () => {
-  const steps = { '--long': 'tests', 'e2e.test': 'tools', playground: 'random', 'main.mjs': 'packages', grpc: 'etcd' };
+  const steps = { '--long': 'tests', 'e2e.test': 'tools', 'main.mjs': 'packages', grpc: 'etcd' };
   for (const [word, stage] of Object.entries(steps)) {
     const { status, stdout } = runCi([stage, 'faults'], failing(word));
     assert.equal(status, 7, word);
     assert.match(stdout, new RegExp(`^== ${stage} FAILED in 0 s\n$`, 'm'));
     assert.doesNotMatch(stdout, /partition/);
   }
-  assert.match(runCi(['test']).stderr, /there is no stage test; choose from: readme /);
+  const { status, stdout } = runCi([], failing('playground'));
+  assert.equal(status, 7);
+  assert.match(stdout, /^== random FAILED/m);
+  assert.doesNotMatch(stdout, /partition/);
+  assert.match(runCi(['test']).stderr, /there is no stage test/);
 });
 
 test('the stage nightly runs all its parts before it fails', { skip }, () => {

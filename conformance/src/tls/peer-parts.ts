@@ -32,7 +32,7 @@ interface PeerPart {
 /** Runs clusters of only the server under test, and mixed clusters with the real etcd in both majorities. */
 export async function runPeerParts(fixture: TlsFixture, options: Options, report: Report): Promise<void> {
   const underTest = options.serverUnderTest;
-  const quick: readonly (readonly ServerKind[])[] = [
+  const usual: readonly (readonly ServerKind[])[] = [
     [underTest, underTest, underTest],
     [underTest, underTest, 'etcd37'],
   ];
@@ -42,8 +42,11 @@ export async function runPeerParts(fixture: TlsFixture, options: Options, report
     // The reference alone must give the expected result.
     ['etcd37', 'etcd37', 'etcd37'],
   ];
-  const mixes = options.minutes === 0 ? quick : [...quick, ...slow];
-  for (const part of await makePeerParts(fixture)) {
+  const mixes = options.quick ? usual.slice(-1) : options.minutes === 0 ? usual : [...usual, ...slow];
+  const parts = await makePeerParts(fixture);
+  // The short form has one cluster that accepts its last member, and one that rejects it.
+  const samples = [true, false].map((accepts) => parts.find(({ rejection }) => accepts === (rejection === undefined)));
+  for (const part of parts.filter((one) => !options.quick || samples.includes(one))) {
     for (const kinds of mixes) {
       const name = `tls peers ${kinds.join(' ')}, ${part.name}`;
       if (!name.includes(options.filter)) continue;
