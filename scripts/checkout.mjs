@@ -4,7 +4,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { lockCheckout } from './build-lock.mjs';
 import { npmCommand } from './portable.mjs';
+import { restoreModes } from './unpacked.mjs';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -19,7 +21,11 @@ const stampPath = join(root, 'node_modules', '.quorate-lock-digest');
 export async function buildOrExit(build) {
   try {
     checkNodeVersion();
-    return await build();
+    const unlock = await lockCheckout(root, () => console.error('Waiting for another build in this checkout…'));
+    restoreModes(root);
+    const result = await build();
+    unlock();
+    return result;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     // esbuild has already printed its errors with their lines.
@@ -65,7 +71,9 @@ export function install() {
   rmSync(stampPath, { force: true });
   // `--include` overrides NODE_ENV=production and the setting `omit`. The lock file has the checksum of each package.
   const options = ['--include=dev', '--include=optional', '--prefer-offline', '--ignore-scripts'];
-  run('npm ci', npmCommand('ci', ...options, '--no-audit', '--no-fund', '--loglevel=error'));
+  // A global installation from git passes its settings on to this command.
+  const place = ['--global=false', '--location=project', `--prefix=${root}`];
+  run('npm ci', npmCommand('ci', ...options, ...place, '--no-audit', '--no-fund', '--loglevel=error'));
   markInstalled();
 }
 

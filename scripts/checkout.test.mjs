@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join, posix, win32 } from 'node:path';
+import { dirname, join, posix, win32 } from 'node:path';
 import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
+import { lockCheckout } from './build-lock.mjs';
 import { root } from './checkout.mjs';
 import { libraries } from './package/modules.mjs';
 import { sourceOf } from './portable.mjs';
+import { executables, links, restoreModes } from './unpacked.mjs';
 
 test('a program in a built checkout imports and requires every module of the package', async () => {
   const { exports } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
@@ -31,6 +34,34 @@ test('packages/README.md names each package once, and only the published librari
     folders.filter((name) => !JSON.parse(read(`${name}/package.json`)).private),
     published,
   );
+});
+
+test('a build restores the executable bits and the links that an unpacked ZIP file has lost', {
+  skip: process.platform === 'win32' && 'Windows has no such bits',
+}, () => {
+  const folder = scratchDir('unpacked');
+  for (const name of [...executables, ...links]) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    const path = join(root, name);
+    writeFileSync(join(folder, name), links.includes(name) ? readlinkSync(path) : readFileSync(path));
+  }
+  restoreModes(folder);
+  assert.equal(readlinkSync(join(folder, 'bin/quorate')), '../packages/cli/bin/quorate');
+  for (const name of executables) assert.equal(statSync(join(folder, name)).mode & 0o100, 0o100, name);
+});
+
+test('a second build of a checkout waits for the first one', {
+  skip: process.platform === 'darwin' && 'macOS has no lock',
+}, async () => {
+  const folder = scratchDir('lock');
+  const events = [];
+  const unlock = await lockCheckout(folder, assert.fail);
+  const unlockAgain = await lockCheckout(folder, () => {
+    events.push('waits');
+    unlock();
+  });
+  unlockAgain();
+  assert.deepEqual(events, ['waits']);
 });
 
 test('the source of a module is found with drives, backslashes, spaces and a checkout in a folder dist', () => {

@@ -1,6 +1,6 @@
 // Runs the README's first commands as a stranger does: unchanged, and each on a copy of the sources in which nothing is
-// installed or built. The copies have a space in their path, no `.git` and nothing beside them, and the environment is
-// that of a server or of another project's CI. This script has no dependencies.
+// installed or built. The copies have an unusual path with spaces, no `.git` and nothing beside them, and the
+// environment is that of a server or of another project's CI. This script has no dependencies.
 //
 //     node scripts/first-commands.mjs [start] [test] [install] [--checkout FOLDER]
 import assert from 'node:assert/strict';
@@ -17,7 +17,7 @@ import { root } from './checkout.mjs';
 const { values, positionals } = parseArgs({ options: { checkout: { type: 'string' } }, allowPositionals: true });
 const checkout = resolve(values.checkout ?? root);
 const readme = readFileSync(join(checkout, 'README.md'), 'utf8');
-const parent = mkdtempSync(join(tmpdir(), 'quorate first '));
+const parent = mkdtempSync(join(tmpdir(), 'quorate #1 (é) '));
 const inherited = Object.entries(process.env).filter(([name]) => !/^(ETCD|QUORATE_|RAFT_|FORCE_COLOR$)/.test(name));
 const env = { ...Object.fromEntries(inherited), CI: 'true', NODE_ENV: 'production' };
 const timeoutMs = 10 * 60_000;

@@ -4,7 +4,9 @@ import { fileURLToPath } from 'node:url';
 
 // The build has its own process, so that its memory is free while the member runs.
 const setup = fileURLToPath(new URL('setup.mjs', import.meta.url));
-const { status } = spawnSync(process.execPath, [setup, '--command'], { stdio: ['ignore', 2, 2] });
+// A debugger is meant for the member.
+const env = { ...process.env, NODE_OPTIONS: process.env.NODE_OPTIONS?.replace(/--inspect\S*/g, '') };
+const { status } = spawnSync(process.execPath, [setup, '--command'], { env, stdio: ['ignore', 2, 2] });
 if (status !== 0) process.exit(status ?? 1);
 const { launch } = await import('../packages/cli/bin/launch.cjs');
 launch('quorate');

@@ -53,7 +53,12 @@ function testsNamed(name) {
   process.exit(1);
 }
 
-const words = process.argv.slice(2);
+/** The value of these options may also be the next word. */
+const takesValue = /^--test-(?:name-pattern|skip-pattern|reporter|concurrency|timeout)$/;
+const words = process.argv.slice(2).flatMap((word, i, all) => {
+  if (takesValue.test(all[i - 1] ?? '')) return [];
+  return takesValue.test(word) ? [`${word}=${all[i + 1] ?? ''}`] : [word];
+});
 const names = words.filter((word) => !word.startsWith('-'));
 const options = words.filter((word) => word.startsWith('-') && word !== '--long');
 const isLong = words.includes('--long');

@@ -37,6 +37,8 @@ function findProgram(name) {
  */
 function supervise(args, argv0, notify) {
   const notifies = notify !== undefined;
+  // The child inherits `--inspect`, and needs the port.
+  if (process.features.inspector) require('node:inspector').close();
   const child = spawn(process.execPath, ['--require', join(__dirname, 'supervised.cjs'), ...args], {
     argv0,
     stdio: ['inherit', 'inherit', 'inherit', 'ipc', notifies ? 'pipe' : 'ignore'],

@@ -28,6 +28,14 @@ test('log entries and stack traces of the bundled command have positions in the 
   assert.match(sourceLine(source ?? '', calledAt) ?? '', /checkDataDir\(/);
 });
 
+test('the positions are found in a folder with parentheses, as a browser names a second download', () => {
+  const folder = join(scratchDir('bundle'), 'quorate (1)');
+  cpSync(new URL('./bundle', import.meta.url), folder, { recursive: true });
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+  const args = [join(folder, 'main.js'), `--data-dir=${fileURLToPath(import.meta.url)}`];
+  assert.match(spawnSync(process.execPath, args, { encoding: 'utf8' }).stderr, /"caller":"cli\/serve\.ts:\d+"/);
+});
+
 test('the command keeps its compiled code beside it, and runs where it may not', {
   skip: 'enableCompileCache' in nodeModule ? false : 'this version of Node.js keeps no compiled code',
 }, () => {

@@ -260,7 +260,9 @@ test('ctl.env finds a folder that has moved to a path with special characters', 
   assert.equal(output, `https://10.0.0.1:2379\n${moved}/client.key\n`);
 });
 
-test('the files that root writes belong to the owner of the folder', { skip: process.getuid?.() !== 0 }, async () => {
+test('the files that root writes belong to the owner of the folder', {
+  skip: process.getuid?.() !== 0 && 'this test needs root',
+}, async () => {
   const folder = await created();
   chownSync(folder.root, 4711, 4711);
   await folder.run('add-user', 'app');

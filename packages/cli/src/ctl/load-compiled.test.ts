@@ -3,10 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { scratchDir } from '@quorate/harness';
 
-const loader = fileURLToPath(new URL('./load-compiled.js', import.meta.url));
+const loader = new URL('./load-compiled.js', import.meta.url);
 
 test('a module runs with the code of an earlier process, and without a place for it', () => {
   const folder = scratchDir('compiled');

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { scratchDir } from '@quorate/harness';
 import { giveIfEmpty, nearestExisting, ownerOf } from './directory-owner.ts';
 
-const skip = process.geteuid?.() !== 0;
+const skip = process.geteuid?.() !== 0 && 'this test needs root';
 const owner = { uid: 65_534, gid: 65_533 };
 
 test('a missing data directory gets the owner of its nearest parent', { skip }, async () => {
