@@ -71,7 +71,7 @@ export function install() {
   rmSync(stampPath, { force: true });
   // `--include` overrides NODE_ENV=production and the setting `omit`. The lock file has the checksum of each package.
   const options = ['--include=dev', '--include=optional', '--prefer-offline', '--ignore-scripts'];
-  // A global installation from git passes its settings on to this command.
+  // `npm install --global` of the checkout passes its settings on to this command.
   const place = ['--global=false', '--location=project', `--prefix=${root}`];
   run('npm ci', npmCommand('ci', ...options, ...place, '--no-audit', '--no-fund', '--loglevel=error'));
   markInstalled();

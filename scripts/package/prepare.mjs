@@ -4,6 +4,9 @@ import { join } from 'node:path';
 import { buildOrExit, hasBuildTools, install, markInstalled, root } from '../checkout.mjs';
 
 await buildOrExit(async () => {
+  // npm would install a link to its temporary clone, and then delete the clone. The variable marks such a clone.
+  if (process.env.npm_config_global === 'true' && process.env._PACOTE_NO_PREPARE_)
+    throw new Error('npm cannot install a git URL globally. Run `npm run package` in a clone, and install the tarball');
   if (!hasBuildTools()) install();
   const { buildPackage } = await import('./build.mjs');
   await buildPackage(join(root, 'dist'));
