@@ -12,6 +12,11 @@ export interface PeerRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** The body of a POST, or of the only GET that has one. It is sent with its length. */
   readonly body?: Uint8Array;
+  /**
+   * The receiver may handle this POST twice without harm, as it may every GET. The dialer sends such a request again if
+   * a reused connection breaks before the response. It sends any other request at most once.
+   */
+  readonly isRepeatable?: boolean;
 }
 
 export interface PeerResponse {

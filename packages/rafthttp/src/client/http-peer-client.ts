@@ -20,6 +20,7 @@ export interface PeerClientDeps {
 }
 
 const protobuf = { 'Content-Type': 'application/protobuf' };
+const json = { 'Content-Type': 'application/json' };
 
 const notReadyText = 'etcdserver: can only promote a learner member which is in sync with leader';
 const notLearnerText = 'membership: can only promote a learner member';
@@ -41,7 +42,7 @@ class HttpPeerClient implements PeerClient {
     this.renewals = new LeaseRenewals({
       clock: deps.clock,
       renew: (url, id, timeoutMs) => this.renewOne(url, id, timeoutMs),
-      post: (url, body, timeoutMs) => this.request(post(url, '/quorate/leases', protobuf, body), timeoutMs),
+      post: (url, body, timeoutMs) => this.request(repeatablePost(url, '/quorate/leases', protobuf, body), timeoutMs),
     });
   }
 
@@ -102,7 +103,7 @@ class HttpPeerClient implements PeerClient {
   }
 
   async hashKeys(url: string, revision: number, clusterId: bigint, timeoutMs: number): Promise<PeerHash> {
-    const headers = { 'Content-Type': 'application/json', [PeerHeader.clusterId]: idText(clusterId) };
+    const headers = { ...json, [PeerHeader.clusterId]: idText(clusterId) };
     const body = utf8ToBytes(hashRequestJson(revision));
     const request: PeerRequest = { method: 'GET', url, path: '/members/hashkv', headers, body };
     const reply = await this.request(request, timeoutMs);
@@ -115,7 +116,7 @@ class HttpPeerClient implements PeerClient {
   }
 
   private async renewOne(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
-    const reply = await this.request(post(url, '/leases', protobuf, encodeRenewRequest(id)), timeoutMs);
+    const reply = await this.request(repeatablePost(url, '/leases', protobuf, encodeRenewRequest(id)), timeoutMs);
     return leaseResult(reply, () => decodeRenewResponse(reply.body, id));
   }
 
@@ -125,47 +126,35 @@ class HttpPeerClient implements PeerClient {
     wantsKeys: boolean,
     timeoutMs: number,
   ): Promise<PeerLeaseResult<PeerLease>> {
-    const request = post(url, '/leases/internal', protobuf, encodeTimeToLiveRequest(id, wantsKeys));
+    const request = repeatablePost(url, '/leases/internal', protobuf, encodeTimeToLiveRequest(id, wantsKeys));
     const reply = await this.request(request, timeoutMs);
     return leaseResult(reply, () => decodeTimeToLiveResponse(reply.body, id));
   }
 
   autopilot(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
-    return this.postJson(url, autopilotPath, request, timeoutMs);
+    return this.requestJson(post(url, autopilotPath, json, utf8ToBytes(request)), timeoutMs);
   }
 
   instance(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
-    return this.postJson(url, instancePath, request, timeoutMs);
+    return this.requestJson(post(url, instancePath, json, utf8ToBytes(request)), timeoutMs);
   }
 
   speed(url: string, timeoutMs: number, fromId?: bigint): Promise<string | undefined> {
-    return this.postJson(
-      url,
-      speedPath,
-      '{}',
-      timeoutMs,
-      fromId === undefined ? {} : { [PeerHeader.from]: idText(fromId) },
-    );
+    const headers = fromId === undefined ? json : { ...json, [PeerHeader.from]: idText(fromId) };
+    return this.requestJson(repeatablePost(url, speedPath, headers, utf8ToBytes('{}')), timeoutMs);
   }
 
   leaseTimes(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
-    return this.postJson(url, leaseTimesPath, request, timeoutMs);
+    return this.requestJson(repeatablePost(url, leaseTimesPath, json, utf8ToBytes(request)), timeoutMs);
   }
 
   load(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
-    return this.postJson(url, loadPath, request, timeoutMs);
+    return this.requestJson(repeatablePost(url, loadPath, json, utf8ToBytes(request)), timeoutMs);
   }
 
   /** Returns undefined if the member does not have the path. */
-  private async postJson(
-    url: string,
-    path: string,
-    text: string,
-    timeoutMs: number,
-    moreHeaders: PeerRequest['headers'] = {},
-  ): Promise<string | undefined> {
-    const headers = { 'Content-Type': 'application/json', ...moreHeaders };
-    const reply = await this.request(post(url, path, headers, utf8ToBytes(text)), timeoutMs);
+  private async requestJson(request: PeerRequest, timeoutMs: number): Promise<string | undefined> {
+    const reply = await this.request(request, timeoutMs);
     return reply.status === 404 ? undefined : utf8FromBytes(checkStatus(reply).body);
   }
 
@@ -186,6 +175,11 @@ function get(url: string, path: string): PeerRequest {
 
 function post(url: string, path: string, headers: PeerRequest['headers'], body: Uint8Array): PeerRequest {
   return { method: 'POST', url, path, headers, body };
+}
+
+/** Returns a request that only reads, or that renews a lease, which a second renewal only extends. */
+function repeatablePost(...parts: Parameters<typeof post>): PeerRequest {
+  return { ...post(...parts), isRepeatable: true };
 }
 
 function checkStatus(reply: PeerResponse): PeerResponse {

@@ -17,7 +17,7 @@ async function startServer(respond: (socket: Socket, path: string) => void) {
   const server = createServer((socket) => {
     sockets.push(socket);
     socket.on('error', () => {});
-    socket.on('data', (bytes: Buffer) => respond(socket, /^GET (\S+)/.exec(String(bytes))?.[1] ?? ''));
+    socket.on('data', (bytes: Buffer) => respond(socket, /^(?:GET|POST) (\S+)/.exec(String(bytes))?.[1] ?? ''));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const pool = new RequestPool({ dialTimeoutMs: 1000 });
@@ -28,6 +28,8 @@ async function startServer(respond: (socket: Socket, path: string) => void) {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
     sockets,
+    post: (path: string, isRepeatable: boolean) =>
+      pool.request({ method: 'POST', url, path, headers: {}, isRepeatable }),
     get: (path: string, fresh = false) => pool.request({ method: 'GET', url, path, headers: {} }, fresh),
   };
 }
@@ -55,6 +57,21 @@ test('a fresh request opens its own connection, and closes it after the response
   if (!fresh.closed) await once(fresh, 'close');
   assert.equal(await bodyOf(get('/c')), '/c');
   assert.equal(sockets.length, 2);
+});
+
+test('a POST whose reused connection breaks before the response is sent again only if it is repeatable', async () => {
+  const handled: string[] = [];
+  const used = new Set<Socket>();
+  const { get, post } = await startServer((socket, path) => {
+    handled.push(path);
+    if (used.has(socket)) socket.resetAndDestroy();
+    else socket.write(responseTo(path));
+    used.add(socket);
+  });
+  await get('/first').reply;
+  assert.equal(await bodyOf(post('/leases', true)), '/leases');
+  await assert.rejects(post('/raft', false).reply, { code: 'peer/unreachable' });
+  assert.deepEqual(handled, ['/first', '/leases', '/leases', '/raft']);
 });
 
 test('a connection that the server wants to close is not used again', async () => {

@@ -35,6 +35,7 @@ export class RequestPool {
 
   /** @param fresh sends the request on a new connection, which is closed after the response */
   request(request: PeerRequest, fresh = false): PeerExchange {
+    const isRepeatable = request.method === 'GET' || request.isRepeatable === true;
     let cancel = (): void => {};
     const reply = new Promise<PeerResponse>((resolve, reject) => {
       const target = peerTarget(request.url);
@@ -43,9 +44,9 @@ export class RequestPool {
         const exchange: Exchange = {
           resolve,
           reject: (error, isStale) => {
-            // The other end has closed the idle connection while this request was being sent. This does not mean that
-            // the member is unreachable.
-            if (isStale && idle !== undefined) send(undefined);
+            // The other end may have closed the idle connection just before the request arrived. But it may also have
+            // handled the request.
+            if (isStale && idle !== undefined && isRepeatable) send(undefined);
             else reject(unreachable(error));
           },
         };

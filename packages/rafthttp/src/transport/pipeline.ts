@@ -54,6 +54,7 @@ export class Pipeline {
     const url = this.picker.pick();
     const body = encodeMessage(message);
     const headers = { ...raftRequestHeaders(local), 'Content-Type': 'application/protobuf' };
+    // The request is not repeatable: a leader would append a forwarded proposal twice.
     const exchange = dialer.request({ method: 'POST', url, path: '/raft', headers, body });
     this.inflight.add(exchange);
     exchange.reply.then(
