@@ -239,7 +239,6 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
         startQuorate({
           disk,
           signal,
-          sharesProcess: true,
           clientUrls: [`http://127.0.0.1:${client}`],
           peerUrls: [`http://127.0.0.1:${peer}`],
           // After a kill, calls that were active may still fail.

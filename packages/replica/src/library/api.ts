@@ -149,8 +149,8 @@ export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = 
    */
   readonly chooseLeader?: boolean | undefined;
   /**
-   * With `chooseLeader`, a node with a higher number is preferred as the leader, and a node with 0 is never chosen. The
-   * default is 1.
+   * A node with a higher number is preferred when the leader resigns or dies. A node with 0 campaigns last, and passes
+   * the leadership on. The default is 1.
    */
   readonly leaderPriority?: number | undefined;
   /** By default, problems that need an operator go to standard error. */

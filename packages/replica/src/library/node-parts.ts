@@ -343,7 +343,13 @@ export class NodeParts {
         ),
         onRoleChange: () => this.roleChanged(),
       },
-      { electionMs, heartbeatMs, preVote: true, readTimeoutMs: timeoutMs },
+      {
+        electionMs,
+        heartbeatMs,
+        preVote: true,
+        readTimeoutMs: timeoutMs,
+        priority: this.context.settings.leaderPriority,
+      },
     );
   }
 

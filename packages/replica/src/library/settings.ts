@@ -67,7 +67,6 @@ export function settingsOf(options: ReplicaOptions): Settings {
   checkType('compareStates', compareStates, 'boolean');
   checkType('chooseLeader', chooseLeader, 'boolean');
   checkInteger('leaderPriority', leaderPriority, 0);
-  if (!chooseLeader && leaderPriority !== 1) throw invalid('leaderPriority needs chooseLeader: true');
   checkProperties('codec', codec, ['encode', 'decode'], 'function');
   if (hasTls) checkProperties('tls', tls, ['certFile', 'keyFile', 'caFile'], 'string');
   if (logger !== undefined) checkProperties('logger', logger, ['debug', 'info', 'warn', 'error'], 'function');

@@ -10,6 +10,8 @@ export type Fitness = (typeof Fitness)[keyof typeof Fitness];
 export interface CandidacyDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly isRestoring: () => boolean;
+  /** Tells whether this member has the priority 0, and another voter has a higher one. */
+  readonly campaignsLast?: () => boolean;
   /** Returns since when this member knows no leader; undefined while it knows one. */
   readonly leaderlessSinceMs: () => number | undefined;
 }
@@ -24,6 +26,8 @@ export class Candidacy {
   private readonly deps: CandidacyDeps;
   private readonly electionMs: number;
   private readonly obstacles = new Set<Obstacle>();
+  /** When a candidate with a shorter log last asked for this member's vote. */
+  private neededMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: CandidacyDeps, electionMs: number) {
     this.deps = deps;
@@ -38,6 +42,21 @@ export class Candidacy {
   get fitness(): Fitness {
     if (this.obstacles.size > 0 || this.deps.isRestoring()) return Fitness.unfit;
     return this.hasSlowDisk ? Fitness.slowDisk : Fitness.fit;
+  }
+
+  voteRequested(hasShorterLog: boolean): void {
+    if (hasShorterLog) this.neededMs = this.deps.clock.nowMs();
+  }
+
+  /**
+   * Tells whether the election timer waits for the other voters. Their timers run out within one election timeout after
+   * this member has lost the leader. The wait ends early if they may need this member's log.
+   */
+  yieldsToOthers(): boolean {
+    const { clock, campaignsLast, leaderlessSinceMs } = this.deps;
+    if (campaignsLast?.() !== true) return false;
+    const nowMs = clock.nowMs();
+    return nowMs - (leaderlessSinceMs() ?? nowMs) < this.electionMs && nowMs - this.neededMs >= this.electionMs;
   }
 
   mayCampaign(): boolean {

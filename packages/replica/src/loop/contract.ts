@@ -89,8 +89,8 @@ export interface ReplicaOptions {
   readonly electionMs: number;
   /** Raft uses pre-votes, so followers may replace a dead leader before the election timeout. */
   readonly preVote: boolean;
-  /** All members run in this process. */
-  readonly sharesProcess?: boolean | undefined;
+  /** A member with a higher number is preferred as the leader. The default is 1. */
+  readonly priority?: number | undefined;
   readonly readTimeoutMs: number;
   /** Requests of these kinds are accepted up to twice `applyGapMax` (the same factor as in etcd). */
   readonly priorityKinds?: ReadonlySet<number>;

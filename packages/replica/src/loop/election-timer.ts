@@ -6,7 +6,7 @@ import type { ReplicaRole } from './replica-role.ts';
 export interface ElectionTimerDeps {
   readonly node: RawNode;
   readonly role: Pick<ReplicaRole, 'leader' | 'term' | 'reachesQuorum'>;
-  readonly candidacy: Pick<Candidacy, 'mayCampaign'>;
+  readonly candidacy: Pick<Candidacy, 'mayCampaign' | 'yieldsToOthers'>;
 }
 
 /** After repeated elections, the timer runs up to this number of times slower. */
@@ -52,7 +52,7 @@ export class ElectionTimer {
     else if (role.term !== this.term && this.term !== 0 && role.reachesQuorum()) this.elections++;
     this.term = role.term;
     const isWaiting = syncMs > this.options.heartbeatMs || (this.elections > 0 && nowMs < this.othersSyncedMs);
-    if (isWaiting || !candidacy.mayCampaign()) this.expireLease();
+    if (isWaiting || !candidacy.mayCampaign() || candidacy.yieldsToOthers()) this.expireLease();
     else if (++this.intervals % Math.min(slowdownMax, 2 ** Math.max(0, this.elections - 1)) === 0) node.tick();
   }
 

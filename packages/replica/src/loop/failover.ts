@@ -2,6 +2,7 @@ import type { Clock, Logger, Timer } from '@quorate/base';
 import { type Message, MessageType, type RawNode, StateType } from '@quorate/raft';
 import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
+import type { Priorities } from './priorities.ts';
 import type { ReplicaRole } from './replica-role.ts';
 
 /**
@@ -19,6 +20,7 @@ export interface FailoverDeps {
   readonly node: RawNode;
   readonly role: ReplicaRole;
   readonly candidacy: Pick<Candidacy, 'mayCampaign'>;
+  readonly priorities: Pick<Priorities, 'precedes'>;
   /** Runs the action, and then processes its effects on raft. */
   readonly run: (action: () => void) => void;
 }
@@ -40,7 +42,7 @@ export class Failover {
 
   /** All connections to this member are closed, and a new connection has failed. */
   peerRefused(id: bigint): void {
-    const { logger, node, role } = this.deps;
+    const { logger, node, role, priorities } = this.deps;
     if (id !== role.leader || !this.options.preVote || this.suspicion?.leader === id) return;
     this.stop();
     this.after(leaderLeaseShare, id, () => {
@@ -48,7 +50,7 @@ export class Failover {
       node.forgetLeader();
       const ownId = node.basicStatus().id;
       const followers = role.confState.voters.filter((voter) => voter !== id);
-      const rank = followers.filter((voter) => voter < ownId).length;
+      const rank = followers.filter((voter) => priorities.precedes(voter, ownId)).length;
       if (followers.includes(ownId)) this.campaignAfter(1 + rank, followers.length, id, 0);
     });
   }
@@ -83,9 +85,9 @@ export class Failover {
     if (from === this.suspicion.leader) this.stop();
     if (type !== MessageType.MsgPreVote) return true;
     // Two distant followers with the same log would give each other their pre-votes, and then split the votes.
-    const { node } = this.deps;
+    const { node, priorities } = this.deps;
     const { id, softState } = node.basicStatus();
-    return !(softState.state === StateType.PreCandidate && id < from && index === node.lastIndex());
+    return !(softState.state === StateType.PreCandidate && priorities.precedes(id, from) && index === node.lastIndex());
   }
 
   stop(): void {

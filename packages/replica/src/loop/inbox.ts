@@ -6,12 +6,14 @@ import type { Overload } from './overload.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
 import type { Successors } from './successors.ts';
+import type { WorkingVoters } from './working-voters.ts';
 
 export interface InboxDeps {
   readonly logger: Logger;
   readonly node: RawNode;
   readonly role: ReplicaRole;
   readonly restore: SnapshotRestore;
+  readonly voters: WorkingVoters;
   readonly successors: Successors;
   readonly failover: Failover;
   readonly candidacy: Candidacy;
@@ -68,7 +70,8 @@ export class Inbox {
   }
 
   private step(received: Message): void {
-    const { logger, node, restore, successors, failover, candidacy, overload } = this.deps;
+    const { logger, node, restore, voters, successors, failover, candidacy, overload } = this.deps;
+    if (!voters.admits(received)) return;
     const message = restore.filter(received);
     if (message === undefined || !failover.admits(message)) return;
     if (message.type === MessageType.MsgApp && overload.refusesEntries()) return;
@@ -78,8 +81,9 @@ export class Inbox {
       if (candidacy.fitness === Fitness.unfit) return;
       this.offer = message;
     }
+    if (message.type === MessageType.MsgPreVote || message.type === MessageType.MsgVote)
+      candidacy.voteRequested(message.index > 0 && message.index < node.lastIndex());
     const refused = node.step(message);
     if (refused !== undefined) logger.debug('raft message refused', { reason: refused.message });
-    else successors.record(message);
   }
 }

@@ -28,13 +28,13 @@ test('reads run once the read index of their request, or of a later one, is appl
   assert.deepEqual([log, reads.size], [['a readable', 'b readable', 'c readable'], 0]);
 });
 
-test('a ReadIndex request without a response is sent again', () => {
+test('a ReadIndex request without a response is overdue after a time', () => {
   const { reads, read } = readsWithLog();
   reads.add(read('a'), 0);
   reads.startReadIndex(0);
-  assert.deepEqual(reads.tick(29, 'timeout'), []);
-  assert.deepEqual(reads.tick(30, 'timeout'), [1]);
-  assert.deepEqual(reads.tick(31, 'timeout'), []);
+  assert.deepEqual(reads.tick(29, 'timeout'), false);
+  assert.deepEqual(reads.tick(30, 'timeout'), true);
+  assert.deepEqual(reads.tick(31, 'timeout'), false);
 });
 
 test('a read times out without a leader, without a response, and when its index is not applied', () => {

@@ -91,11 +91,15 @@ export class PendingReads<Failure> {
     }
   }
 
-  /** Fails the reads that have timed out. Returns the contexts of the requests that must be sent again. */
-  tick(nowMs: number, timeout: Failure): number[] {
+  /**
+   * Fails the reads that have timed out. Returns whether a request is overdue. The caller then sends a request with a
+   * new context, whose index is valid for all earlier reads. If a context came twice, a leader of etcd could take a
+   * late heartbeat response for a confirmation of the second request.
+   */
+  tick(nowMs: number, timeout: Failure): boolean {
     const isExpired = (batch: Batch<Failure>) => nowMs - batch.sinceMs >= this.timeoutMs;
     const expired: Batch<Failure>[] = [];
-    const retries: number[] = [];
+    let isOverdue = false;
     // Reads stay queued while there is no leader.
     if (this.queued !== undefined && isExpired(this.queued)) {
       expired.push(this.queued);
@@ -105,17 +109,15 @@ export class PendingReads<Failure> {
       if (isExpired(batch)) {
         this.requested.delete(context);
         expired.push(batch);
-      } else if (nowMs - batch.requestedMs >= this.retryMs) {
-        batch.requestedMs = nowMs;
-        retries.push(context);
-      }
+      } else if (nowMs - batch.requestedMs >= this.retryMs) isOverdue = true;
     }
+    if (isOverdue) for (const batch of this.requested.values()) batch.requestedMs = nowMs;
     if (this.confirmed.some(isExpired)) {
       expired.push(...this.confirmed.filter(isExpired));
       this.confirmed = this.confirmed.filter((batch) => !isExpired(batch));
     }
     this.fail(expired, timeout);
-    return retries;
+    return isOverdue;
   }
 
   failAll(failure: Failure): void {

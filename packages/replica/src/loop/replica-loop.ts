@@ -17,12 +17,14 @@ import { noPeers } from './no-peers.ts';
 import type { Failures } from './outcomes.ts';
 import { Overload } from './overload.ts';
 import { PendingReads } from './pending-reads.ts';
+import { Priorities } from './priorities.ts';
 import type { Proposer } from './proposer.ts';
 import { sortMessages } from './ready-messages.ts';
 import { ReplicaRole } from './replica-role.ts';
 import { SnapshotRestore } from './snapshot-restore.ts';
-import { Successors, withFitness } from './successors.ts';
+import { Successors } from './successors.ts';
 import { Ticker } from './ticker.ts';
+import { WorkingVoters, withFitness } from './working-voters.ts';
 
 const readRetryMs = 500;
 const resolved = Promise.resolve();
@@ -38,6 +40,7 @@ export interface ConfirmedIndex {
  */
 export class ReplicaLoop<Result, Failure, Author> {
   readonly candidacy: Candidacy;
+  readonly priorities: Priorities;
   /** The transport delivers to the replica, so it is created later. Its creator sets it once, before {@link start}. */
   network: PeerTransport = noPeers;
   protected readonly deps: ReplicaDeps<Result, Failure, Author>;
@@ -58,6 +61,7 @@ export class ReplicaLoop<Result, Failure, Author> {
   /** It is refreshed after every input that can change raft's role, before the replica proposes or sends. */
   protected readonly role: ReplicaRole;
   protected readonly restore: SnapshotRestore;
+  protected readonly voters: WorkingVoters;
   protected readonly successors: Successors;
   protected readonly writer: LogWriter;
   private readonly failover: Failover;
@@ -104,8 +108,15 @@ export class ReplicaLoop<Result, Failure, Author> {
     });
     this.id = node.basicStatus().id;
     this.commitIndex = node.basicStatus().hardState.commit;
-    this.successors = new Successors(node, (id) => this.network.activeSince(id));
     this.role = this.makeRole();
+    const voters = new WorkingVoters(
+      { node, role: this.role, activeSince: (id) => this.network.activeSince(id) },
+      options,
+    );
+    const priorities = new Priorities(this.id, options.priority);
+    this.voters = voters;
+    this.priorities = priorities;
+    this.successors = new Successors({ node, voters, priorities });
     this.applying = this.makeQueue();
     this.restore = new SnapshotRestore({ node, snapshotter, isApplying }, this.limits.installBacklogBytesMax);
     const { role, restore, successors } = this;
@@ -113,15 +124,20 @@ export class ReplicaLoop<Result, Failure, Author> {
     const deliver = (messages: readonly Message[]) => this.deliver(messages);
     this.writer = new LogWriter({ clock, log, deliver, onSynced: this.handleSynced.bind(this), onFatal });
     const candidacy = new Candidacy(
-      { clock, isRestoring: () => restore.isActive, leaderlessSinceMs: () => role.leaderlessSinceMs },
+      {
+        clock,
+        campaignsLast: () => priorities.own === 0 && role.confState.voters.some((id) => priorities.of(id) > 0),
+        isRestoring: () => restore.isActive,
+        leaderlessSinceMs: () => role.leaderlessSinceMs,
+      },
       options.electionMs,
     );
     this.candidacy = candidacy;
     const run = (action: () => void) => this.afterMessages(action);
-    const failover = new Failover({ clock, logger, node, role, candidacy, run }, options);
+    const failover = new Failover({ clock, logger, node, role, candidacy, priorities, run }, options);
     this.failover = failover;
     this.inbox = new Inbox(
-      { logger, node, role, restore, successors, failover, candidacy, overload },
+      { logger, node, role, restore, voters, successors, failover, candidacy, overload },
       this.limits.receivedMessagesMax,
     );
     this.ticker = this.makeTicker();
@@ -137,6 +153,8 @@ export class ReplicaLoop<Result, Failure, Author> {
         node,
         role: this.role,
         candidacy: this.candidacy,
+        voters: this.voters,
+        priorities: this.priorities,
         syncSinceMs: () => this.writer.syncSinceMs,
         successors: () => this.successors.among(this.role.confState.voters),
         stepReceivedMessages: () => this.inbox.stepAll(),
@@ -178,7 +196,7 @@ export class ReplicaLoop<Result, Failure, Author> {
       onRoleChange(status);
     };
     const onNewLeader = () => {
-      this.successors.clear();
+      this.voters.leaderChanged();
       this.admission.leaderChanged();
       metrics.leaderChanged();
     };
@@ -244,11 +262,11 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.deps.clock.defer(this.nextTurn);
   }
 
-  /** Fails the calls that have timed out, and repeats the ReadIndex requests without a response. */
+  /** Fails the calls that have timed out, and asks for a read index again if a response is overdue. */
   private expireCalls(nowMs: number): void {
     this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
     this.admission.tick(nowMs);
-    for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
+    if (this.reads.tick(nowMs, this.failures.timeout)) this.needsReadIndex = true;
     this.schedule();
   }
 
@@ -300,7 +318,7 @@ export class ReplicaLoop<Result, Failure, Author> {
       this.proposer.proposeAll(this.deps.node);
     const context = this.reads.startReadIndex(this.ticker.lastTickMs);
     if (context !== undefined || this.needsReadIndex)
-      this.requestReadIndex(context ?? this.proposer.ids.nextSequence());
+      this.deps.node.readIndex(this.proposer.ids.toBytes(context ?? this.proposer.ids.nextSequence()));
     this.needsReadIndex = false;
   }
 
@@ -310,10 +328,6 @@ export class ReplicaLoop<Result, Failure, Author> {
    */
   private isSyncingTerm(): boolean {
     return this.writer.hasUnsyncedTerm && this.role.leader !== this.id;
-  }
-
-  private requestReadIndex(sequence: number): void {
-    this.deps.node.readIndex(this.proposer.ids.toBytes(sequence));
   }
 
   /**

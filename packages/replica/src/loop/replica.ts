@@ -69,9 +69,24 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return this.successors.among(voters);
   }
 
+  /** Returns since when another member is connected, or undefined if it does not respond, store entries or vote. */
+  workingSince(id: bigint): number | undefined {
+    return this.voters.workingSince(id);
+  }
+
+  /** Tells whether this member knows no leader, and no normal election explains that. */
+  get isLeaderLost(): boolean {
+    return this.voters.isLeaderLost();
+  }
+
+  /** The time since the last message of a leader. On a leader, a quorum's responses count instead. */
+  get leaderSilenceMs(): number {
+    return this.voters.leaderSilenceMs;
+  }
+
   /** Tells whether a follower or the leader of this member has reported neither an obstacle nor a slow disk. */
   isFit(id: bigint): boolean {
-    return this.successors.fitnessOf(id) === Fitness.fit;
+    return this.voters.fitnessOf(id) === Fitness.fit;
   }
 
   /** Tells whether a member has neither reported an obstacle nor waits for a snapshot. */

@@ -3,11 +3,14 @@ import type { RawNode } from '@quorate/raft';
 import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
 import { ElectionTimer } from './election-timer.ts';
+import type { Priorities } from './priorities.ts';
+import { ReluctantLeader } from './reluctant-leader.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import { type OwnDelays, SpeedMeter } from './speed-meter.ts';
 import { type Handover, StalledDisk } from './stalled-disk.ts';
 import { Watchdog } from './watchdog.ts';
+import type { WorkingVoters } from './working-voters.ts';
 
 export interface TickerDeps {
   readonly clock: Clock;
@@ -16,6 +19,8 @@ export interface TickerDeps {
   readonly node: RawNode;
   readonly role: ReplicaRole;
   readonly candidacy: Candidacy;
+  readonly voters: WorkingVoters;
+  readonly priorities: Priorities;
   /** Returns when the sync in flight began; undefined when there is none. */
   readonly syncSinceMs: () => number | undefined;
   readonly stepReceivedMessages: () => void;
@@ -39,6 +44,7 @@ export class Ticker {
   private readonly elections: ElectionTimer;
   private readonly watchdog: Watchdog;
   private readonly stalledDisk: StalledDisk;
+  private readonly reluctantLeader: ReluctantLeader;
   private handover: Handover | undefined;
   private timer: Timer | undefined;
   /** The present pause is this much longer than a heartbeat interval. */
@@ -51,6 +57,7 @@ export class Ticker {
     this.meter = new SpeedMeter(options.heartbeatMs);
     this.elections = new ElectionTimer(deps, options);
     this.stalledDisk = new StalledDisk(deps.node, options.electionMs);
+    this.reluctantLeader = new ReluctantLeader(deps, options.electionMs);
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
   }
 
@@ -89,18 +96,19 @@ export class Ticker {
   /** Lets the election timer run ahead, unless this member must not campaign. */
   advance(ticks: number): void {
     const { node, candidacy } = this.deps;
-    for (let i = 0; i < ticks && candidacy.mayCampaign(); i++) node.tick();
+    for (let i = 0; i < ticks && candidacy.mayCampaign() && !candidacy.yieldsToOthers(); i++) node.tick();
   }
 
   private tick(): void {
     const { restMs } = this;
     this.start();
     const nowMs = this.deps.clock.nowMs();
-    this.meter.ticked(nowMs - this.lastTickMs - restMs);
+    const elapsedMs = nowMs - this.lastTickMs;
+    this.meter.ticked(elapsedMs - restMs);
     this.watchdog.rested(restMs);
     this.lastTickMs = nowMs;
     try {
-      this.tickRaft();
+      this.tickRaft(elapsedMs);
       this.deps.onTick(this.lastTickMs);
     } catch (error) {
       this.deps.onFatal(error);
@@ -111,28 +119,36 @@ export class Ticker {
    * Queued messages are processed before the tick, so that a blocked member does not count unread heartbeats as
    * missing.
    */
-  private tickRaft(): void {
-    const { role } = this.deps;
+  private tickRaft(elapsedMs: number): void {
+    const { role, voters } = this.deps;
     const syncSinceMs = this.deps.syncSinceMs();
-    const intervals = this.watchdog.tick(this.lastTickMs, syncSinceMs);
+    const wasBlocked = this.watchdog.tick(this.lastTickMs, syncSinceMs);
     this.deps.stepReceivedMessages();
-    const { isLeader } = role;
-    if (isLeader) this.tickLeader(intervals);
+    voters.tick(elapsedMs);
+    if (role.isLeader) this.tickLeader(wasBlocked);
     else this.elections.tick(this.lastTickMs, this.lastTickMs - (syncSinceMs ?? this.lastTickMs));
     role.refresh();
     this.leaveStalledDisk(syncSinceMs !== undefined);
+    this.leaveLowestPriority();
   }
 
   /**
-   * After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up
-   * to the point where this leader steps down.
+   * The leader does not make up for the ticks of a pause, because the followers had no chance to respond meanwhile. If
+   * they have elected another leader, their next messages say so.
    */
-  private tickLeader(intervals: number): void {
+  private tickLeader(wasBlocked: boolean): void {
     const { node, role, metrics } = this.deps;
-    const { electionMs, heartbeatMs } = this.options;
     this.elections.reset();
-    if (intervals > 2 && !role.isSoleVotingLeader) metrics.heartbeatsLate();
-    for (let left = Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)); left > 0; left--) node.tick();
+    if (wasBlocked && !role.isSoleVotingLeader) metrics.heartbeatsLate();
+    node.tick();
+  }
+
+  private leaveLowestPriority(): void {
+    const { logger, node, role } = this.deps;
+    const to = this.reluctantLeader.tick(this.lastTickMs, role.isLeader);
+    if (to === undefined) return;
+    logger.info('this leader has the priority 0, so it transfers the leadership', { 'transferee-member-id': to });
+    node.transferLeader(to);
   }
 
   /** Raft ends a transfer after an election timeout. Further entries would then make the successor's log too short. */

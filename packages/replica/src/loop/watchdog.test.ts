@@ -2,31 +2,25 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Watchdog } from './watchdog.ts';
 
-function watch(sharesProcess = false) {
+function watch() {
   const stalls: string[] = [];
   const onStall = (what: string, ms: number) => void stalls.push(`${what} ${ms}`);
-  return { stalls, watchdog: new Watchdog({ heartbeatMs: 100, electionMs: 1000, sharesProcess, onStall }, 0) };
+  return { stalls, watchdog: new Watchdog({ heartbeatMs: 100, electionMs: 1000, onStall }, 0) };
 }
 
-test('a tick that is on time or a little late counts as one interval', () => {
+test('a tick that is on time or a little late is no stall', () => {
   const { stalls, watchdog } = watch();
   assert.deepEqual(
     [watchdog.tick(100, undefined), watchdog.tick(1200, undefined), watchdog.tick(1300, 1299)],
-    [1, 1, 1],
+    [false, false, false],
   );
   assert.deepEqual(stalls, []);
 });
 
-test('after the event loop was blocked for longer than an election timeout, all missed intervals count', () => {
+test('an event loop that was blocked for longer than an election timeout is reported once', () => {
   const { stalls, watchdog } = watch();
-  assert.equal(watchdog.tick(2_500, undefined), 25);
-  assert.equal(watchdog.tick(2_600, undefined), 1);
-  assert.deepEqual(stalls, ['loop 2500']);
-});
-
-test('a block that has delayed all members alike is reported but counts as one interval', () => {
-  const { stalls, watchdog } = watch(true);
-  assert.equal(watchdog.tick(2_500, undefined), 1);
+  assert.equal(watchdog.tick(2_500, undefined), true);
+  assert.equal(watchdog.tick(2_600, undefined), false);
   assert.deepEqual(stalls, ['loop 2500']);
 });
 

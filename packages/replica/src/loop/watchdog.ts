@@ -5,8 +5,6 @@ export interface WatchdogOptions {
    * meanwhile.
    */
   readonly electionMs: number;
-  /** All members run in this process, so that a blocked event loop delays them alike. */
-  readonly sharesProcess?: boolean | undefined;
   readonly onStall: (what: 'disk' | 'loop', stalledMs: number) => void;
 }
 
@@ -29,11 +27,10 @@ export class Watchdog {
 
   /**
    * @param syncSinceMs when the sync in flight started; undefined when there is none.
-   * @returns the number of heartbeat intervals to count: one, or all that other members may have counted while the
-   * event loop was blocked
+   * @returns whether the event loop was blocked for longer than an election timeout
    */
-  tick(nowMs: number, syncSinceMs: number | undefined): number {
-    const { heartbeatMs, electionMs, sharesProcess = false, onStall } = this.options;
+  tick(nowMs: number, syncSinceMs: number | undefined): boolean {
+    const { heartbeatMs, electionMs, onStall } = this.options;
     const elapsedMs = nowMs - this.lastTickMs;
     this.lastTickMs = nowMs;
     const syncMs = syncSinceMs === undefined ? 0 : nowMs - syncSinceMs;
@@ -44,8 +41,8 @@ export class Watchdog {
       this.isDiskStalled = true;
       onStall('disk', syncMs);
     }
-    if (blockedMs <= electionMs) return 1;
+    if (blockedMs <= electionMs) return false;
     onStall('loop', elapsedMs);
-    return sharesProcess ? 1 : Math.floor(elapsedMs / heartbeatMs);
+    return true;
   }
 }

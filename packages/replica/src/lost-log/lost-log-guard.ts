@@ -3,6 +3,7 @@ import { createMessage, type MemoryStorage, type Message, MessageType } from '@q
 import type { Candidacy } from '../loop/candidacy.ts';
 import { readBarrier } from '../loop/linearizable-reads.ts';
 import type { Replica } from '../loop/replica.ts';
+import { isTermProbe } from '../loop/working-voters.ts';
 import type { LogStatus, LogStatusFile } from './log-status.ts';
 import { type ListedMember, MemberLists, type MemberListsDeps } from './member-lists.ts';
 
@@ -67,8 +68,6 @@ const warningIntervalMs = 10_000;
 const isVoteRequest = ({ type }: Message): boolean => type === MsgVote || type === MsgPreVote;
 const isVoteResponse = ({ type }: Message): boolean => type === MsgVoteResp || type === MsgPreVoteResp;
 const isFromLeader = ({ type }: Message): boolean => type === MsgApp || type === MsgHeartbeat || type === MsgSnap;
-/** Every raft node answers a pre-vote for an empty log with its term, and changes nothing. */
-const isTermProbe = ({ type, index }: Message): boolean => type === MsgPreVote && index === 0;
 
 /**
  * Stands between the network and raft, and keeps a member that has lost its log out of elections and quorums until that

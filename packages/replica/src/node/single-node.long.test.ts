@@ -148,7 +148,6 @@ test('mistyped options are named before anything is written', async (t) => {
     [{ electionMs: '100' }, /electionMs/],
     [{ chooseLeader: 'yes' }, /chooseLeader/],
     [{ chooseLeader: true, leaderPriority: -1 }, /leaderPriority/],
-    [{ leaderPriority: 2 }, /leaderPriority needs chooseLeader/],
     [{ signal: new AbortController() }, /AbortSignal/],
   ] as const) {
     await assert.rejects(start(1, options as Partial<ReplicaOptions>), { code: 'replica/invalid-argument', message });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { delay, noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { createConfState } from '@quorate/raft';
+import { Priorities } from '../loop/priorities.ts';
 import { SpeedMonitor, type SpeedMonitorDeps } from './speed-monitor.ts';
 
 const ids = [1n, 2n, 3n];
@@ -28,6 +29,7 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
     };
     const replica = {
       isEstablishedLeader: memberId === 1n,
+      priorities: new Priorities(memberId),
       term: 2,
       committedIndex: 10,
       configuration: createConfState({ voters: ids }),
@@ -52,7 +54,7 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
       nameOf: String,
       transfer: () => void cluster.transfers++,
     };
-    return new SpeedMonitor(deps, { electionMs: 1_000, priority: 1 });
+    return new SpeedMonitor(deps, { electionMs: 1_000 });
   });
   for (const monitor of monitors) monitor.start();
   await clock.advanceAsync(settleMs);

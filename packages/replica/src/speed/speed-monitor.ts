@@ -11,13 +11,13 @@ export interface SpeedMonitorDeps extends LeaderChooserDeps {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly peerClient: Pick<PeerClient, 'speed'>;
-  readonly replica: LeaderChooserDeps['replica'] & Pick<Replica<unknown, unknown>, 'delays' | 'network' | 'lastIndex'>;
+  readonly replica: LeaderChooserDeps['replica'] &
+    Pick<Replica<unknown, unknown>, 'delays' | 'network' | 'lastIndex' | 'priorities'>;
   readonly members: () => readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[];
 }
 
 export interface SpeedMonitorOptions {
   readonly electionMs: number;
-  readonly priority: number;
 }
 
 /** What this member knows about another connected member. */
@@ -142,6 +142,7 @@ export class SpeedMonitor {
       const text = await peerClient.speed?.(url, this.options.electionMs, this.deps.memberId);
       peer.roundTripsMs = [...peer.roundTripsMs, clock.nowMs() - sinceMs].slice(-roundTripsMax);
       peer.report = text === undefined ? undefined : decodeReport(text, id);
+      this.deps.replica.priorities.learn(id, peer.report?.priority);
       if (peer.report?.lastTransfer !== undefined) this.chooser.learn(peer.report.lastTransfer, clock.nowMs());
       if (text === undefined) this.logUnmeasured(id);
     } catch {
@@ -188,7 +189,7 @@ export class SpeedMonitor {
     return {
       ...replica.delays,
       id: memberId,
-      priority: this.options.priority,
+      priority: replica.priorities.own,
       roundTripsMs: new Map(reached.map(([id, peer]) => [id, Math.min(...peer.roundTripsMs)])),
       lastTransfer: this.chooser.lastTransfer(clock.nowMs()),
     };
@@ -209,6 +210,7 @@ export class SpeedMonitor {
       const speed = speeds.find((one) => one.id === id);
       if (speed === undefined && !members().some((member) => member.id === id)) {
         this.gauges.delete(id);
+        this.deps.replica.priorities.learn(id, undefined);
         metrics.removeSeries?.('member', nameOf(id));
       }
       for (const gauge of gauges) {

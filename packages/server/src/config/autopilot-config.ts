@@ -11,7 +11,7 @@ export interface AutopilotConfig {
   readonly hasClusterToken?: boolean;
   /** The member never forms a cluster. */
   readonly onlyJoins: boolean;
-  /** The autopilot prefers a member with a higher number as the leader. The default is 1. */
+  /** It overrides `leaderPriority` of the member's configuration. */
   readonly leaderPriority?: number;
   /** This process has run the member before, so the cluster exists even if all directories are gone. */
   readonly hasRun?: boolean;
@@ -33,6 +33,6 @@ export function readAutopilot(read: SettingReader): AutopilotConfig | undefined 
 }
 
 export function problemWithAutopilot(read: SettingReader): string | undefined {
-  const flag = ['join', 'join-token-file', 'leader-priority'].find((name) => read.text(name) !== defaults.get(name));
+  const flag = ['join', 'join-token-file'].find((name) => read.text(name) !== defaults.get(name));
   return flag === undefined || read.bool('autopilot') ? undefined : `--${flag} needs --autopilot`;
 }

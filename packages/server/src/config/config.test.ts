@@ -207,10 +207,9 @@ test('durations are read and printed as Go does', () => {
   assert.equal(formatDuration(0.5), '500µs');
 });
 
-test('--leader-priority is a whole number that is 1 by default, and needs --autopilot', () => {
-  const priorityOf = (...args: string[]) => config('--autopilot', ...args).autopilot?.leaderPriority;
+test('--leader-priority is a whole number that is 1 by default', () => {
+  const priorityOf = (...args: string[]) => config(...args).leaderPriority;
   assert.deepEqual([priorityOf(), priorityOf('--leader-priority=0'), priorityOf('--leader-priority=5')], [1, 0, 5]);
   for (const value of ['-1', '1.5', 'high'])
     assert.match(usageErrorOf(() => priorityOf(`--leader-priority=${value}`)).message, /leader-priority/);
-  assert.match(refusal('--leader-priority=2'), /--leader-priority needs --autopilot/);
 });

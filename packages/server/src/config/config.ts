@@ -66,6 +66,8 @@ export interface MemberConfig extends HttpSettings {
   readonly initialClusterToken: string;
   /** The member uses discovery if the configuration does not have the initial cluster. */
   readonly discovery: DiscoveryConfig;
+  /** A member with a higher number is preferred as the leader. The default is 1. */
+  readonly leaderPriority?: number;
   /** The settings of the autopilot, or undefined if it is off. */
   readonly autopilot?: AutopilotConfig | undefined;
   /** Restarts the data directory as a cluster with one member, and removes the other members. */
@@ -151,7 +153,7 @@ export interface MemberConfig extends HttpSettings {
   readonly unsafeNoFsync: boolean;
   /** Keeps all data in memory, for tests and for embedded members. */
   readonly inMemory: boolean;
-  /** All members of the cluster run in this process. */
+  /** @deprecated It has no effect. */
   readonly sharesProcess?: boolean;
 }
 
@@ -321,6 +323,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     initialClusterState: read.text('initial-cluster-state') as 'new' | 'existing',
     initialClusterToken: read.text('initial-cluster-token'),
     discovery,
+    leaderPriority: read.number('leader-priority'),
     autopilot: readAutopilot(read),
     forceNewCluster: read.bool('force-new-cluster'),
     learnersMax: read.number('max-learners'),

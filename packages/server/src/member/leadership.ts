@@ -16,6 +16,8 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly peers: ClusterPeers;
   readonly advanceTicks: (ticks: number) => void;
   readonly isLeader: () => boolean;
+  /** Returns for how long no leader has been heard, or 0 unless the leader is lost. */
+  readonly leaderLostMs: () => number;
   readonly isSoleVoter: () => boolean;
   /** Returns the voters that can take over the leadership, the best first. */
   readonly successors: () => readonly bigint[];
@@ -32,8 +34,8 @@ const transferElectionTimeouts = 2;
 /** The number of heartbeat intervals after which all members know a new leader. */
 const announceHeartbeats = 2;
 
-/** The number of election timeouts without a leader after which streams with the `hasleader` metadata end. */
-const leaderMissesMax = 3;
+/** Streams with the `hasleader` metadata survive a partition for this number of election timeouts, as in etcd. */
+const streamElectionsMax = 3;
 
 /** Starts and stops what only the leader does, ends streams when the leader is lost, and transfers the leadership. */
 export class Leadership implements MemberPart {
@@ -64,7 +66,7 @@ export class Leadership implements MemberPart {
   }
 
   start(): void {
-    this.checkLeader(0);
+    this.checkLeader();
     this.initialTickAdvance.start();
   }
 
@@ -123,16 +125,12 @@ export class Leadership implements MemberPart {
     return false;
   }
 
-  /**
-   * Checks once per election timeout whether a leader is known. After the third check without one, it ends the streams
-   * of clients that require a leader.
-   */
-  private checkLeader(missed: number): void {
-    const { clock, streams, leader } = this.deps;
+  /** Checks once per election timeout whether the streams of clients that require a leader must end. */
+  private checkLeader(): void {
+    const { clock, streams, leaderLostMs } = this.deps;
     const check = () => {
-      const missedNow = leader() !== 0n ? 0 : missed + 1;
-      if (missedNow >= leaderMissesMax) streams.leaderLost();
-      this.checkLeader(missedNow);
+      if (leaderLostMs() >= streamElectionsMax * this.options.electionMs) streams.leaderLost();
+      this.checkLeader();
     };
     this.leaderCheck = clock.setTimer(this.options.electionMs, check, 'approximate');
   }

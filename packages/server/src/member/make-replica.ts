@@ -100,7 +100,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       heartbeatMs: config.heartbeatMs,
       electionMs: config.electionMs,
       preVote: config.preVote,
-      sharesProcess: config.sharesProcess,
+      priority: config.autopilot?.leaderPriority ?? config.leaderPriority,
       readTimeoutMs: requestTimeoutMs,
       limits: {
         ...(windowBytesMin !== undefined && { windowBytesMin }),

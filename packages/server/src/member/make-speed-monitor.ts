@@ -29,6 +29,6 @@ export function makeSpeedMonitor(
           void leadership.move(to);
         }),
     },
-    { electionMs: config.electionMs, priority: config.autopilot?.leaderPriority ?? 1 },
+    { electionMs: config.electionMs },
   );
 }

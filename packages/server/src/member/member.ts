@@ -273,6 +273,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.replica.leader;
   }
 
+  isLeaderLost(): boolean {
+    return this.parts.replica.isLeaderLost;
+  }
+
   isLeader(): boolean {
     return this.parts.replica.isLeader;
   }

@@ -42,6 +42,7 @@ export class StallMonitor implements MemberPart {
   /** A stalled member serves again from this time on, unless it falls behind before. */
   private recoveredMs = 0;
   private isMoving = false;
+  private checkedMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: StallMonitorDeps, options: { readonly heartbeatMs: number; readonly electionMs: number }) {
     this.deps = deps;
@@ -63,6 +64,11 @@ export class StallMonitor implements MemberPart {
     const { slowMs, stallMs, hangMs } = this.limits;
     const { commitSinceMs, lastCommitMs = 0, isFull } = this.deps.backend();
     const nowMs = clock.nowMs();
+    // After a pause of this member, results of its disk and messages of the others may still wait for the event loop.
+    // So the member skips one check.
+    const wasPaused = nowMs - this.checkedMs > slowMs;
+    this.checkedMs = wasPaused ? Number.POSITIVE_INFINITY : nowMs;
+    if (wasPaused) return;
     const syncMs = nowMs - (replica.syncSinceMs ?? nowMs);
     const commitMs = nowMs - (commitSinceMs ?? nowMs);
     const isBlocked = isFull === true && commitMs >= stallMs;
@@ -97,12 +103,18 @@ export class StallMonitor implements MemberPart {
     return nowMs - (this.behind?.sinceMs ?? nowMs);
   }
 
-  /** Returns for how long the log has had entries after a commit index that does not advance. */
+  /**
+   * Returns for how long the log has had entries after a commit index that does not advance. A follower may only be
+   * behind, for example while it waits for a snapshot. So it asks the leader for the commit index of the cluster.
+   */
   private measureCommits(nowMs: number): number {
-    const { committedIndex: index, lastIndex, leader } = this.deps.replica;
-    if (index !== this.uncommitted.index || index === lastIndex || leader === 0n)
+    const { replica } = this.deps;
+    const { committedIndex: index, lastIndex, leader, confirmedIndex } = replica;
+    if (index !== this.uncommitted.index || index === lastIndex || leader === 0n || confirmedIndex.index > index)
       this.uncommitted = { index: index === lastIndex ? -1 : index, sinceMs: nowMs };
-    return nowMs - this.uncommitted.sinceMs;
+    const waitedMs = nowMs - this.uncommitted.sinceMs;
+    if (waitedMs > this.limits.slowMs && !replica.isLeader) replica.probeCommitIndex();
+    return waitedMs;
   }
 
   /** Tells whether another member leads with a quorum, and has no such trouble. An election changes nothing. */

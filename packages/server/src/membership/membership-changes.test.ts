@@ -16,11 +16,11 @@ function start() {
       ...setup,
       metrics: noMetrics,
       sha1: () => new Uint8Array(20),
-      network: { activeSince: () => 0 },
       replica: {
         leader: 1n,
         isLeader: true,
         committedIndex: 5,
+        workingSince: () => 0,
         linearizableRead: ({ readable }) => readable(),
         proposeConfChange: (change) => {
           proposed.push(change.nodeId);

@@ -1,7 +1,7 @@
 import { type ErrorSymbol, errors, followsDifference, mayHaveDifference } from '@quorate/api';
 import type { Clock, Counter, Logger, Metrics } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
-import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
+import type { PeerClient } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
 import {
   type Cluster,
@@ -37,12 +37,12 @@ export interface MembershipChangesDeps {
   readonly sha1: Sha1;
   readonly memberId: bigint;
   readonly cluster: Cluster;
-  readonly network: Pick<PeerTransport, 'activeSince'>;
   readonly peerClient: PeerClient;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     readonly leader: bigint;
     readonly isLeader: boolean;
     readonly committedIndex: number;
+    workingSince(id: bigint): number | undefined;
     proposeConfChange(change: Omit<ConfChange, 'id'>, outcome: ProposalOutcome, term?: number): () => void;
   };
   readonly appliedIndex: () => number;
@@ -60,7 +60,7 @@ export interface MembershipChangesOptions {
 /** Registers a callback that runs when the client cancels the call. */
 export type OnCancel = (callback: () => void) => void;
 
-/** A member counts as healthy when it has been connected for this time. The value is the same as in etcd. */
+/** A member counts as healthy when it works and has been connected for this time. The value is the same as in etcd. */
 const connectedMs = 5_000;
 /** A learner may be promoted when it has this share of the leader's log. The value is the same as in etcd. */
 const readyPercentThreshold = 0.9;
@@ -118,7 +118,7 @@ export class MembershipChanges {
       if (!isLearner && !isReadyToAddVoter(cluster.members)) {
         return Promise.resolve(failed(this.reject('add', 'ErrGRPCMemberNotEnoughStarted', requestFields)));
       }
-      if (!isHealthyForAdd(cluster.members, this.connectedVoters())) {
+      if (!isHealthyForAdd(cluster.members, this.workingVoters())) {
         return Promise.resolve(failed(this.reject('add', 'ErrGRPCUnhealthy', requestFields)));
       }
     }
@@ -222,16 +222,16 @@ export class MembershipChanges {
   }
 
   private refuseRemove(id: bigint): ErrorSymbol | undefined {
-    const { cluster, memberId, network } = this.deps;
+    const { cluster, memberId, replica } = this.deps;
     const member = cluster.member(id);
     if (member === undefined) return 'ErrGRPCMemberNotFound';
     if (member.isLearner) return undefined;
     if (!isReadyToRemove(cluster.members, id)) {
       return this.reject('remove', 'ErrGRPCMemberNotEnoughStarted', { 'requested-member-remove-id': id });
     }
-    // Removing a member that is not connected does not reduce the number of healthy members.
-    if (id !== memberId && network.activeSince(id) === undefined) return undefined;
-    const active = this.connectedVoters();
+    // Removing a member that does not work does not reduce the number of healthy members.
+    if (id !== memberId && replica.workingSince(id) === undefined) return undefined;
+    const active = this.workingVoters();
     if (isHealthyForRemove(cluster.members, active)) return undefined;
     return this.reject('remove', 'ErrGRPCUnhealthy', { 'requested-member-remove': id, 'active-peers': active });
   }
@@ -254,10 +254,10 @@ export class MembershipChanges {
   }
 
   /** Returns the number of healthy voters, including this member. */
-  private connectedVoters(): number {
-    const { clock, cluster, memberId, network } = this.deps;
+  private workingVoters(): number {
+    const { clock, cluster, memberId, replica } = this.deps;
     const sinceMs = clock.nowMs() - connectedMs;
-    return cluster.voters.filter(({ id }) => id === memberId || (network.activeSince(id) ?? Infinity) <= sinceMs)
+    return cluster.voters.filter(({ id }) => id === memberId || (replica.workingSince(id) ?? Infinity) <= sinceMs)
       .length;
   }
 

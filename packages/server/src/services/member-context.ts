@@ -78,6 +78,8 @@ export interface MemberContext {
   readonly spans: RequestSpans | undefined;
   /** Returns the id of the leader; 0 when none is known. */
   leader(): bigint;
+  /** Tells whether no leader is known, and no normal election explains that. */
+  isLeaderLost(): boolean;
   isLearner(): boolean;
   /** Returns the term of the last applied entry. */
   appliedTerm(): number;

@@ -8,7 +8,7 @@ const callsForOneMember = /^\/(?:grpc\.health\.v1\.Health|etcdserverpb\.Maintena
 
 /**
  * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, a
- * client that requires a leader gets a response only while one is known, and a stalled member serves only the calls
+ * client that requires a leader is rejected while the leader is lost, and a stalled member serves only the calls
  * that ask for this member itself.
  * @returns true when the call has been rejected.
  */
@@ -21,7 +21,7 @@ export function refuseCall(call: Call, member: MemberContext, servedByLearner: b
     failCall(call, 'MemberStalled');
     return true;
   }
-  if (member.leader() === 0n && needsLeader(call)) {
+  if (member.isLeaderLost() && needsLeader(call)) {
     failCall(call, 'ErrGRPCNoLeader');
     return true;
   }

@@ -48,7 +48,7 @@ function serveWatches(server: GrpcServer) {
     authorize: (_call: unknown, check: (identity: unknown) => unknown) => check({}),
   };
   const streams = new OpenStreams();
-  const member = { streams, access, serving: { kind: 'serving' }, isLearner: () => false, leader: () => 1n };
+  const member = { streams, access, serving: { kind: 'serving' }, isLearner: () => false, isLeaderLost: () => false };
   registerWatch(server, member as unknown as MemberContext, hub as unknown as WatchHub);
   const apply = () => {
     isApplied = true;

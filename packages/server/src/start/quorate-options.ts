@@ -11,11 +11,7 @@ export interface QuorateOptions {
    * Stores the data on this disk. A test can pass a {@link MemoryDisk}, and later restart a member with the same disk.
    */
   readonly disk?: Disk;
-  /**
-   * Set this option if all members of the cluster run in this process. A blocked event loop delays all these members
-   * equally, so the leader then does not lose its role because of the delay. Do not set the option if any member runs
-   * in another process.
-   */
+  /** @deprecated It has no effect, because a pause of all members causes no election in any case. */
   readonly sharesProcess?: boolean;
   /**
    * Clients connect to these addresses. Port 0 uses any free port. The default is `http://127.0.0.1:0`, or

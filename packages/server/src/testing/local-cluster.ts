@@ -112,7 +112,6 @@ export class LocalCluster {
         ...this.flags,
         ...flags,
       ]),
-      { sharesProcess: true },
     );
     const random = new SeededRandom(this.names.indexOf(name) + 1);
     return Member.open(

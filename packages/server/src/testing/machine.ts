@@ -113,7 +113,7 @@ export class Machine {
     const warn: Logger['warn'] = (message, fields) => void this.warnings.push(`${message} ${fields?.reason ?? ''}`);
     const onFatal = (error: unknown) => assert.ok(this.disk.isStopped, String(error));
     const logger: Logger = { ...silentLogger, warn, error: warn };
-    const config = makeConfig(parseArguments([...this.flags, ...flags]), { sharesProcess: true });
+    const config = makeConfig(parseArguments([...this.flags, ...flags]));
     return Member.open({ ...memberDeps(this.disk), walShape, logger, onFatal }, config);
   }
 

@@ -73,8 +73,8 @@ export class MembershipCalls {
       const change: Member = { ...member, stage: 'removed' };
       const problem = this.membership.problemWith(change);
       if (problem !== undefined) return refuse(call, problem);
-      const connected = this.connectedVotersExcept(id);
-      if (member.stage === 'voter' && connected.length < quorumOf(this.membership.voters.length - 1)) {
+      const working = this.workingVotersExcept(id);
+      if (member.stage === 'voter' && working.length < quorumOf(this.membership.voters.length - 1)) {
         call.waitsFor = `without node ${id}, the connected voters would be no majority`;
         return undefined;
       }
@@ -166,14 +166,18 @@ export class MembershipCalls {
     step(call, goal);
   }
 
-  private connectedVotersExcept(id: string): Member[] {
-    return this.membership.voters.filter((voter) => voter.id !== id && this.isConnected(voter.id));
+  private isWorking(id: string): boolean {
+    return id === this.context.settings.id || this.loop.workingSince(raftIdOf(id)) !== undefined;
+  }
+
+  private workingVotersExcept(id: string): Member[] {
+    return this.membership.voters.filter((voter) => voter.id !== id && this.isWorking(voter.id));
   }
 
   /** A follower prefers itself, because it does not know which other followers restore a snapshot. */
   private successorOf(leaderId: string): bigint | undefined {
     const own = raftIdOf(this.context.settings.id);
-    const voters = this.connectedVotersExcept(leaderId).map(({ id }) => raftIdOf(id));
+    const voters = this.workingVotersExcept(leaderId).map(({ id }) => raftIdOf(id));
     return voters.includes(own) && !this.loop.isRestoring ? own : this.loop.successorsAmong(voters)[0];
   }
 

@@ -26,6 +26,6 @@ export function makeSpeedMonitor(
       nameOf: (id) => state.cluster.membership.withRaftId(id)?.id ?? settings.id,
       transfer: settings.chooseLeader ? transfer : undefined,
     },
-    { electionMs: settings.electionMs, priority: settings.leaderPriority },
+    { electionMs: settings.electionMs },
   );
 }

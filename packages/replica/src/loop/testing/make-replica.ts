@@ -18,7 +18,7 @@ export const electionMs = 10 * heartbeatMs;
 export function makeReplica(
   limits: Partial<ReplicaLimits> = {},
   voters: readonly bigint[] = [1n],
-  { id = 1n, clock = new ManualClock(), checkQuorum = false, preVote = false } = {},
+  { id = 1n, clock = new ManualClock(), checkQuorum = false, preVote = false, priority = 1 } = {},
 ) {
   const raftStorage = new MemoryStorage();
   const node = new RawNode({
@@ -27,7 +27,7 @@ export function makeReplica(
     heartbeatTick: 1,
     storage: raftStorage,
     // A node with a higher id has a longer election timeout.
-    random: { nextUint32: () => (Number(id) - 1) * 2 ** 30 },
+    random: { nextUint32: () => ((Number(id) - 1) * 2 ** 30) % 2 ** 32 },
     maxSizePerMsg: 1024,
     maxInflightMsgs: 16,
     checkQuorum,
@@ -107,6 +107,7 @@ export function makeReplica(
       heartbeatMs,
       electionMs,
       preVote,
+      priority,
       readTimeoutMs: 1000,
       priorityKinds: new Set([9]),
       limits,
@@ -122,24 +123,40 @@ export function makeReplica(
 
 export const payloads = (entries: readonly Entry[]): number => entries.filter((entry) => entry.data.length > 0).length;
 
+type TestMember = ReturnType<typeof makeReplica>;
+
 /** Starts the replicas 1, 2 and 3 on one clock, and lets replica 1 lead. The test may change `links`. */
 export async function startThree(limits: Partial<ReplicaLimits> = {}, preVote = true) {
+  const cluster = await startReplicas([1, 1, 1], limits, preVote);
+  return { ...cluster, members: cluster.members as [TestMember, TestMember, TestMember] };
+}
+
+/** Starts a replica for each priority, with the ids from 1 on, and lets replica 1 lead. All know the priorities. */
+export async function startReplicas(
+  priorities: readonly number[],
+  limits: Partial<ReplicaLimits> = {},
+  preVote = true,
+) {
   const clock = new ManualClock();
   const links = { latencyMs: 0, isCut: (_: Message) => false };
-  const make = (id: bigint) => makeReplica(limits, [1n, 2n, 3n], { id, clock, checkQuorum: true, preVote });
-  const members = [make(1n), make(2n), make(3n)] as const;
+  const ids = priorities.map((_, i) => BigInt(i + 1));
+  const members = priorities.map((priority, i) =>
+    makeReplica(limits, ids, { id: BigInt(i + 1), clock, checkQuorum: true, preVote, priority }),
+  );
   const send = (messages: readonly Message[]) => {
     for (const message of messages.filter((one) => !links.isCut(one)))
       clock.setTimer(links.latencyMs, () => members[Number(message.to) - 1]?.replica.receive(message));
   };
   for (const { replica } of members) {
     replica.network = { ...replica.network, send };
+    for (const [i, id] of ids.entries()) replica.priorities.learn(id, priorities[i]);
     replica.start();
   }
   await clock.settleAsync();
-  members[0].replica.withNode((node) => node.campaign());
+  members[0]?.replica.withNode((node) => node.campaign());
   await clock.advanceAsync(heartbeatMs);
   /** Returns the leader that each member knows. */
   const leaders = () => members.map(({ replica }) => replica.leader);
-  return { clock, links, members, leaders };
+  const member = (id: number) => members[id - 1] as TestMember;
+  return { clock, links, members, member, leaders };
 }

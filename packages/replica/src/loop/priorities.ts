@@ -1,0 +1,35 @@
+/** The priority of a member that has reported none, such as an etcd member. */
+export const defaultPriority = 1;
+
+/**
+ * Knows how much each member is preferred as the leader. A member keeps its last reported priority while it is down.
+ */
+export class Priorities {
+  readonly own: number;
+  private readonly reported = new Map<bigint, number>();
+
+  constructor(id: bigint, own = defaultPriority) {
+    this.own = own;
+    this.reported.set(id, own);
+  }
+
+  /** @param priority undefined forgets the member */
+  learn(id: bigint, priority: number | undefined): void {
+    if (priority === undefined) this.reported.delete(id);
+    else this.reported.set(id, priority);
+  }
+
+  of(id: bigint): number {
+    return this.reported.get(id) ?? defaultPriority;
+  }
+
+  /** Tells whether a member has itself reported a priority above 0. */
+  wantsToLead(id: bigint): boolean {
+    return (this.reported.get(id) ?? 0) > 0;
+  }
+
+  /** Tells whether one member campaigns before another one when the leader has died. */
+  precedes(one: bigint, other: bigint): boolean {
+    return this.of(one) === this.of(other) ? one < other : this.of(one) > this.of(other);
+  }
+}

@@ -1,0 +1,177 @@
+import { quorumOf } from '@quorate/base';
+import { type Message, MessageType, ProgressState, type RawNode } from '@quorate/raft';
+import { Fitness } from './candidacy.ts';
+import type { ReplicaRole } from './replica-role.ts';
+
+export interface WorkingVotersDeps {
+  readonly node: RawNode;
+  readonly role: Pick<ReplicaRole, 'confState' | 'leader' | 'isLeader' | 'reachesQuorum'>;
+  /** Returns the time since which another member is connected, or undefined. */
+  readonly activeSince: (id: bigint) => number | undefined;
+}
+
+/** What the messages of another member have shown. */
+interface Peer {
+  heardMs: number;
+  fitness: number;
+  /** The member asks for the terms of the others, which it does only while it has lost its log. */
+  hasLostLog: boolean;
+}
+
+/** A normal election ends within this number of election timeouts after the last message of the former leader. */
+const electionsMax = 2;
+
+const tellsFitness = ({ type, reject }: Message): boolean =>
+  type === MessageType.MsgHeartbeat ||
+  type === MessageType.MsgHeartbeatResp ||
+  (type === MessageType.MsgAppResp && !reject);
+
+/** Every raft node answers a pre-vote for an empty log with its term, and changes nothing. */
+export const isTermProbe = ({ type, index }: Message): boolean => type === MessageType.MsgPreVote && index === 0;
+
+/** Adds a member's fitness to its messages. Raft reads `rejectHint` only in a rejection, so etcd ignores it here. */
+export function withFitness(messages: readonly Message[], fitness: Fitness): readonly Message[] {
+  if (fitness === Fitness.fit) return messages;
+  return messages.map((message) => (tellsFitness(message) ? { ...message, rejectHint: fitness } : message));
+}
+
+/**
+ * Knows which other voters work: a working voter responds, stores entries and may vote. All times are those of ticks,
+ * and a tick adds at most two heartbeat intervals. So a pause of this member is no evidence against the others.
+ */
+export class WorkingVoters {
+  private readonly deps: WorkingVotersDeps;
+  private readonly id: bigint;
+  private readonly electionMs: number;
+  private readonly heartbeatMs: number;
+  private readonly peers = new Map<bigint, Peer>();
+  /** The time for which this member has run. */
+  private nowMs = 0;
+  /** When this member last had a message from its leader, or as the leader from a quorum. */
+  private leaderHeardMs = Number.NEGATIVE_INFINITY;
+  private leaderKnownMs = Number.NEGATIVE_INFINITY;
+  /** On the leader, while entries wait for their commit: since when the last stored index of a voter is unchanged. */
+  private readonly lagging = new Map<bigint, { readonly match: number; readonly sinceMs: number }>();
+  /** The voters whose responses must not keep this member the leader. */
+  private uncounted: readonly bigint[] = [];
+
+  constructor(deps: WorkingVotersDeps, options: { readonly electionMs: number; readonly heartbeatMs: number }) {
+    this.deps = deps;
+    this.id = deps.node.basicStatus().id;
+    this.electionMs = options.electionMs;
+    this.heartbeatMs = options.heartbeatMs;
+  }
+
+  /** Sees each received message, and returns whether raft gets the message. */
+  admits(message: Message): boolean {
+    const { type, from } = message;
+    // A forwarded request has the id of its origin, and a transfer has the id of its target.
+    if (type === MessageType.MsgProp || type === MessageType.MsgReadIndex || type === MessageType.MsgTransferLeader)
+      return true;
+    let peer = this.peers.get(from);
+    if (peer === undefined) {
+      peer = { heardMs: 0, fitness: Fitness.fit, hasLostLog: false };
+      this.peers.set(from, peer);
+    }
+    peer.hasLostLog = isTermProbe(message);
+    if (!peer.hasLostLog) peer.heardMs = this.nowMs;
+    if (tellsFitness(message)) peer.fitness = message.rejectHint;
+    if (from === this.deps.role.leader) this.leaderHeardMs = this.nowMs;
+    return type !== MessageType.MsgHeartbeatResp || !this.uncounted.includes(from);
+  }
+
+  /** Only a leader and its followers report their fitness to each other, so the reports end with the leader. */
+  leaderChanged(): void {
+    const { voters, learners } = this.deps.role.confState;
+    for (const [id, peer] of this.peers) {
+      if (!voters.includes(id) && !learners.includes(id)) this.peers.delete(id);
+      else peer.fitness = Fitness.fit;
+    }
+  }
+
+  fitnessOf(id: bigint): number {
+    const peer = this.peers.get(id);
+    return peer?.hasLostLog ? Fitness.unfit : (peer?.fitness ?? Fitness.fit);
+  }
+
+  /** Returns since when another member is connected, or undefined if it does not work, as far as this member knows. */
+  workingSince(id: bigint): number | undefined {
+    return this.fitnessOf(id) === Fitness.unfit ? undefined : this.deps.activeSince(id);
+  }
+
+  /**
+   * Tells whether this member knows no leader, and no normal election explains that: either it reaches no quorum, or
+   * the elections fail.
+   */
+  isLeaderLost(): boolean {
+    const { role } = this.deps;
+    if (role.leader !== 0n) return false;
+    const sinceMs = this.nowMs - electionsMax * this.electionMs;
+    if (this.leaderKnownMs <= sinceMs || !role.reachesQuorum()) return true;
+    return this.leaderHeardMs <= sinceMs && !this.isQuorum((id) => this.isHeardAfter(id, sinceMs));
+  }
+
+  /** The time since the last message of a leader. On a leader, a quorum's responses count instead. */
+  get leaderSilenceMs(): number {
+    return this.nowMs - this.leaderHeardMs;
+  }
+
+  /** @param elapsedMs the time since the previous tick */
+  tick(elapsedMs: number): void {
+    const { role } = this.deps;
+    if (role.leader !== 0n) this.leaderKnownMs = this.nowMs;
+    if (role.isLeader && this.isQuorum((id) => this.isHeardAfter(id, this.leaderHeardMs)))
+      this.leaderHeardMs = this.nowMs;
+    this.nowMs += Math.min(elapsedMs, 2 * this.heartbeatMs);
+    this.uncounted = this.findUncounted();
+  }
+
+  /**
+   * A member whose disk hangs still responds to heartbeats, so raft's check of the quorum would count it. That is
+   * useful while no other leader could commit either, because reads continue. But if the voters that this leader does
+   * not hear may complete another majority, this leader must step down, as a leader of etcd does.
+   */
+  private findUncounted(): readonly bigint[] {
+    const stuck = this.findStuck();
+    if (stuck.length === 0) return stuck;
+    const sinceMs = this.nowMs - this.electionMs;
+    const canCommit = this.isQuorum((id) => !stuck.includes(id) && this.isHeardAfter(id, sinceMs));
+    const couldOthersCommit = this.isQuorum((id) => !stuck.includes(id) && id !== this.id);
+    return !canCommit && couldOthersCommit ? stuck : [];
+  }
+
+  /**
+   * Returns the voters that respond to this leader, but have stored none of the waiting entries for an election
+   * timeout.
+   */
+  private findStuck(): bigint[] {
+    const { node, role } = this.deps;
+    const lastIndex = node.lastIndex();
+    if (!role.isLeader || node.basicStatus().hardState.commit === lastIndex) {
+      this.lagging.clear();
+      return [];
+    }
+    const { progress } = node.status();
+    const sinceMs = this.nowMs - this.electionMs;
+    return role.confState.voters.filter((id) => {
+      const { match = 0, state } = progress.get(id) ?? {};
+      // A new leader would begin the transfer of a snapshot again.
+      const isWaiting = id !== this.id && match < lastIndex && state !== ProgressState.Snapshot;
+      const earlier = this.lagging.get(id);
+      if (isWaiting && earlier?.match === match) return earlier.sinceMs <= sinceMs && this.isHeardAfter(id, sinceMs);
+      if (isWaiting) this.lagging.set(id, { match, sinceMs: this.nowMs });
+      else this.lagging.delete(id);
+      return false;
+    });
+  }
+
+  private isHeardAfter(id: bigint, sinceMs: number): boolean {
+    const peer = this.peers.get(id);
+    return id === this.id || (peer !== undefined && !peer.hasLostLog && peer.heardMs > sinceMs);
+  }
+
+  private isQuorum(counts: (id: bigint) => boolean): boolean {
+    const { voters } = this.deps.role.confState;
+    return voters.filter(counts).length >= quorumOf(voters.length);
+  }
+}
