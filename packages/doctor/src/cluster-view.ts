@@ -74,8 +74,13 @@ export class ClusterView {
     const metrics = this.responders.flatMap(({ now }) => metricsOf(now) ?? []);
     const isConnected = metrics.some(({ connected }) => connected.includes(id));
     if (metrics.length > 0 && !isConnected) return 'down';
-    if (this.isSilent(member)) return 'hangs';
+    if (this.isSilent(member) || this.hasLostLog(id)) return 'hangs';
     return isConnected ? 'connected' : 'unknown';
+  }
+
+  /** Such a member is connected to its peers, but it neither votes nor stores entries. */
+  hasLostLog(id: bigint): boolean {
+    return this.responders.some(({ now }) => metricsOf(now)?.lostLogs?.includes(id));
   }
 
   /** Tells whether a process accepts connections at a client URL of the member, but does not respond. */

@@ -49,6 +49,17 @@ test('a member that hangs is a warning before its peers notice, unlike one behin
   assert.deepEqual(silent(false), ['note member-not-examined 3']);
 });
 
+test('a member that has lost its log is no running voter, although its peers are connected to it', () => {
+  const members = [1n, 2n, 3n, 4n, 5n].map((id) => listed(id));
+  const diagnosis = examine(all({ members, connected: [1n, 2n, 3n, 4n], lostLogs: [4n] }));
+  assert.deepEqual(codes(diagnosis).sort(), [
+    'warning member-down 5',
+    'warning member-lost-log 4',
+    'warning no-failure-tolerated 4,5',
+  ]);
+  assert.match(textOf(diagnosis), /Start or remove m5\./);
+});
+
 test('another cluster is critical at an endpoint of the user, but not at an advertised URL', () => {
   const foreign = (isGiven: boolean) =>
     responder(9n, { clusterId: 0xdn, committedIndex: 1e6, endpoint: 'http://c3:1', isGiven });

@@ -22,6 +22,7 @@ export const findingCodes = [
   'certificate-invalid',
   'member-down',
   'member-hangs',
+  'member-lost-log',
   'disk-hangs',
   'member-not-started',
   'peers-not-connected',

@@ -55,6 +55,8 @@ export interface MetricsDetails {
   /** The peers that the member refuses for their history. Their instance may be empty. */
   readonly otherInstances: readonly { readonly peerUrl: string; readonly instance: string }[];
   readonly connected: readonly bigint[];
+  /** The peers that have lost their logs, and wait until all other members run. */
+  readonly lostLogs?: readonly bigint[];
   /** The peer URLs in the flags of the member, and the peers that its probes do not reach. etcd shows neither. */
   readonly probes?: { readonly advertisedUrls: readonly string[]; readonly failing: readonly bigint[] } | undefined;
   /** The count and the sum of the histogram of round trips, by the id of the peer. */

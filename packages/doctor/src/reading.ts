@@ -29,6 +29,7 @@ const names = {
   otherInstance: 'quorate_cluster_other_instance',
   advertisedUrl: 'quorate_network_advertised_peer_url',
   isReachable: 'quorate_network_peer_reachable',
+  hasLostLog: 'quorate_network_peer_lost_log',
   roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
   roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
   certificateExpiry: 'quorate_certificate_expiry_timestamp_seconds',
@@ -165,7 +166,7 @@ function certificatesOf(samplesOf: (name: keyof typeof names) => readonly Sample
 
 function peerDetails(
   samplesOf: (name: keyof typeof names) => readonly Sample[],
-): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips'> {
+): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips' | 'lostLogs'> {
   // A gauge stays with the value 0 when its labels no longer apply.
   const labelsOf = (name: keyof typeof names) =>
     samplesOf(name).flatMap(({ labels, value }) => (value === 1 ? [labels] : []));
@@ -175,6 +176,7 @@ function peerDetails(
     );
   const advertisedUrls = labelsOf('advertisedUrl').flatMap(({ url }) => url ?? []);
   const failing = [...byPeer('isReachable')].flatMap(([id, value]) => (value === 0 ? id : []));
+  const lostLogs = [...byPeer('hasLostLog')].flatMap(([id, value]) => (value === 1 ? id : []));
   const seconds = byPeer('roundTripSeconds');
   return {
     instance: labelsOf('instance')[0]?.instance || undefined,
@@ -182,6 +184,7 @@ function peerDetails(
       peerUrl: peer_url,
       instance,
     })),
+    ...(lostLogs.length > 0 && { lostLogs }),
     probes: advertisedUrls.length === 0 ? undefined : { advertisedUrls, failing },
     roundTrips: new Map(
       [...byPeer('roundTripCount')].map(([id, count]) => [id, { count, seconds: seconds.get(id) ?? 0 }]),

@@ -47,6 +47,18 @@ function firstStart(context: Context, { id, isLearner }: ViewedMember): Step[] {
   ];
 }
 
+function lostLog({ view }: Context, { id }: ViewedMember): Finding {
+  const down = view.members.filter(({ presence }) => presence === 'down').map((member) => member.id);
+  const others = down.length > 0 ? view.namesOf(down) : 'the members that its log names';
+  return {
+    code: 'member-lost-log',
+    severity: 'warning',
+    members: [id],
+    summary: `${view.nameOf(id)} has lost its data. It neither votes nor stores entries until all other members run.`,
+    steps: [step(`Start or remove ${others}. It then gets the data by itself. A restart does not help.`)],
+  };
+}
+
 /** Reports a member that has not responded. */
 export function absence(context: Context, member: ViewedMember): Finding[] {
   const { view } = context;
@@ -74,6 +86,7 @@ export function absence(context: Context, member: ViewedMember): Finding[] {
     const steps = [step(first), ...replacement(context, member)];
     return [{ ...about, code: 'member-down', summary, steps }];
   }
+  if (view.hasLostLog(id)) return [lostLog(context, member)];
   if (presence === 'hangs') {
     const summary = `${name} accepts connections, but does not respond (${problem}).`;
     const text = 'Check its log, disk and memory. A defragmentation or a start ends by itself; otherwise restart it.';

@@ -74,6 +74,11 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return this.voters.workingSince(id);
   }
 
+  /** Tells whether another member has lost its log, and waits until all other members run. */
+  hasLostLog(id: bigint): boolean {
+    return this.voters.hasLostLog(id);
+  }
+
   /** Tells whether this member knows no leader, and no normal election explains that. */
   get isLeaderLost(): boolean {
     return this.voters.isLeaderLost();

@@ -59,6 +59,9 @@ test('a member that has lost its log does not work until it takes part in raft a
   links.isCut = () => false;
   await clock.advanceAsync(2 * heartbeatMs);
   assert.equal(member(1).replica.workingSince(3n), 0);
+  // The other follower gets no message from that member.
+  await clock.advanceAsync(3 * electionMs);
+  assert.equal(member(2).replica.workingSince(3n), 0);
 });
 
 test('no member loses its leader in a normal election, after a crash, a power cut or a transfer', async () => {

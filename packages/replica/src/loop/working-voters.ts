@@ -14,12 +14,17 @@ export interface WorkingVotersDeps {
 interface Peer {
   heardMs: number;
   fitness: number;
-  /** The member asks for the terms of the others, which it does only while it has lost its log. */
-  hasLostLog: boolean;
+  /** When the member last asked for this member's term, unless it has sent another message since. */
+  probedMs: number;
 }
 
 /** A normal election ends within this number of election timeouts after the last message of the former leader. */
 const electionsMax = 2;
+/**
+ * A member that has lost its log asks for the terms of the others once in each election timeout. When it has recovered,
+ * it sends nothing to another follower. So its question counts only for this number of election timeouts.
+ */
+const probeElections = 3;
 
 const tellsFitness = ({ type, reject }: Message): boolean =>
   type === MessageType.MsgHeartbeat ||
@@ -70,11 +75,12 @@ export class WorkingVoters {
       return true;
     let peer = this.peers.get(from);
     if (peer === undefined) {
-      peer = { heardMs: 0, fitness: Fitness.fit, hasLostLog: false };
+      peer = { heardMs: Number.NEGATIVE_INFINITY, fitness: Fitness.fit, probedMs: 0 };
       this.peers.set(from, peer);
     }
-    peer.hasLostLog = isTermProbe(message);
-    if (!peer.hasLostLog) peer.heardMs = this.nowMs;
+    const isProbe = isTermProbe(message);
+    peer.probedMs = isProbe ? this.nowMs : Number.NEGATIVE_INFINITY;
+    if (!isProbe) peer.heardMs = this.nowMs;
     if (tellsFitness(message)) peer.fitness = message.rejectHint;
     if (from === this.deps.role.leader) this.leaderHeardMs = this.nowMs;
     return type !== MessageType.MsgHeartbeatResp || !this.uncounted.includes(from);
@@ -89,9 +95,13 @@ export class WorkingVoters {
     }
   }
 
+  /** Tells whether a member has lost its log, and waits until all other members have told it their terms. */
+  hasLostLog(id: bigint): boolean {
+    return this.nowMs - (this.peers.get(id)?.probedMs ?? Number.NEGATIVE_INFINITY) < probeElections * this.electionMs;
+  }
+
   fitnessOf(id: bigint): number {
-    const peer = this.peers.get(id);
-    return peer?.hasLostLog ? Fitness.unfit : (peer?.fitness ?? Fitness.fit);
+    return this.hasLostLog(id) ? Fitness.unfit : (this.peers.get(id)?.fitness ?? Fitness.fit);
   }
 
   /** Returns since when another member is connected, or undefined if it does not work, as far as this member knows. */
@@ -166,8 +176,7 @@ export class WorkingVoters {
   }
 
   private isHeardAfter(id: bigint, sinceMs: number): boolean {
-    const peer = this.peers.get(id);
-    return id === this.id || (peer !== undefined && !peer.hasLostLog && peer.heardMs > sinceMs);
+    return id === this.id || (this.peers.get(id)?.heardMs ?? sinceMs) > sinceMs;
   }
 
   private isQuorum(counts: (id: bigint) => boolean): boolean {

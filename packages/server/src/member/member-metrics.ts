@@ -49,11 +49,26 @@ export function registerMemberMetrics(
   showFeatures(metrics, member.config.featureGates);
   const showVersion = clusterVersionGauge(metrics);
   const showAlarms = alarmGauges(metrics, member);
+  const showLostLogs = lostLogGauges(metrics, replica);
   metrics.onScrape(() => {
     showVersion(member.clusterVersion());
     showAlarms(alarms());
+    showLostLogs();
     for (const { gauge, read } of gauges) gauge.set(read());
   });
+}
+
+/** A peer gets its gauge when it first loses its log. */
+function lostLogGauges(metrics: MetricsRegistry, replica: MemberReplica): () => void {
+  const gauges = new Map<bigint, Gauge>();
+  const help = '1 while the peer has lost its log and waits until all other members run, and 0 afterwards.';
+  return () => {
+    for (const id of replica.configuration.voters) {
+      if (gauges.has(id) || !replica.hasLostLog(id)) continue;
+      gauges.set(id, metrics.gauge('quorate_network_peer_lost_log', help, { To: id.toString(16) }));
+    }
+    for (const [id, gauge] of gauges) gauge.set(Number(replica.hasLostLog(id)));
+  };
 }
 
 function gaugesOf(

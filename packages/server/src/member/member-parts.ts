@@ -263,6 +263,7 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
       cluster,
       replica,
       appliedIndex,
+      network: { activeSince: (id) => replica.network.activeSince(id) },
       matchOf: (id) => replica.matchOf(id),
     },
     options,

@@ -7,7 +7,7 @@ import { MembershipChanges } from './membership-changes.ts';
 import { urlOf, VersionSetup } from './versions/testing/version-setup.ts';
 
 /** A leader that has committed the entry which adds learner 2, but has not applied it. */
-function start() {
+function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigCheck = false } = {}) {
   const setup = new VersionSetup();
   let appliedIndex = 4;
   const proposed: unknown[] = [];
@@ -16,11 +16,12 @@ function start() {
       ...setup,
       metrics: noMetrics,
       sha1: () => new Uint8Array(20),
+      network: { activeSince: (id) => (dead.includes(id) ? undefined : -10_000) },
       replica: {
         leader: 1n,
         isLeader: true,
         committedIndex: 5,
-        workingSince: () => 0,
+        workingSince: (id) => (dead.includes(id) || idle.includes(id) ? undefined : -10_000),
         linearizableRead: ({ readable }) => readable(),
         proposeConfChange: (change) => {
           proposed.push(change.nodeId);
@@ -30,13 +31,13 @@ function start() {
       appliedIndex: () => appliedIndex,
       matchOf: () => 5,
     },
-    { strictReconfigCheck: false, requestTimeoutMs: 7_000 },
+    { strictReconfigCheck, requestTimeoutMs: 7_000 },
   );
   const apply = () => {
     setup.cluster.apply({ type: 3, nodeId: 2n, context: encodeMember({ ...listed(2n, urlOf(2n)), isLearner: true }) });
     appliedIndex = 5;
   };
-  return { clock: setup.clock, changes, proposed, apply };
+  return { clock: setup.clock, cluster: setup.cluster, changes, proposed, apply };
 }
 
 test('a promotion waits until the entry that adds the learner is applied', async () => {
@@ -55,4 +56,23 @@ test('a promotion fails when committed entries are not applied within a second',
   await clock.advanceAsync(1_010);
   assert.deepEqual(await result, { kind: 'failed', symbol: 'ErrGRPCTimeoutWaitAppliedIndex' });
   assert.deepEqual(proposed, []);
+});
+
+test('a membership change counts only the voters that work, and not one that is only connected', () => {
+  const accepts = (size: number, voters: { dead?: bigint[]; idle?: bigint[] }, removed?: bigint) => {
+    const { cluster, changes, proposed } = start({ ...voters, strictReconfigCheck: true });
+    for (let id = 1n; id <= size; id++) {
+      cluster.apply({ type: 0, nodeId: id, context: encodeMember(listed(id, urlOf(id))) });
+      cluster.setAttributes(id, `m${id}`, [urlOf(id)]);
+    }
+    void (removed === undefined ? changes.add([urlOf(9n)], false, () => {}) : changes.remove(removed, () => {}));
+    return proposed.length === 1;
+  };
+  assert.deepEqual([accepts(5, { dead: [5n] }), accepts(5, { dead: [5n], idle: [4n] })], [true, false]);
+  const beside = { dead: [5n], idle: [4n] };
+  assert.deepEqual(
+    [5n, 4n, 3n].map((id) => accepts(5, beside, id)),
+    [true, true, false],
+  );
+  assert.equal(accepts(3, { dead: [2n], idle: [3n] }, 3n), false);
 });

@@ -1,7 +1,7 @@
 import { type ErrorSymbol, errors, followsDifference, mayHaveDifference } from '@quorate/api';
 import type { Clock, Counter, Logger, Metrics } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
-import type { PeerClient } from '@quorate/rafthttp';
+import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
 import {
   type Cluster,
@@ -37,6 +37,7 @@ export interface MembershipChangesDeps {
   readonly sha1: Sha1;
   readonly memberId: bigint;
   readonly cluster: Cluster;
+  readonly network: Pick<PeerTransport, 'activeSince'>;
   readonly peerClient: PeerClient;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     readonly leader: bigint;
@@ -222,16 +223,17 @@ export class MembershipChanges {
   }
 
   private refuseRemove(id: bigint): ErrorSymbol | undefined {
-    const { cluster, memberId, replica } = this.deps;
+    const { cluster, memberId, network, replica } = this.deps;
     const member = cluster.member(id);
     if (member === undefined) return 'ErrGRPCMemberNotFound';
     if (member.isLearner) return undefined;
     if (!isReadyToRemove(cluster.members, id)) {
       return this.reject('remove', 'ErrGRPCMemberNotEnoughStarted', { 'requested-member-remove-id': id });
     }
-    // Removing a member that does not work does not reduce the number of healthy members.
-    if (id !== memberId && replica.workingSince(id) === undefined) return undefined;
-    const active = this.workingVoters();
+    // Removing a member that is not connected does not reduce the number of healthy members.
+    if (id !== memberId && network.activeSince(id) === undefined) return undefined;
+    // The check subtracts the removed member, whether it works or not.
+    const active = this.workingVoters() + Number(id !== memberId && replica.workingSince(id) === undefined);
     if (isHealthyForRemove(cluster.members, active)) return undefined;
     return this.reject('remove', 'ErrGRPCUnhealthy', { 'requested-member-remove': id, 'active-peers': active });
   }

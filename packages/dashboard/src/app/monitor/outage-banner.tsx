@@ -10,6 +10,7 @@ import { type Examination, endpointOf } from './examine-cluster.ts';
 const absenceCodes: readonly Finding['code'][] = [
   'member-down',
   'member-hangs',
+  'member-lost-log',
   'member-not-examined',
   'member-without-leader',
 ];
