@@ -27,6 +27,7 @@ function runCi(stages, stubs = {}) {
     dirname: 'echo .ci',
     date: 'echo 0',
     id: 'echo 0',
+    grep: 'echo a.test.ts',
     nice: 'shift 2; exec "$@"',
     npm: print,
     node: print,
@@ -75,7 +76,10 @@ test('a stage installs its programs, builds etcd and forbids skipped tests, or f
   const lacking = { etcd: undefined, go: undefined, 'apt-get': 'echo "$@" >&2', micromamba: 'echo "$@"' };
   const { stdout, stderr } = runCi(['tests'], lacking);
   assert.match(stderr, /^install .* etcd-server$/m);
-  assert.match(stdout, /^create .*\n.*build-go.mjs .*etcd37.*\nca\.pem:: scripts\/setup.mjs\n:1: scripts\/test.mjs\n/m);
+  assert.match(
+    stdout,
+    /^create .*\n.*build-go.mjs .*etcd37.*\nca\.pem:: scripts\/setup.mjs\n:1: scripts\/test.mjs a.test.ts\n/m,
+  );
   for (const name of ['apt-get', 'micromamba'])
     assert.equal(runCi(['tests'], { ...lacking, [name]: 'exit 7' }).status, 7);
   assert.match(

@@ -104,7 +104,8 @@ const checks = {
       assert.ok(existsSync(join(folder, 'default.etcd')));
     }),
   async test(folder) {
-    const output = await run(folder, readmeLine('npm test'));
+    // Colours are on, as in a terminal, because some tests read what programs print.
+    const output = await run(folder, `export FORCE_COLOR=1; ${readmeLine('npm test')}`);
     assert.match(output, /^[1-9]\d* passed, 0 failed, \d+ skipped\n$/m);
     console.log(output.slice(output.search(/^\d+ (skipped:|passed,)/m)).trimEnd());
   },
