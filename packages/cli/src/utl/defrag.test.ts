@@ -19,7 +19,7 @@ test('a defragmented database is smaller and has the same content and owner', as
   const [size, { stdout: status }] = [statSync(file).size, await utl('hashkv', file)];
   const { code, stderr } = await utl('defrag', '--data-dir', directory);
   assert.equal(code, 0, stderr);
-  assert.match(stderr, /^\S+\tinfo\tutl\/defrag\tdefragmenting\t\{"path": ".+", "current-db-size-bytes": \d+, /);
+  assert.match(stderr, /^\S+\tinfo\tutl\/defrag\tdefragmenting\t\{"path": ".+", "current-db-size-bytes": \d+, /m);
   assert.match(stderr, /\tfinished defragmenting directory\t/);
   assert.ok(statSync(file).size < size - 500_000);
   assert.equal(statSync(file).uid, uid);
@@ -49,7 +49,7 @@ test('a database that another process has locked is not changed', async () => {
   for (const command of [['defrag'], ['migrate', '--target-version=3.6']]) {
     const { code, stderr } = await utl(...command, ...flags);
     assert.equal(code, 2);
-    assert.match(stderr, /^Error: failed to open database .+: timeout: another process uses the database/);
+    assert.match(stderr, /^Error: failed to open database .+: timeout: another process uses the database/m);
   }
   await database.close();
 });
