@@ -33,6 +33,7 @@ const optionalPrograms = [
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },
   { name: 'faultload', package: './faultload' },
+  { name: 'twinload', package: './twinload' },
   { name: 'raftbench', package: './raftbench' },
   { name: 'raft.test', package: 'go.etcd.io/raft/v3', test: true },
   { name: 'quorum.test', package: 'go.etcd.io/raft/v3/quorum', test: true },

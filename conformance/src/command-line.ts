@@ -24,17 +24,18 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
   --rounds n               rounds of the suites kill and replica, and damages of each server in the suite damage (default 20)
+  --faults n               faults of the suite twin (default 200)
   --etcd-every n           the suite damage runs etcd and bbolt surgery on every nth damage (default 10; 0 for none)
 ${soakUsage}
   --minutes n              duration of the suites chaos, partition, client, robustness, guards, monitoring, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
   --memory-mib n           memory cap of the member in the suite guards (default 512)
   --no-cgroup              the suite guards caps the memory with --memory-limit, even if it can create a cgroup
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
-  --mix-with a,b           other servers of the suites mixed and agreement, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
+  --mix-with a,b           other servers of the suites mixed, agreement and twin, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage and guards
+  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage, guards and twin
   --keep                   keep scratch directories
   --help`;
 
@@ -87,6 +88,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       seed: { type: 'string', default: '1' },
       operations: { type: 'string', default: '6000' },
       rounds: { type: 'string', default: '20' },
+      faults: { type: 'string', default: '200' },
       'etcd-every': { type: 'string', default: '10' },
       ...soakFlags,
       minutes: { type: 'string', default: '0' },
@@ -125,6 +127,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     seed: values.seed === 'random' ? randomInt(2 ** 32) : parseInteger(values.seed, 'seed'),
     operations: parseInteger(values.operations, 'operations'),
     rounds: parseInteger(values.rounds, 'rounds'),
+    faults: parseInteger(values.faults, 'faults'),
     etcdEvery: parseInteger(values['etcd-every'], 'etcd-every'),
     autopilotSoak: {
       faultMs: 1000 * parseNumber(values['fault-seconds'], 'fault-seconds'),

@@ -17,6 +17,8 @@ export interface Options {
   readonly seed: number;
   readonly operations: number;
   readonly rounds: number;
+  /** The number of faults in the suite `twin`. */
+  readonly faults: number;
   /** The suite `damage` runs the real etcd after one of this many damages. 0 means never. */
   readonly etcdEvery: number;
   readonly autopilotSoak: Readonly<Record<'faultMs' | 'liveBytes' | 'quotaBytes' | 'quotas', number>>;

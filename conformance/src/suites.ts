@@ -35,6 +35,7 @@ import { runEtcdctlSuite, runToolsSuite } from './steps/suite.ts';
 import type { Report } from './support/report.ts';
 import { runTlsSuite } from './tls/suite.ts';
 import { runTracingSuite } from './tracing/suite.ts';
+import { runTwinSuite } from './twin/suite.ts';
 import { runUpstreamSuite } from './upstream/suite.ts';
 
 interface Suite {
@@ -70,6 +71,7 @@ export const suites = {
   'backup-soak': slow(runBackupSoak),
   replica: slow(runReplicaSuite),
   chaos: byDefault(runChaosSuite),
+  twin: slow(runTwinSuite),
   partition: byDefault(runPartitionSuite),
   mixed: byDefault(runMixedSuite),
   agreement: slow(runAgreementSuite),

@@ -126,7 +126,8 @@ export class Cluster {
     throw new Error('no member returns the member list');
   }
 
-  private async updateIds(): Promise<void> {
+  /** Reads the IDs of all members, which change when the autopilot replaces a member. */
+  async updateIds(): Promise<void> {
     for (const listed of await this.memberList()) {
       const member = this.findMember(listed);
       if (member !== undefined) this.setId(member, listed.id);

@@ -65,7 +65,7 @@ export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number] | ServerKind | 'etcd38'): Program {
+function built(name: (typeof builtPrograms)[number] | ServerKind | 'etcd38' | 'twinload'): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
   return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
@@ -128,6 +128,9 @@ export function toolProgram(tool: ToolName, version: ToolVersion): Program {
 
 /** The newest alpha of etcd 3.8, for {@link etcdAt}. */
 export const etcd38Program = (): Program => built('etcd38');
+
+/** The clients of the suite `twin`; see conformance/go/twinload. */
+export const twinLoadProgram = (): Program => built('twinload');
 
 export function bboltProgram(): Program {
   return built('bbolt');

@@ -6,6 +6,8 @@ export interface ForwarderRules {
   isBlocked(): boolean;
   delayMs(): number;
   inspect(chunk: Buffer): void;
+  /** Returns how many bytes of the next chunk pass before the connection is reset; undefined for no reset. */
+  resetAfter?(length: number): number | undefined;
 }
 
 /** Above this number of buffered bytes the proxy stops reading, so TCP flow control slows the sender down. */
@@ -61,7 +63,11 @@ export class Forwarder {
       }
       this.buffered.shift();
       this.bufferedBytes -= next.chunk.length;
-      this.sink.write(next.chunk);
+      const passing = this.rules.resetAfter?.(next.chunk.length);
+      this.sink.write(next.chunk.subarray(0, passing));
+      if (passing === undefined) continue;
+      for (const socket of [this.source, this.sink]) if (!socket.destroyed) socket.resetAndDestroy();
+      return;
     }
     if (this.bufferedBytes <= BUFFERED_BYTES_MAX) this.source.resume();
     if (this.finished && this.buffered.length === 0 && !this.rules.isBlocked()) this.sink.destroySoon();

@@ -117,3 +117,15 @@ test('the delays of both directions add up', async (t) => {
   // Timers may fire a millisecond early.
   assert.ok(Date.now() - began >= 118);
 });
+
+test('a reset comes after the chosen bytes, also between a request and its response', async (t) => {
+  const { network, open } = await start(t);
+  for (const passing of [0, 7]) {
+    const cuts = [undefined, passing];
+    network.resetWhen('a', () => cuts.shift());
+    const connection = await open();
+    connection.socket.write(REQUEST);
+    await waitUntil('the reset', WAIT_MS, () => connection.socket.destroyed, 1);
+    assert.equal(connection.received, REQUEST.slice(0, passing));
+  }
+});

@@ -18,6 +18,7 @@ export class PeerNetwork {
   private readonly connections = new Set<ProxyConnection>();
   private readonly blocked = new Set<string>();
   private readonly delays = new Map<string, number>();
+  private readonly resets = new Map<string, ResetRule>();
   /**
    * While this property is true, a request for the list of members fails at once. New members ask each other for the
    * list. Without this property, they wait until all these requests have timed out.
@@ -59,10 +60,16 @@ export class PeerNetwork {
     }
   }
 
-  /** Removes all blocks and delays. */
+  /** Resets the connections from and to a member at the bytes that a rule chooses. */
+  resetWhen(name: string, rule: ResetRule): void {
+    this.resets.set(name, rule);
+  }
+
+  /** Removes all blocks, delays and resets. */
   heal(): void {
     this.blocked.clear();
     this.delays.clear();
+    this.resets.clear();
     for (const connection of this.connections) connection.resume();
   }
 
@@ -89,6 +96,8 @@ export class PeerNetwork {
     const connection: ProxyConnection = new ProxyConnection(client, target, targetPort, {
       isBlocked: (owner, direction) => this.isBlocked(owner, target, direction),
       delayMs: (owner, direction) => this.delayMs(owner, target, direction),
+      resetAfter: (owner, length) =>
+        (this.resets.get(target) ?? this.resets.get(this.names.get(owner ?? '') ?? ''))?.(length),
       isRefused: (request) => this.hidesMembers && request.startsWith('GET /members '),
       ended: () => this.connections.delete(connection),
     });
@@ -113,6 +122,9 @@ export class PeerNetwork {
   }
 }
 
+/** Gets the length of a chunk. Returns how many of its bytes pass before a reset, or undefined for no reset. */
+export type ResetRule = (length: number) => number | undefined;
+
 interface Node {
   readonly name: string;
   readonly server: Server;
@@ -127,6 +139,7 @@ function link(from: string, to: string): string {
 interface NetworkRules {
   isBlocked(ownerId: string | undefined, direction: Direction): boolean;
   delayMs(ownerId: string | undefined, direction: Direction): number;
+  resetAfter(ownerId: string | undefined, length: number): number | undefined;
   /** Tells whether a connection that begins with this text is closed. */
   isRefused(request: string): boolean;
   ended(): void;
@@ -154,6 +167,7 @@ class ProxyConnection {
     this.requests = new Forwarder(client, this.server, {
       isBlocked: () => rules.isBlocked(this.owner, 'request'),
       delayMs: () => rules.delayMs(this.owner, 'request'),
+      resetAfter: (length) => rules.resetAfter(this.owner, length),
       inspect: (chunk) => {
         if (this.scanned === '' && rules.isRefused(chunk.toString('latin1', 0, 16))) this.destroy();
         else this.inspect(chunk);
@@ -162,6 +176,7 @@ class ProxyConnection {
     this.responses = new Forwarder(this.server, client, {
       isBlocked: () => rules.isBlocked(this.owner, 'response'),
       delayMs: () => rules.delayMs(this.owner, 'response'),
+      resetAfter: (length) => rules.resetAfter(this.owner, length),
       inspect: () => undefined,
     });
     for (const socket of [client, this.server]) {

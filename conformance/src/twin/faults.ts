@@ -1,0 +1,125 @@
+import { SeededRandom } from '@quorate/base';
+import { cutLink, type PeerNetwork, slowDisk } from '@quorate/harness';
+import type { Cluster } from '../support/cluster.ts';
+import type { ClusterMember } from '../support/cluster-member.ts';
+import { RandomChoices } from '../support/random-choices.ts';
+import type { Fault, FaultKind } from './schedule.ts';
+
+export interface FaultTarget {
+  readonly cluster: Cluster;
+  readonly network: PeerNetwork;
+  /** The members by their ranks. */
+  readonly ranked: readonly ClusterMember[];
+  /** Tells whether a member replaces itself after it has lost its data. */
+  repairsItself(member: ClusterMember): boolean;
+}
+
+interface Scene extends FaultTarget {
+  readonly member: ClusterMember;
+  readonly others: readonly ClusterMember[];
+  readonly choices: RandomChoices;
+}
+
+/** Ends a fault. The faults of a pair end at the same time, so an end may wait for the other end. */
+type End = () => unknown;
+
+const HANG_MS = 600_000;
+
+function pause(members: readonly ClusterMember[]): End {
+  for (const member of members) member.server?.child.signal('SIGSTOP');
+  return () => {
+    for (const member of members) member.server?.child.signal('SIGCONT');
+  };
+}
+
+/** Does not wait for the exits before the fault ends, because a process with a hanging disk cannot exit. */
+function takeDown(members: readonly ClusterMember[], how: 'kill' | 'stop'): End {
+  const exits = members.map((member) => member[how]());
+  return () => Promise.all(members.map((member, index) => exits[index]?.then(() => member.start())));
+}
+
+/** Lets an operator work during the fault. The other fault of a pair can delay the work until both end. */
+function inBackground(work: Promise<unknown>): End {
+  work.catch(() => undefined);
+  return () => work;
+}
+
+async function replace(cluster: Cluster, member: ClusterMember): Promise<void> {
+  await cluster.remove(member);
+  member.removeData();
+  await cluster.addMember(member);
+  await cluster.join(member);
+}
+
+const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
+  'hanging disk': ({ member }) => (member.server === undefined ? () => {} : slowDisk(member.server, HANG_MS)),
+  resets: ({ network, member, choices }) => {
+    const percent = choices.pick([5, 15, 30]);
+    // A reset before the first byte of a response comes between a request and its response.
+    network.resetWhen(member.name, (length) => {
+      if (!choices.chance(percent)) return undefined;
+      return choices.chance(50) ? 0 : choices.below(length + 1);
+    });
+    return () => network.heal();
+  },
+  delay: ({ network, member, others, choices }) => {
+    const delayMs = choices.pick([20, 100, 300, 700]);
+    for (const other of others) {
+      network.delay(member.name, other.name, delayMs);
+      network.delay(other.name, member.name, delayMs);
+    }
+    return () => network.heal();
+  },
+  isolation: ({ network, member, choices }) => {
+    network.isolate(member.name, 'both', { reset: choices.chance(50) });
+    return () => network.heal();
+  },
+  'one-way partition': ({ network, member, choices }) => {
+    network.isolate(member.name, choices.pick(['in', 'out'] as const));
+    return () => network.heal();
+  },
+  'partial partition': ({ network, member, others, choices }) => {
+    const reset = choices.chance(50);
+    for (const other of others.slice(1 + choices.below(others.length - 1))) {
+      cutLink(network, member.name, other.name, { reset });
+    }
+    return () => network.heal();
+  },
+  transfer: ({ ranked: [leader, second], member }) => {
+    const targetID = (member === leader ? second : member)?.id;
+    return inBackground(Promise.resolve(leader?.call('Maintenance.MoveLeader', { targetID })));
+  },
+  pause: ({ member }) => pause([member]),
+  'pause of all': ({ ranked }) => pause(ranked),
+  stop: ({ member }) => takeDown([member], 'stop'),
+  kill: ({ member }) => takeDown([member], 'kill'),
+  'kill of all': ({ ranked }) => takeDown(ranked, 'kill'),
+  wipe: async ({ cluster, member, repairsItself }) => {
+    await member.kill();
+    member.removeData();
+    // etcd without its data either exits or votes against what it has promised, so its manual forbids this start.
+    if (member.kind === 'quorate') member.start();
+    return () => repairsItself(member) || replace(cluster, member);
+  },
+  replacement: ({ cluster, member }) => inBackground(replace(cluster, member)),
+  'new member': ({ cluster, member, choices }) => {
+    const isLearner = choices.chance(50);
+    const adding = cluster.prepareMember(member.kind).then(async (added) => {
+      await cluster.addMember(added, isLearner);
+      await cluster.join(added);
+      return added;
+    });
+    const waitForStart = inBackground(adding);
+    return async () => {
+      await waitForStart();
+      await cluster.remove(await adding);
+    };
+  },
+};
+
+/** Begins a fault, and returns the function that ends it. */
+export async function beginFault({ kind, rank, seed }: Fault, target: FaultTarget): Promise<End> {
+  const member = target.ranked[rank] as ClusterMember;
+  const others = target.ranked.filter((other) => other !== member);
+  return beginnings[kind]({ ...target, member, others, choices: new RandomChoices(new SeededRandom(seed)) });
+}

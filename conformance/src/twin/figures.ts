@@ -1,0 +1,54 @@
+/** What the clients of a cluster notice of faults. Less is better. */
+export interface Figures {
+  readonly failedCalls: number;
+  readonly endedWatches: number;
+  readonly lostLeases: number;
+  /** The growth of the term, so a transfer of the leadership counts too. */
+  readonly elections: number;
+  readonly secondsWithoutWrite: number;
+}
+
+type Measure = keyof Figures;
+
+/** `noise` is the difference that two runs of one step on etcd often have. */
+const measures: Record<Measure, { readonly title: string; readonly noise: number }> = {
+  failedCalls: { title: 'failed calls', noise: 20 },
+  endedWatches: { title: 'ended watches', noise: 0.5 },
+  lostLeases: { title: 'lost leases', noise: 0.5 },
+  elections: { title: 'elections', noise: 0.5 },
+  secondsWithoutWrite: { title: 'seconds without a write', noise: 1 },
+};
+const measureNames = Object.keys(measures) as Measure[];
+const WORSE_FACTOR = 1.25;
+
+export function sumOf(all: readonly Figures[]): Figures {
+  const total = (measure: Measure): number => all.reduce((sum, figures) => sum + figures[measure], 0);
+  return Object.fromEntries(measureNames.map((measure) => [measure, total(measure)])) as Record<Measure, number>;
+}
+
+/** Returns the titles of the measures in which `ours` is clearly worse. Both are sums of `stepCount` steps. */
+export function worseMeasures(ours: Figures, etcd: Figures, stepCount = 1): string[] {
+  const exceeds = (one: Figures, other: Figures, measure: Measure): boolean =>
+    one[measure] > WORSE_FACTOR * other[measure] + measures[measure].noise * Math.sqrt(stepCount);
+  // An election is a remedy if it saves calls, as the transfer away from a slow leader does.
+  const isRemedy = exceeds(etcd, ours, 'failedCalls') || exceeds(etcd, ours, 'secondsWithoutWrite');
+  return measureNames
+    .filter((measure) => exceeds(ours, etcd, measure) && !(measure === 'elections' && isRemedy))
+    .map((measure) => measures[measure].title);
+}
+
+const format = (value: number): string => (Number.isInteger(value) ? String(value) : value.toFixed(1));
+
+/** Returns a table in which each cell has the figures of all clusters. */
+export function formatTable(rows: ReadonlyMap<string, readonly Figures[]>): string {
+  const lines = [
+    ['', ...measureNames.map((measure) => measures[measure].title)],
+    ...[...rows].map(([name, row]) => [
+      name,
+      ...measureNames.map((measure) => row.map((figures) => format(figures[measure])).join(' / ')),
+    ]),
+  ];
+  const width = (column: number): number => Math.max(...lines.map((line) => line[column]?.length ?? 0));
+  const pad = (cell: string, column: number) => (column === 0 ? cell.padEnd(width(0)) : cell.padStart(width(column)));
+  return lines.map((line) => line.map(pad).join('   ')).join('\n');
+}
