@@ -24,6 +24,8 @@ export interface MemberConfig {
   readonly peerPort: number;
   /** The peer URL that the member advertises; the URL of a proxy when there is one. */
   readonly peerUrl: string;
+  /** All processes of the member append their output to this file. */
+  readonly logFile?: string | undefined;
 }
 
 const PROBE_TIMEOUT_MS = 1000;
@@ -41,6 +43,7 @@ export class ClusterMember {
   /** The decimal ID; empty until it is known. */
   id = '';
   server: RunningServer | undefined;
+  private readonly logFile: string | undefined;
   private membership: Membership | undefined;
   private extraArgs: readonly string[] = [];
 
@@ -51,6 +54,7 @@ export class ClusterMember {
     this.peerPort = config.peerPort;
     this.peerUrl = config.peerUrl;
     this.dataDir = config.dataDir;
+    this.logFile = config.logFile;
     this.connection = new Connection(this.endpoint);
   }
 
@@ -72,8 +76,8 @@ export class ClusterMember {
   /** Starts a process with the flags of the previous one. */
   start(): void {
     if (this.membership === undefined) throw new Error(`${this.name} has never been launched`);
-    const { kind, dataDir, clientPort, peerPort, membership, extraArgs } = this;
-    this.server = spawnServer({ kind, dataDir, clientPort, peerPort, membership, extraArgs });
+    const { kind, dataDir, clientPort, peerPort, membership, extraArgs, logFile } = this;
+    this.server = spawnServer({ kind, dataDir, clientPort, peerPort, membership, extraArgs, logFile });
   }
 
   setExtraArgs(extraArgs: readonly string[]): void {

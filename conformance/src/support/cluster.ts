@@ -15,6 +15,8 @@ export interface ClusterOptions {
   readonly directory: string;
   /** With a network, each member advertises the URL of a proxy. */
   readonly network?: PeerNetwork | undefined;
+  /** Each member logs to NAME.log in the directory. */
+  readonly hasLogFiles?: boolean;
   readonly extraArgs?: (kind: ServerKind) => readonly string[];
 }
 
@@ -88,7 +90,8 @@ export class Cluster {
     const advertised = (await this.options.network?.add(name, peerPort)) ?? peerPort;
     const peerUrl = `http://127.0.0.1:${advertised}`;
     const dataDir = join(this.options.directory, `${name}-${kind}`);
-    const member = new ClusterMember({ name, kind, dataDir, clientPort, peerPort, peerUrl });
+    const logFile = this.options.hasLogFiles ? join(this.options.directory, `${name}.log`) : undefined;
+    const member = new ClusterMember({ name, kind, dataDir, clientPort, peerPort, peerUrl, logFile });
     this.prepared.push(member);
     return member;
   }

@@ -24,6 +24,8 @@ interface Scene extends FaultTarget {
 type End = () => unknown;
 
 const HANG_MS = 600_000;
+/** etcd goes on voting while it waits for its watches to end. Without a kill, it would hardly be down in a step. */
+const STOP_GRACE_MS = 1000;
 
 function pause(members: readonly ClusterMember[]): End {
   for (const member of members) member.server?.child.signal('SIGSTOP');
@@ -33,8 +35,8 @@ function pause(members: readonly ClusterMember[]): End {
 }
 
 /** Does not wait for the exits before the fault ends, because a process with a hanging disk cannot exit. */
-function takeDown(members: readonly ClusterMember[], how: 'kill' | 'stop'): End {
-  const exits = members.map((member) => member[how]());
+function takeDown(members: readonly ClusterMember[], signal: NodeJS.Signals): End {
+  const exits = members.map(({ server }) => server?.child.stop(signal, STOP_GRACE_MS));
   return () => Promise.all(members.map((member, index) => exits[index]?.then(() => member.start())));
 }
 
@@ -91,9 +93,9 @@ const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   },
   pause: ({ member }) => pause([member]),
   'pause of all': ({ ranked }) => pause(ranked),
-  stop: ({ member }) => takeDown([member], 'stop'),
-  kill: ({ member }) => takeDown([member], 'kill'),
-  'kill of all': ({ ranked }) => takeDown(ranked, 'kill'),
+  stop: ({ member }) => takeDown([member], 'SIGTERM'),
+  kill: ({ member }) => takeDown([member], 'SIGKILL'),
+  'kill of all': ({ ranked }) => takeDown(ranked, 'SIGKILL'),
   wipe: async ({ cluster, member, repairsItself }) => {
     await member.kill();
     member.removeData();

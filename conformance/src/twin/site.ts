@@ -56,7 +56,7 @@ export class Site {
       ...(kind === 'quorate' ? autopilotArgs : []),
     ];
     const network = new PeerNetwork();
-    return new Site(await Cluster.start({ kinds, directory, network, extraArgs }), network, options);
+    return new Site(await Cluster.start({ kinds, directory, network, extraArgs, hasLogFiles: true }), network, options);
   }
 
   private get isMixed(): boolean {
