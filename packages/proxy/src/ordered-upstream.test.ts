@@ -8,8 +8,8 @@ import { registerProxy } from './register-proxy.ts';
 import { FakeEtcd, upstreamOf } from './testing/fake-etcd.ts';
 import type { Upstream } from './upstream.ts';
 
-const { RangeRequest, RangeResponse } = etcdserverpb;
-const { Range, RangeStream } = services.KV.methods;
+const { RangeRequest, RangeResponse, TxnRequest, TxnResponse } = etcdserverpb;
+const { Range, RangeStream, Txn } = services.KV.methods;
 const key = Uint8Array.of(1);
 
 /** Starts a proxy with ordered reads, which uses the servers in turn. */
@@ -49,6 +49,30 @@ test('a read fails if no server has the revision of an earlier read', async () =
   one.revision = 4;
   await assert.rejects(read(), { code: 2, message: /no cluster members have a revision higher/ });
   assert.equal(one.ranges, 1 + 6);
+});
+
+test('a transaction with an older revision is sent again only if it cannot write', async () => {
+  const restored = new FakeEtcd();
+  let transactions = 0;
+  restored.server.registerUnary(Txn.path, (call) => {
+    transactions++;
+    const header = etcdserverpb.ResponseHeader.create({ revision: 2 });
+    call.replyChunks([TxnResponse.encode(TxnResponse.create({ header }))]);
+  });
+  const { proxy, read } = setUp(restored);
+  restored.revision = 100;
+  await read();
+  const commit = (branches: Partial<etcdserverpb.TxnRequest>) =>
+    proxy.local.unary(Txn.path, TxnRequest.encode(TxnRequest.create(branches)));
+  const { RequestOp, PutRequest } = etcdserverpb;
+  const put = RequestOp.create({ requestPut: PutRequest.create({ key }) });
+  const nested = RequestOp.create({ requestTxn: TxnRequest.create({ success: [put] }) });
+  await commit({ success: [put] });
+  await commit({ failure: [nested] });
+  assert.equal(transactions, 2);
+  const range = RequestOp.create({ requestRange: RangeRequest.create({ key }) });
+  await assert.rejects(commit({ success: [range] }), /no cluster members have a revision higher/);
+  assert.equal(transactions, 2 + 6);
 });
 
 test('a range stream is rejected', async () => {

@@ -2,7 +2,7 @@ import { etcdserverpb, services } from '@quorate/api';
 import { GrpcStatus, type UnaryCallback } from '@quorate/transport';
 import type { Cancellable, Upstream, UpstreamOptions, UpstreamStream } from './upstream.ts';
 
-const { RangeResponseRaw, TxnResponseRaw, ResponseHeader } = etcdserverpb;
+const { RangeResponseRaw, TxnRequest, TxnResponseRaw, ResponseHeader } = etcdserverpb;
 const { Range, Txn } = services.KV.methods;
 
 /** A read fails after this average number of retries per server, as in etcd. */
@@ -10,9 +10,9 @@ const retriesPerServer = 5;
 const noGreaterRevision = 'etcdclient: no cluster members have a revision higher than the previously received revision';
 
 /**
- * Makes sure that a range or a transaction never returns an older revision than an earlier one. If a response is older,
- * it sends the request to the next server. A transaction that writes is never repeated, because its revision is always
- * newer.
+ * Makes sure that a read never returns an older revision than an earlier response. If a response is older, it sends
+ * the request to the next server. It never repeats a transaction that may write, although a restored cluster responds
+ * to it with an older revision.
  */
 export class OrderedUpstream implements Upstream {
   private readonly upstream: Upstream;
@@ -36,7 +36,7 @@ export class OrderedUpstream implements Upstream {
       current = this.upstream.unary(path, request, options, (code, message, response) => {
         if (response !== null) {
           const revision = revisionOf(path, response);
-          if (revision < revisionMin) {
+          if (revision < revisionMin && isRead(path, request)) {
             if (attemptsLeft-- > 0) attempt();
             else callback(GrpcStatus.unknown, noGreaterRevision, null);
             return;
@@ -58,4 +58,10 @@ export class OrderedUpstream implements Upstream {
 function revisionOf(path: string, response: Uint8Array): number {
   const { header } = path === Range.path ? RangeResponseRaw.decode(response) : TxnResponseRaw.decode(response);
   return header === undefined ? 0 : ResponseHeader.decode(header).revision;
+}
+
+function isRead(path: string, request: Uint8Array): boolean {
+  if (path === Range.path) return true;
+  const { success, failure } = TxnRequest.decode(request);
+  return [...success, ...failure].every(({ requestRange }) => requestRange !== undefined);
 }
