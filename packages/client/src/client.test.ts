@@ -8,6 +8,7 @@ import type { Client } from './client.ts';
 import { bytes, json } from './keys/codecs.ts';
 import { compare } from './keys/compare.ts';
 import { op } from './keys/transaction.ts';
+import { connectLossy } from './testing/connect-lossy.ts';
 
 let cluster: TestCluster;
 let client: Client;
@@ -228,6 +229,20 @@ test('keys and values of a wrong type are rejected, and not converted', async ()
   assert.throws(() => client.watch(''), { name: 'InvalidRequestError' });
   await assert.rejects(client.put('wrong', 'a', { ttlSeconds: Number.NaN }), { name: 'InvalidRequestError' });
   assert.equal(await client.get('wrong'), undefined);
+});
+
+test('a conditional put whose response is lost is applied once, also if the key is deleted meanwhile', async (t) => {
+  for (const exists of [false, true]) {
+    const key = `consumed/${exists}`;
+    const ifRevision = exists ? (await client.put(key, 'old')).revision : 0;
+    const { lossy, heal } = await connectLossy(t, cluster.endpoints[0] as string, key);
+    const put = assert.rejects(lossy.put(key, 'job', { ifRevision }), { name: 'UnknownOutcomeError' });
+    await waitUntil('the put', 10_000, async () => (await client.get(key))?.value === 'job');
+    await client.delete(key);
+    heal();
+    await put;
+    assert.equal(await client.get(key), undefined);
+  }
 });
 
 test('a proclamation takes effect after one whose response was lost', async () => {

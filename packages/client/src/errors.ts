@@ -48,7 +48,7 @@ export class UnavailableError extends EtcdError {
 /**
  * The connection was lost, or the call timed out, while a server processed a write. The cluster may have applied the
  * write, or may apply it later. Read the keys to learn the outcome. Alternatively, use a write that can be sent again:
- * `put` with `ifRevision`, or a transaction with `idempotent`.
+ * `put` with an `ifRevision` above 0, or a transaction with `idempotent`.
  */
 export class UnknownOutcomeError extends EtcdError {
   /** @internal */

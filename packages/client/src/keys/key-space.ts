@@ -46,8 +46,8 @@ const { Range, Put, DeleteRange } = services.KV.methods;
 /** The options of `put`. */
 export interface PutOptions extends CallOptions, PutSettings {
   /**
-   * Writes only if the key's last change has this revision. 0 means that the key must not exist. The client may then
-   * send the put again after a lost response, because the cluster executes the put at most once.
+   * Writes only if the key's last change has this revision. 0 means that the key must not exist. With any other
+   * revision, the client may send the put again after a lost response, because the condition cannot be true twice.
    */
   readonly ifRevision?: number | undefined;
 }
@@ -184,11 +184,13 @@ export class KeySpace<Value = string> {
     const onRepeat = () => {
       isRepeated = true;
     };
+    // A key is missing again after a delete, so a second attempt could create the key a second time.
+    const idempotent = Number(revision) !== 0;
     const result = await this.transaction()
       .if(compare.modRevision(key, '=', revision))
       .do(op.put(key, value, { lease, keepLease, previous }))
       .else(op.range(key, { keysOnly: true }))
-      .commit({ timeoutMs, signal, idempotent: true, onRepeat });
+      .commit({ timeoutMs, signal, idempotent, onRepeat });
     if (result.succeeded) return result.results[0];
     const actual = result.results[0].entries[0]?.modRevision ?? 0;
     // Either the first attempt has changed the key, or another client has.

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { type AddressInfo, connect as connectSocket, createServer } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
-import { type Client, connect } from '../index.ts';
+import type { Client } from '../index.ts';
+import { connectLossy } from '../testing/connect-lossy.ts';
 
 const waitMs = 10_000;
 const limit = { timeout: 2 * waitMs };
@@ -24,34 +23,6 @@ async function start(t: TestContext) {
 
 const leasesAre = (client: Client, count: number) =>
   waitUntil(`${count} leases`, waitMs, async () => (await client.leases.list()).length === count);
-
-/** Connects through a proxy that drops all responses from the first request for `run` until `heal` is called. */
-async function connectLossy(t: TestContext, endpoint: string) {
-  let state: 'armed' | 'dropping' | 'healed' = 'armed';
-  const resets: (() => void)[] = [];
-  const proxy = createServer((near) => {
-    const far = connectSocket(Number(new URL(endpoint).port), '127.0.0.1');
-    const reset = () => {
-      near.destroy();
-      far.destroy();
-    };
-    resets.push(reset);
-    for (const socket of [near, far]) socket.on('error', reset).on('close', reset);
-    near.on('data', (data: Buffer) => {
-      if (state === 'armed' && data.includes(run)) state = 'dropping';
-      far.write(data);
-    });
-    far.on('data', (data) => state === 'dropping' || near.write(data));
-  });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  const lossy = connect(`127.0.0.1:${(proxy.address() as AddressInfo).port}`);
-  t.after(() => lossy.close().then(() => proxy.close()));
-  const heal = () => {
-    state = 'healed';
-    for (const reset of resets) reset();
-  };
-  return { lossy, heal };
-}
 
 test('one of the copies gets each run, and the others leave no leases', limit, async (t) => {
   const { cluster, client } = await start(t);
@@ -101,7 +72,7 @@ test('a claim and its lease expire while the client is open', limit, async (t) =
 
 test('a copy recognizes its claim after a lost response', limit, async (t) => {
   const { cluster, client } = await start(t);
-  const { lossy, heal } = await connectLossy(t, cluster.endpoints[0] as string);
+  const { lossy, heal } = await connectLossy(t, cluster.endpoints[0] as string, run);
   const claim = lossy.runCoordinator('runs/').shouldRun(run);
   await waitUntil('the claim', waitMs, async () => (await client.count(`runs/${run}`)) === 1);
   assert.equal(await client.runCoordinator('runs/').shouldRun(run), false);
@@ -111,7 +82,7 @@ test('a copy recognizes its claim after a lost response', limit, async (t) => {
 
 test('a copy that never learns of its claim fails, and leaves the run to a later copy', limit, async (t) => {
   const { cluster, client } = await start(t);
-  const { lossy, heal } = await connectLossy(t, cluster.endpoints[0] as string);
+  const { lossy, heal } = await connectLossy(t, cluster.endpoints[0] as string, run);
   await lossy.get('connected');
   const claim = lossy.runCoordinator('runs/', { timeoutMs: 1_000 }).shouldRun(run);
   await assert.rejects(claim, { name: 'UnknownOutcomeError' });
