@@ -104,6 +104,9 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   onAborted(code: number): void {
     if (this.finished || (code === Http2Code.refusedStream && this.retry())) return;
     if (code < 0) this.complete(GrpcStatus.unavailable, this.connection?.endReason ?? 'connection lost', emptyMetadata);
+    else if (code === Http2Code.refusedStream && this.hasHeaders)
+      // Callers take the usual text for proof that no server has processed the call.
+      this.complete(GrpcStatus.unavailable, 'stream refused after its response has begun', emptyMetadata);
     else if (code === Http2Code.noError)
       this.complete(GrpcStatus.internal, 'stream ended without a status', emptyMetadata);
     else {

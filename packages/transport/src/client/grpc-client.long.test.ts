@@ -128,6 +128,15 @@ test('a refused call is sent again a few times, then fails', () => {
   assert.match(harness.results[0] ?? '', /^14 /);
 });
 
+test('a call that is refused after its response has begun is not reported as unprocessed', () => {
+  const harness = startCall();
+  assert.deepEqual(harness.requests(), [1]);
+  harness.last.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, okHeaders));
+  harness.last.feed(frame(FrameType.rstStream, 0, 1, word(Http2Code.refusedStream)));
+  assert.deepEqual(harness.requests(), []);
+  assert.deepEqual(harness.results, ['14 stream refused after its response has begun']);
+});
+
 test('after a GOAWAY, unprocessed calls move to a new connection and the others finish on the old one', () => {
   const harness = new ClientHarness();
   harness.call();
