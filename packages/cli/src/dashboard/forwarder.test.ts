@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { createServer, type RequestListener } from 'node:http';
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { listenOnLoopback } from '../testing/servers.ts';
 import { Forwarder, isForwarded } from './forwarder.ts';
@@ -57,6 +58,21 @@ test('a request that an endpoint may have processed is not sent to another one',
   });
   const response = await fetch(new URL('/v3/kv/put', await front(t, failing, other)), { method: 'POST', body: '{}' });
   assert.deepEqual([response.status, received], [502, ['failing']]);
+});
+
+test('a write is not sent to another endpoint if the route to its member is lost after the request', async (t) => {
+  const sockets: Socket[] = [];
+  const createConnection = (options: object) => {
+    const { host, port } = options as TcpNetConnectOpts;
+    sockets.push(connect(port, host));
+    return sockets.at(-1) as Socket;
+  };
+  const noRoute = Object.assign(new Error('read EHOSTUNREACH'), { code: 'EHOSTUNREACH', syscall: 'read' });
+  const lost = await listen(t, () => sockets[0]?.destroy(noRoute));
+  const other = await listen(t, (_, response) => response.end());
+  const forwarder = new Forwarder([lost, other], { createConnection }, () => {});
+  const url = await listen(t, (request, response) => void forwarder.forward(request, response));
+  assert.equal((await fetch(new URL('/v3/kv/put', url), { method: 'POST', body: '{}' })).status, 502);
 });
 
 test('a read goes to the next endpoint if one is silent, and waits for one that is only slow', async (t) => {

@@ -149,11 +149,13 @@ function open(url: URL, options: RequestOptions, onResponse: (answer: IncomingMe
   return (url.protocol === 'https:' ? requestHttps : requestHttp)(url, options, onResponse);
 }
 
-const isUnsent = (error: unknown): boolean =>
-  isHandshakeFailure(error as Error) ||
-  ['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN'].includes(
-    (error as NodeJS.ErrnoException).code ?? '',
-  );
+function isUnsent(error: unknown): boolean {
+  const { code = '', syscall } = error as NodeJS.ErrnoException;
+  if (isHandshakeFailure(error as Error)) return true;
+  // An open connection can lose its route, too.
+  if (syscall === 'read' || syscall === 'write') return false;
+  return ['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN'].includes(code);
+}
 
 async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
   const chunks: Buffer[] = [];
