@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics } from '@quorate/base';
-import { encodeMember } from '@quorate/state-machine';
+import type { PeerClient } from '@quorate/rafthttp';
+import { encodeMember, encodePromotion } from '@quorate/state-machine';
 import { listed } from './bootstrap/testing/peers.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { urlOf, VersionSetup } from './versions/testing/version-setup.ts';
@@ -75,4 +76,54 @@ test('a membership change counts only the voters that work, and not one that is 
     [true, true, false],
   );
   assert.equal(accepts(3, { dead: [2n], idle: [3n] }, 3n), false);
+});
+
+/** A follower of member 3 that forwards the promotion of learner 2. The response to its first request is lost. */
+function promoteOnFollower(onLost: (follower: { leader: bigint; promote(): void }) => void) {
+  const setup = new VersionSetup(3n);
+  const { cluster } = setup;
+  cluster.apply({ type: 3, nodeId: 2n, context: encodeMember({ ...listed(2n, urlOf(2n)), isLearner: true }) });
+  let isPromoted = false;
+  let requests = 0;
+  const replica = {
+    leader: 3n,
+    isLeader: false,
+    committedIndex: 5,
+    workingSince: () => 0,
+    // The follower applies the promotion only when it catches up.
+    linearizableRead: ({ readable }: { readable(): void }) => {
+      if (isPromoted) cluster.apply({ type: 0, nodeId: 2n, context: encodePromotion(2n) });
+      readable();
+    },
+    proposeConfChange: () => assert.fail('only the leader proposes a promotion'),
+    promote: () => {
+      isPromoted = true;
+    },
+  };
+  const promote: PeerClient['promote'] = async () => {
+    if (++requests > 1) return { kind: isPromoted ? 'not-learner' : 'not-ready' };
+    onLost(replica);
+    throw new Error('connection reset');
+  };
+  const deps = { ...setup, metrics: noMetrics, sha1: () => new Uint8Array(20), network: { activeSince: () => 0 } };
+  const result = new MembershipChanges(
+    { ...deps, replica, peerClient: { ...setup.peerClient, promote }, appliedIndex: () => 5, matchOf: () => 5 },
+    { strictReconfigCheck: false, requestTimeoutMs: 500 },
+  ).promote(2n, '', () => {});
+  return setup.clock
+    .advanceAsync(1_000)
+    .then(() => result)
+    .then((outcome) => (outcome.kind === 'failed' ? outcome.symbol : outcome.members.map((one) => one.isLearner)));
+}
+
+test('a forwarded promotion succeeds if only its response was lost', async () => {
+  assert.deepEqual(await promoteOnFollower((follower) => follower.promote()), [false, false, false]);
+  assert.equal(await promoteOnFollower(() => {}), 'ErrGRPCLearnerNotReady');
+});
+
+test('a forwarded promotion that a lost leader may have received fails with a timeout', async () => {
+  const outcome = await promoteOnFollower((follower) => {
+    follower.leader = 0n;
+  });
+  assert.equal(outcome, 'ErrGRPCTimeout');
 });

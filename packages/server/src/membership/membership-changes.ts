@@ -76,6 +76,9 @@ const refusalSymbols: Readonly<Record<MembershipRefusal, ErrorSymbol>> = {
   'membership/too-many-learners': 'ErrGRPCTooManyLearners',
 };
 
+/** A leader rejects the promotion of a voter with these errors. */
+const voterRefusals: ReadonlySet<ErrorSymbol> = new Set(['ErrGRPCMemberNotLearner', 'ErrGRPCLearnerNotReady']);
+
 /** The names of the change types, by number. */
 const changeNames: readonly (string | undefined)[] = [
   'ConfChangeAddNode',
@@ -163,14 +166,37 @@ export class MembershipChanges {
    * Promotes a learner to a voter. Only the leader can decide whether the learner is ready, so any other member
    * forwards the request to it.
    */
-  promote(id: bigint, authorization: string, onCancel: OnCancel): Promise<MembershipResult> {
+  async promote(id: bigint, authorization: string, onCancel: OnCancel): Promise<MembershipResult> {
+    const { cluster, replica } = this.deps;
+    const wasVoter = cluster.member(id)?.isLearner === false;
+    let attempts = 0;
+    const result = await this.promoteThroughLeader(id, authorization, onCancel, () => attempts++);
+    if (result.kind === 'changed' || attempts === 0) return result;
+    // A client takes `NoLeader` for proof that nothing has changed.
+    if (result.symbol === 'ErrGRPCNoLeader') return failed('ErrGRPCTimeout');
+    if (attempts === 1 || wasVoter || !voterRefusals.has(result.symbol)) return result;
+    // The leader may have rejected the last attempt because an earlier attempt has promoted the learner.
+    if ((await readBarrier(replica)) !== undefined) return failed('ErrGRPCTimeout');
+    return cluster.member(id)?.isLearner === false ? { kind: 'changed', id, members: cluster.members } : result;
+  }
+
+  private promoteThroughLeader(
+    id: bigint,
+    authorization: string,
+    onCancel: OnCancel,
+    onAttempt: () => void,
+  ): Promise<MembershipResult> {
     const { replica, peerClient } = this.deps;
     return callLeader<MembershipResult>(this.deps, {
       timeoutMs: this.options.requestTimeoutMs,
       pauseMs: retryMs,
       isLeader: () => replica.isLeader,
-      runLocally: () => this.promoteAsLeader(id, onCancel),
+      runLocally: () => {
+        onAttempt();
+        return this.promoteAsLeader(id, onCancel);
+      },
       request: async (url, timeoutMs) => {
+        onAttempt();
         const result = await peerClient.promote(url, id, authorization, timeoutMs);
         switch (result.kind) {
           case 'promoted':
