@@ -267,6 +267,8 @@ export interface Scenario {
   /** A scenario with a trial must not wipe or damage a disk. */
   readonly trial?: TrialPlan;
   readonly limits?: LimitsPlan;
+  /** Members learn late, never or wrongly of lost messages and connections. */
+  readonly hasInexactReports?: boolean;
   readonly leaseSoak?: LeaseSoakPlan;
   readonly restore?: RestorePlan;
 }

@@ -13,6 +13,7 @@ import { type PasswordHashing, Passwords, SimpleTokens } from 'quorate/parts';
 import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';
 import type { Violation } from '../history/history.ts';
+import { InexactReports } from '../network/inexact-reports.ts';
 import {
   type PeerNetworks,
   type PeerObserver,
@@ -135,10 +136,18 @@ export class SimulatedCluster {
         seed: scenario.seed,
         memberDepsOf: (node, clock, random) => ({
           connect: (source) =>
-            new SimulatedPeerNetwork(network, node, source, nodeAt, this.peerNetworks, {
-              maySend: (message) => this.checkMessage(node, message),
-              received: (from, to) => this.onReceived(from, to),
-            }),
+            new SimulatedPeerNetwork(
+              network,
+              node,
+              source,
+              nodeAt,
+              this.peerNetworks,
+              {
+                maySend: (message) => this.checkMessage(node, message),
+                received: (from, to) => this.onReceived(from, to),
+              },
+              scenario.hasInexactReports === true ? new InexactReports(clock, random) : undefined,
+            ),
           peerClient: peerClientOf(network, node, nodeAt),
           resolver: { resolve: (host) => Promise.reject(new CodedError('dns/not-found', `no such host: ${host}`)) },
           tokens: new SimpleTokens({ clock, random }, tokenTtlMs),

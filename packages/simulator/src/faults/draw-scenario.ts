@@ -22,6 +22,8 @@ export interface ScenarioLimits {
   readonly slow?: boolean;
   /** Adds write limits and a small window of proposals to the scenario of the seed. */
   readonly limits?: boolean;
+  /** Makes the reports of the peer network inexact in the scenario of the seed. */
+  readonly inexact?: boolean;
 }
 
 /** The number of heartbeat intervals in an election timeout. */
@@ -37,6 +39,8 @@ const defaults: ScenarioLimits = { operations: 400 };
 
 /** Draws a complete scenario from a seed. */
 export function drawScenario(seed: number, options: Partial<ScenarioLimits> = {}): Scenario {
+  if (options.inexact === true)
+    return { ...drawScenario(seed, { ...options, inexact: false }), hasInexactReports: true };
   if (options.limits === true) return withLimits(drawScenario(seed, { ...options, limits: false }));
   const { operations, script, slow } = { ...defaults, ...options };
   if (slow === true) return drawSlowScenario(seed);

@@ -12,6 +12,7 @@ import type { Network, SimulatedDisk } from '@quorate/simulated-io';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { admits } from './admits.ts';
+import type { InexactReports } from './inexact-reports.ts';
 import { sendSnapshot } from './snapshot-transfer.ts';
 
 /** Returns the node with this URL. */
@@ -41,6 +42,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   private readonly peerNetworks: PeerNetworks;
   private readonly processNumber: number;
   private readonly urls = new Map<bigint, readonly string[]>();
+  private readonly inexact: InexactReports | undefined;
   private stopped = false;
 
   constructor(
@@ -50,7 +52,9 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     nodeAt: NodeByUrl,
     peerNetworks: PeerNetworks,
     observer: PeerObserver,
+    inexact?: InexactReports,
   ) {
+    this.inexact = inexact;
     this.network = network;
     this.node = node;
     this.source = source;
@@ -80,6 +84,11 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   activeSince(id: bigint): number | undefined {
+    const sinceMs = this.connectedSince(id);
+    return this.inexact === undefined ? sinceMs : this.inexact.activeSince(id, sinceMs);
+  }
+
+  private connectedSince(id: bigint): number | undefined {
     const peer = this.nodeOf(id);
     if (peer === undefined || !peer.isAlive || peer.runsTool) return undefined;
     const openMs = this.network.openSince(this.node.name, peer.name);
@@ -119,7 +128,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     const mayDuplicate = message.type !== MessageType.MsgProp;
     const isSent = network.sendPacket(node.name, peer.name, mayDuplicate, () => {
       if (!peer.isAlive) {
-        this.unreachable(message.to);
+        this.lost(message.to);
         return;
       }
       peer.at(network.scheduler.nowMs, () => {
@@ -127,7 +136,13 @@ export class SimulatedPeerNetwork implements PeerNetwork {
         this.arrive(peer, decodeMessage(bytes), source.memberId, instance);
       });
     });
-    if (!isSent) this.unreachable(message.to);
+    if (!isSent) this.lost(message.to);
+    else if (this.inexact?.breaksAfterDelivery(message.to) === true) this.unreachable(message.to);
+  }
+
+  private lost(id: bigint): void {
+    const delayMs = this.inexact === undefined ? unreachableMs : this.inexact.lossReportMs();
+    if (delayMs !== undefined) this.unreachable(id, delayMs);
   }
 
   /** Runs on the node of the receiver, as its peer handler does. */
@@ -160,9 +175,9 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     });
   }
 
-  private unreachable(id: bigint): void {
+  private unreachable(id: bigint, delayMs = unreachableMs): void {
     const { scheduler } = this.network;
-    this.node.at(scheduler.nowMs + unreachableMs, () => this.runInProcess(() => this.source.reportUnreachable(id)));
+    this.node.at(scheduler.nowMs + delayMs, () => this.runInProcess(() => this.source.reportUnreachable(id)));
   }
 
   private runInProcess(action: () => void): void {

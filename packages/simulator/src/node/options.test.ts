@@ -26,6 +26,7 @@ const wrong: readonly [args: string[], message: RegExp][] = [
   [['--minutes', 'long'], /--minutes requires a positive number/],
   [['--minutes', '0'], /--minutes/],
   [['--limits', '--slow'], /--limits cannot be used/],
+  [['--inexact', '--replica'], /--inexact cannot be used/],
   [['--slow', '--replica'], /--slow cannot be used/],
   [['--trace'], /--trace requires/],
   [['--seed', '1', '--scenario', 'f'], /cannot be used together/],

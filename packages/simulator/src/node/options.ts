@@ -9,6 +9,7 @@ export const usage = `npm run sim -- [options]
   --disks          runs the model test of damaged files and their healing
   --slow           runs short scenarios with slow and dead members, and checks their times
   --limits         adds write limits and a small window of proposals to the scenarios
+  --inexact        lets members learn late, never or wrongly of lost messages and connections
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -34,6 +35,7 @@ const options = {
   client: { type: 'boolean', default: false },
   slow: { type: 'boolean', default: false },
   limits: { type: 'boolean', default: false },
+  inexact: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
   minutes: { type: 'string' },
@@ -61,8 +63,10 @@ export function readOptions(args: readonly string[]) {
     );
   if (values.slow && (isModel || (scenario ?? values.script) !== undefined))
     throw new Error('--slow cannot be used with a model test, --scenario or --script');
-  if (values.limits && (isModel || values.slow || scenario !== undefined))
-    throw new Error('--limits cannot be used with a model test, --slow or --scenario');
+  for (const name of ['limits', 'inexact'] as const) {
+    if (values[name] && (isModel || values.slow || scenario !== undefined))
+      throw new Error(`--${name} cannot be used with a model test, --slow or --scenario`);
+  }
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');
