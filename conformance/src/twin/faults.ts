@@ -3,15 +3,17 @@ import { cutLink, type PeerNetwork, slowDisk } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { RandomChoices } from '../support/random-choices.ts';
+import type { Restarts } from './restarts.ts';
 import type { Fault, FaultKind } from './schedule.ts';
 
 export interface FaultTarget {
   readonly cluster: Cluster;
   readonly network: PeerNetwork;
+  readonly restarts: Restarts;
   /** The members by their ranks. */
   readonly ranked: readonly ClusterMember[];
-  /** Tells whether a member replaces itself after it has lost its data. */
-  repairsItself(member: ClusterMember): boolean;
+  /** A member that has lost its data replaces itself. */
+  readonly repairsItself: boolean;
 }
 
 interface Scene extends FaultTarget {
@@ -35,9 +37,13 @@ function pause(members: readonly ClusterMember[]): End {
 }
 
 /** Does not wait for the exits before the fault ends, because a process with a hanging disk cannot exit. */
-function takeDown(members: readonly ClusterMember[], signal: NodeJS.Signals): End {
-  const exits = members.map(({ server }) => server?.child.stop(signal, STOP_GRACE_MS));
-  return () => Promise.all(members.map((member, index) => exits[index]?.then(() => member.start())));
+function takeDown(members: readonly ClusterMember[], signal: NodeJS.Signals, restarts: Restarts): End {
+  const ends = members.map((member) => {
+    const exit = member.server?.child.stop(signal, STOP_GRACE_MS);
+    const start = restarts.plan(member);
+    return () => exit?.then(start);
+  });
+  return () => Promise.all(ends.map((end) => end()));
 }
 
 /** Lets an operator work during the fault. The other fault of a pair can delay the work until both end. */
@@ -93,15 +99,15 @@ const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   },
   pause: ({ member }) => pause([member]),
   'pause of all': ({ ranked }) => pause(ranked),
-  stop: ({ member }) => takeDown([member], 'SIGTERM'),
-  kill: ({ member }) => takeDown([member], 'SIGKILL'),
-  'kill of all': ({ ranked }) => takeDown(ranked, 'SIGKILL'),
+  stop: ({ member, restarts }) => takeDown([member], 'SIGTERM', restarts),
+  kill: ({ member, restarts }) => takeDown([member], 'SIGKILL', restarts),
+  'kill of all': ({ ranked, restarts }) => takeDown(ranked, 'SIGKILL', restarts),
   wipe: async ({ cluster, member, repairsItself }) => {
     await member.kill();
     member.removeData();
     // etcd without its data either exits or votes against what it has promised, so its manual forbids this start.
     if (member.kind === 'quorate') member.start();
-    return () => repairsItself(member) || replace(cluster, member);
+    return () => repairsItself || replace(cluster, member);
   },
   replacement: ({ cluster, member }) => inBackground(replace(cluster, member)),
   'new member': ({ cluster, member, choices }) => {

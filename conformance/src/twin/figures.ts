@@ -10,13 +10,16 @@ export interface Figures {
 
 type Measure = keyof Figures;
 
-/** `noise` is the difference that two runs of one step on etcd often have. */
-const measures: Record<Measure, { readonly title: string; readonly noise: number }> = {
-  failedCalls: { title: 'failed calls', noise: 20 },
-  endedWatches: { title: 'ended watches', noise: 0.5 },
-  lostLeases: { title: 'lost leases', noise: 0.5 },
-  elections: { title: 'elections', noise: 0.5 },
-  secondsWithoutWrite: { title: 'seconds without a write', noise: 1 },
+/** A watch or a lease ends by chance: it depends on the member that its client has chosen, and on its last renewal. */
+const spreadOf = (count: number): number => 2 * Math.sqrt(count);
+
+/** `noise` returns by how much a second run on etcd often exceeds a figure of the first run. */
+const measures: Record<Measure, { readonly title: string; noise(figure: number): number }> = {
+  failedCalls: { title: 'failed calls', noise: () => 20 },
+  endedWatches: { title: 'ended watches', noise: spreadOf },
+  lostLeases: { title: 'lost leases', noise: (count) => 2 + spreadOf(count) },
+  elections: { title: 'elections', noise: () => 0 },
+  secondsWithoutWrite: { title: 'seconds without a write', noise: () => 1 },
 };
 const measureNames = Object.keys(measures) as Measure[];
 const WORSE_FACTOR = 1.25;
@@ -26,10 +29,10 @@ export function sumOf(all: readonly Figures[]): Figures {
   return Object.fromEntries(measureNames.map((measure) => [measure, total(measure)])) as Record<Measure, number>;
 }
 
-/** Returns the titles of the measures in which `ours` is clearly worse. Both are sums of `stepCount` steps. */
-export function worseMeasures(ours: Figures, etcd: Figures, stepCount = 1): string[] {
+/** Returns the titles of the measures in which `ours` is clearly worse. */
+export function worseMeasures(ours: Figures, etcd: Figures): string[] {
   const exceeds = (one: Figures, other: Figures, measure: Measure): boolean =>
-    one[measure] > WORSE_FACTOR * other[measure] + measures[measure].noise * Math.sqrt(stepCount);
+    one[measure] > WORSE_FACTOR * other[measure] + measures[measure].noise(other[measure]);
   // An election is a remedy if it saves calls, as the transfer away from a slow leader does.
   const isRemedy = exceeds(etcd, ours, 'failedCalls') || exceeds(etcd, ours, 'secondsWithoutWrite');
   return measureNames

@@ -5,12 +5,14 @@ import { Cluster, snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { beginFault } from './faults.ts';
 import type { Figures } from './figures.ts';
+import type { Restarts } from './restarts.ts';
 import type { Step } from './schedule.ts';
 
 export interface SiteOptions {
   readonly kinds: readonly ServerKind[];
   readonly hasAutopilot: boolean;
   readonly directory: string;
+  readonly restarts: Restarts;
   /** The path of the program `go/twinload`. */
   readonly loadCommand: string;
 }
@@ -73,10 +75,12 @@ export class Site {
     const { cluster, network } = this;
     const leader = await cluster.waitLeader();
     const ranked = [leader, ...this.members.filter((member) => member !== leader)];
-    const repairsItself = () => this.options.hasAutopilot && this.options.kinds.every((kind) => kind === 'quorate');
+    const { restarts, hasAutopilot, kinds } = this.options;
+    const repairsItself = hasAutopilot && kinds.every((kind) => kind === 'quorate');
     const term = await this.term();
     const ends = [];
-    for (const fault of step.faults) ends.push(await beginFault(fault, { cluster, network, ranked, repairsItself }));
+    for (const fault of step.faults)
+      ends.push(await beginFault(fault, { cluster, network, restarts, ranked, repairsItself }));
     await sleep(step.durationMs);
     await Promise.all(ends.map((end) => end()));
     const exits = await this.recover();

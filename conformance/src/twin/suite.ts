@@ -13,6 +13,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText, indent } from '../support/text.ts';
 import { type Figures, formatTable, sumOf, worseMeasures } from './figures.ts';
+import { Restarts } from './restarts.ts';
 import { describeStep, type FaultKind, faultKinds, Schedule, type Step } from './schedule.ts';
 import { type Outcome, Site } from './site.ts';
 
@@ -123,6 +124,7 @@ async function runRound(name: string, round: Round, options: Options, report: Re
   const kindsOfSites: ServerKind[][] = [[reference], [serverUnderTest], [serverUnderTest, mixedKindOf(options)]];
   const root = scratchDir('twin');
   const sites: Site[] = [];
+  const restarts = new Restarts();
   const twin = new TwinRound(sites, report, options.verbose);
   await report.guard(name, async () => {
     for (const [index, pattern] of kindsOfSites.entries()) {
@@ -130,7 +132,7 @@ async function runRound(name: string, round: Round, options: Options, report: Re
       const directory = join(root, clusterNames[index] as string);
       mkdirSync(directory);
       const loadCommand = commandOf(twinLoadProgram());
-      sites.push(await Site.start({ kinds, directory, hasAutopilot: round.hasAutopilot, loadCommand }));
+      sites.push(await Site.start({ kinds, directory, restarts, hasAutopilot: round.hasAutopilot, loadCommand }));
     }
     for (const { step, stepName } of steps) {
       if (!(await report.guard(stepName, () => twin.checkStep(stepName, step)))) return;
@@ -138,6 +140,10 @@ async function runRound(name: string, round: Round, options: Options, report: Re
     report.verdict(`${name}: the members agree`, (await twin.onAllSites((site) => site.compareMembers())).flat());
   });
   await Promise.all(sites.map((site) => site.close()));
+  if (restarts.waitsMs.length > 0) {
+    const meanMs = restarts.waitsMs.reduce((sum, ms) => sum + ms) / restarts.waitsMs.length;
+    report.note(`${name}: the restarts of etcd have waited for those of Quorate, ${meanMs.toFixed(0)} ms on average`);
+  }
   if (!options.keep) removeScratchDir(root);
   return twin.results;
 }
@@ -177,9 +183,6 @@ export async function runTwinSuite(options: Options, report: Report): Promise<vo
   if (results.length < faultKinds.length) return;
   const [etcd, ...ours] = totalsOf(results) as [Figures, ...Figures[]];
   for (const [index, figures] of ours.entries()) {
-    report.verdict(
-      `twin: ${clusterNames[index + 1]} is no worse in total`,
-      worseMeasures(figures, etcd, results.length),
-    );
+    report.verdict(`twin: ${clusterNames[index + 1]} is no worse in total`, worseMeasures(figures, etcd));
   }
 }
