@@ -2,6 +2,7 @@ import type { Logger } from '@quorate/base';
 import { type Message, MessageType, type RawNode } from '@quorate/raft';
 import { type Candidacy, Fitness } from './candidacy.ts';
 import type { Failover } from './failover.ts';
+import type { LeaderContact } from './leader-contact.ts';
 import type { Overload } from './overload.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
@@ -14,6 +15,7 @@ export interface InboxDeps {
   readonly role: ReplicaRole;
   readonly restore: SnapshotRestore;
   readonly voters: WorkingVoters;
+  readonly leaderContact: LeaderContact;
   readonly successors: Successors;
   readonly failover: Failover;
   readonly candidacy: Candidacy;
@@ -70,7 +72,8 @@ export class Inbox {
   }
 
   private step(received: Message): void {
-    const { logger, node, restore, voters, successors, failover, candidacy, overload } = this.deps;
+    const { logger, node, restore, voters, leaderContact, successors, failover, candidacy, overload } = this.deps;
+    leaderContact.received(received);
     if (!voters.admits(received)) return;
     const message = restore.filter(received);
     if (message === undefined || !failover.admits(message)) return;

@@ -12,6 +12,7 @@ import {
 } from './contract.ts';
 import { Failover } from './failover.ts';
 import { Inbox } from './inbox.ts';
+import { LeaderContact } from './leader-contact.ts';
 import { LogWriter } from './log-writer.ts';
 import { noPeers } from './no-peers.ts';
 import type { Failures } from './outcomes.ts';
@@ -62,6 +63,7 @@ export class ReplicaLoop<Result, Failure, Author> {
   protected readonly role: ReplicaRole;
   protected readonly restore: SnapshotRestore;
   protected readonly voters: WorkingVoters;
+  protected readonly leaderContact: LeaderContact;
   protected readonly successors: Successors;
   protected readonly writer: LogWriter;
   private readonly failover: Failover;
@@ -115,11 +117,12 @@ export class ReplicaLoop<Result, Failure, Author> {
     );
     const priorities = new Priorities(this.id, options.priority);
     this.voters = voters;
+    this.leaderContact = new LeaderContact({ role: this.role, voters }, options);
     this.priorities = priorities;
     this.successors = new Successors({ node, voters, priorities });
     this.applying = this.makeQueue();
     this.restore = new SnapshotRestore({ node, snapshotter, isApplying }, this.limits.installBacklogBytesMax);
-    const { role, restore, successors } = this;
+    const { role, restore, leaderContact, successors } = this;
     const onFatal = (error: unknown) => this.fail(error);
     const deliver = (messages: readonly Message[]) => this.deliver(messages);
     this.writer = new LogWriter({ clock, log, deliver, onSynced: this.handleSynced.bind(this), onFatal });
@@ -137,7 +140,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     const failover = new Failover({ clock, logger, node, role, candidacy, priorities, run }, options);
     this.failover = failover;
     this.inbox = new Inbox(
-      { logger, node, role, restore, voters, successors, failover, candidacy, overload },
+      { logger, node, role, restore, voters, leaderContact, successors, failover, candidacy, overload },
       this.limits.receivedMessagesMax,
     );
     this.ticker = this.makeTicker();
@@ -154,6 +157,7 @@ export class ReplicaLoop<Result, Failure, Author> {
         role: this.role,
         candidacy: this.candidacy,
         voters: this.voters,
+        leaderContact: this.leaderContact,
         priorities: this.priorities,
         syncSinceMs: () => this.writer.syncSinceMs,
         successors: () => this.successors.among(this.role.confState.voters),

@@ -81,12 +81,12 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
 
   /** Tells whether this member knows no leader, and no normal election explains that. */
   get isLeaderLost(): boolean {
-    return this.voters.isLeaderLost();
+    return this.leaderContact.isLost;
   }
 
   /** The time since the last message of a leader. On a leader, a quorum's responses count instead. */
   get leaderSilenceMs(): number {
-    return this.voters.leaderSilenceMs;
+    return this.leaderContact.silenceMs;
   }
 
   /** Tells whether a follower or the leader of this member has reported neither an obstacle nor a slow disk. */

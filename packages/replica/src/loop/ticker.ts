@@ -3,6 +3,7 @@ import type { RawNode } from '@quorate/raft';
 import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
 import { ElectionTimer } from './election-timer.ts';
+import type { LeaderContact } from './leader-contact.ts';
 import type { Priorities } from './priorities.ts';
 import { ReluctantLeader } from './reluctant-leader.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
@@ -20,6 +21,7 @@ export interface TickerDeps {
   readonly role: ReplicaRole;
   readonly candidacy: Candidacy;
   readonly voters: WorkingVoters;
+  readonly leaderContact: LeaderContact;
   readonly priorities: Priorities;
   /** Returns when the sync in flight began; undefined when there is none. */
   readonly syncSinceMs: () => number | undefined;
@@ -120,10 +122,11 @@ export class Ticker {
    * missing.
    */
   private tickRaft(elapsedMs: number): void {
-    const { role, voters } = this.deps;
+    const { role, voters, leaderContact } = this.deps;
     const syncSinceMs = this.deps.syncSinceMs();
     const wasBlocked = this.watchdog.tick(this.lastTickMs, syncSinceMs);
     this.deps.stepReceivedMessages();
+    leaderContact.tick();
     voters.tick(elapsedMs);
     if (role.isLeader) this.tickLeader(wasBlocked);
     else this.elections.tick(this.lastTickMs, this.lastTickMs - (syncSinceMs ?? this.lastTickMs));

@@ -5,7 +5,7 @@ import type { ReplicaRole } from './replica-role.ts';
 
 export interface WorkingVotersDeps {
   readonly node: RawNode;
-  readonly role: Pick<ReplicaRole, 'confState' | 'leader' | 'isLeader' | 'reachesQuorum'>;
+  readonly role: Pick<ReplicaRole, 'confState' | 'isLeader'>;
   /** Returns the time since which another member is connected, or undefined. */
   readonly activeSince: (id: bigint) => number | undefined;
 }
@@ -18,8 +18,6 @@ interface Peer {
   probedMs: number;
 }
 
-/** A normal election ends within this number of election timeouts after the last message of the former leader. */
-const electionsMax = 2;
 /**
  * A member that has lost its log asks for the terms of the others once in each election timeout. When it has recovered,
  * it sends nothing to another follower. So its question counts only for this number of election timeouts.
@@ -30,6 +28,10 @@ const tellsFitness = ({ type, reject }: Message): boolean =>
   type === MessageType.MsgHeartbeat ||
   type === MessageType.MsgHeartbeatResp ||
   (type === MessageType.MsgAppResp && !reject);
+
+/** A forwarded request has the id of its origin, and a transfer has the id of its target. */
+export const namesSender = ({ type }: Message): boolean =>
+  type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex && type !== MessageType.MsgTransferLeader;
 
 /** Every raft node answers a pre-vote for an empty log with its term, and changes nothing. */
 export const isTermProbe = ({ type, index }: Message): boolean => type === MessageType.MsgPreVote && index === 0;
@@ -45,16 +47,13 @@ export function withFitness(messages: readonly Message[], fitness: Fitness): rea
  * and a tick adds at most two heartbeat intervals. So a pause of this member is no evidence against the others.
  */
 export class WorkingVoters {
+  /** The time for which this member has run. */
+  nowMs = 0;
   private readonly deps: WorkingVotersDeps;
   private readonly id: bigint;
   private readonly electionMs: number;
   private readonly heartbeatMs: number;
   private readonly peers = new Map<bigint, Peer>();
-  /** The time for which this member has run. */
-  private nowMs = 0;
-  /** When this member last had a message from its leader, or as the leader from a quorum. */
-  private leaderHeardMs = Number.NEGATIVE_INFINITY;
-  private leaderKnownMs = Number.NEGATIVE_INFINITY;
   /** On the leader, while entries wait for their commit: since when the last stored index of a voter is unchanged. */
   private readonly lagging = new Map<bigint, { readonly match: number; readonly sinceMs: number }>();
   /** The voters whose responses must not keep this member the leader. */
@@ -70,9 +69,7 @@ export class WorkingVoters {
   /** Sees each received message, and returns whether raft gets the message. */
   admits(message: Message): boolean {
     const { type, from } = message;
-    // A forwarded request has the id of its origin, and a transfer has the id of its target.
-    if (type === MessageType.MsgProp || type === MessageType.MsgReadIndex || type === MessageType.MsgTransferLeader)
-      return true;
+    if (!namesSender(message)) return true;
     let peer = this.peers.get(from);
     if (peer === undefined) {
       peer = { heardMs: Number.NEGATIVE_INFINITY, fitness: Fitness.fit, probedMs: 0 };
@@ -82,7 +79,6 @@ export class WorkingVoters {
     peer.probedMs = isProbe ? this.nowMs : Number.NEGATIVE_INFINITY;
     if (!isProbe) peer.heardMs = this.nowMs;
     if (tellsFitness(message)) peer.fitness = message.rejectHint;
-    if (from === this.deps.role.leader) this.leaderHeardMs = this.nowMs;
     return type !== MessageType.MsgHeartbeatResp || !this.uncounted.includes(from);
   }
 
@@ -109,29 +105,12 @@ export class WorkingVoters {
     return this.fitnessOf(id) === Fitness.unfit ? undefined : this.deps.activeSince(id);
   }
 
-  /**
-   * Tells whether this member knows no leader, and no normal election explains that: either it reaches no quorum, or
-   * the elections fail.
-   */
-  isLeaderLost(): boolean {
-    const { role } = this.deps;
-    if (role.leader !== 0n) return false;
-    const sinceMs = this.nowMs - electionsMax * this.electionMs;
-    if (this.leaderKnownMs <= sinceMs || !role.reachesQuorum()) return true;
-    return this.leaderHeardMs <= sinceMs && !this.isQuorum((id) => this.isHeardAfter(id, sinceMs));
-  }
-
-  /** The time since the last message of a leader. On a leader, a quorum's responses count instead. */
-  get leaderSilenceMs(): number {
-    return this.nowMs - this.leaderHeardMs;
+  hasHeardQuorumAfter(sinceMs: number): boolean {
+    return this.isQuorum((id) => this.isHeardAfter(id, sinceMs));
   }
 
   /** @param elapsedMs the time since the previous tick */
   tick(elapsedMs: number): void {
-    const { role } = this.deps;
-    if (role.leader !== 0n) this.leaderKnownMs = this.nowMs;
-    if (role.isLeader && this.isQuorum((id) => this.isHeardAfter(id, this.leaderHeardMs)))
-      this.leaderHeardMs = this.nowMs;
     this.nowMs += Math.min(elapsedMs, 2 * this.heartbeatMs);
     this.uncounted = this.findUncounted();
   }
