@@ -6,7 +6,7 @@ import type { PeerClient } from '@quorate/rafthttp';
 import { ConfChangeKind, type MvccStore, type Quota } from '@quorate/state-machine';
 import { Autopilot } from './autopilot.ts';
 import type { PilotedMember } from './contract.ts';
-import { decodeRequest, encodeMessage } from './protocol.ts';
+import { type ChangeRequest, decodeRequest, encodeMessage } from './protocol.ts';
 
 const electionMs = 1_000;
 const ownHash = 1;
@@ -23,7 +23,7 @@ const store = {
   backend: { size: () => 0, sizeInUse: () => 0, shrink: async () => ({ bytesBefore: 0, bytesAfter: 0 }) },
 } as unknown as MvccStore;
 
-/** Runs the autopilot of member 1 of three. The test sets what the others respond. */
+/** Runs the autopilot of member 1. The test sets what the others respond. */
 class Fixture {
   readonly clock = new ManualClock();
   readonly autopilot: Autopilot;
@@ -33,6 +33,8 @@ class Fixture {
   lostRequests = 0;
   /** The results of the next linearizable reads. Later ones succeed. */
   reads: boolean[] = [];
+  /** These members are connected, but their disks hang, or they have lost their logs. */
+  failingIds: readonly bigint[] = [];
   isUsable = false;
   appliedIndex = 9;
   readonly failures: unknown[] = [];
@@ -43,12 +45,12 @@ class Fixture {
   private readonly role: 'leader' | 'follower' | 'learner';
   private members;
 
-  constructor(role: Fixture['role'] = 'follower') {
+  constructor(role: Fixture['role'] = 'follower', voters = 3, learners = 0) {
     this.role = role;
-    this.members = [1, 2, 3].map((id) => ({
+    this.members = Array.from({ length: voters + learners }, (_, i) => i + 1).map((id) => ({
       id: BigInt(id),
       name: `m${id}`,
-      isLearner: id === 1 && role === 'learner',
+      isLearner: id > voters || (id === 1 && role === 'learner'),
       peerUrls: [urlOf(id)],
       clientUrls: ['client'],
     }));
@@ -108,14 +110,15 @@ class Fixture {
       changeAsLeader: async ({ type, nodeId }) => {
         this.proposals.push(type);
         const learner = { id: nodeId, name: '', isLearner: true, peerUrls: [], clientUrls: [] };
-        this.members =
-          type === ConfChangeKind.removeNode ? members().filter(({ id }) => id !== nodeId) : [...members(), learner];
+        const others = members().filter(({ id }) => id !== nodeId);
+        const member = type === ConfChangeKind.addNode && { name: 'voter', isLearner: false };
+        this.members = type === ConfChangeKind.removeNode ? others : [...others, { ...learner, ...member }];
         return true;
       },
       compact: async () => undefined,
       alarmedIds: () => [],
       disarm: async () => undefined,
-      isConnected: () => true,
+      isWorking: (id) => !this.failingIds.includes(id),
     };
   }
 
@@ -260,4 +263,56 @@ test('the leader confirms its majority before each step of a replacement', async
   assert.deepEqual(await replace([false]), ['later', []]);
   assert.deepEqual(await replace([true, false]), ['later', [removeNode]]);
   assert.deepEqual(await replace([]), ['done', [removeNode, addLearnerNode]]);
+});
+
+/** Sends a request to a leader, and returns the kind of its response and its proposals. */
+async function askLeader(request: ChangeRequest, voters: number, failingIds: readonly bigint[], learners = 0) {
+  const fixture = new Fixture('leader', voters, learners);
+  fixture.failingIds = failingIds;
+  const response = await fixture.autopilot.handle(encodeMessage(request, ''));
+  return [JSON.parse(response).kind, fixture.proposals];
+}
+
+const admitAt = (place: number, replaces: bigint): ChangeRequest => ({
+  kind: 'admit',
+  clusterId: 7n,
+  id: 9n,
+  replaces,
+  name: `m${place}`,
+  peerUrls: [urlOf(place)],
+  reason: 'empty',
+});
+
+test('the leader removes and adds no member without a majority of working voters, although reads succeed', async () => {
+  for (const failingIds of [[1n], [2n], [2n, 3n]])
+    assert.deepEqual(await askLeader(admitAt(3, 3n), 3, failingIds), ['later', []], `${failingIds} fail`);
+  assert.deepEqual(await askLeader(admitAt(3, 3n), 5, [2n, 4n]), ['later', []]);
+  assert.deepEqual(await askLeader(admitAt(4, 0n), 3, [2n, 3n]), ['later', []]);
+});
+
+test('the leader replaces a wiped member if a majority works without that member', async () => {
+  const replaced = ['done', [ConfChangeKind.removeNode, ConfChangeKind.addLearnerNode]];
+  assert.deepEqual(await askLeader(admitAt(3, 3n), 3, [3n]), replaced);
+  // A member that has lost its log waits for the term of member 3, so member 3 must not wait for that member.
+  assert.deepEqual(await askLeader(admitAt(3, 3n), 5, [3n, 4n]), replaced);
+});
+
+test('the leader promotes only a learner that works, and only with a majority of working voters', async () => {
+  const promote = { kind: 'promote', clusterId: 7n, id: 4n } as const;
+  assert.deepEqual(await askLeader(promote, 3, [4n], 1), ['later', []]);
+  assert.deepEqual(await askLeader(promote, 3, [2n, 3n], 1), ['later', []]);
+  assert.deepEqual(await askLeader(promote, 3, [2n], 1), ['done', [ConfChangeKind.addNode]]);
+});
+
+test('only the leader reports that too few voters work', async () => {
+  for (const [role, failingIds, expected] of [
+    ['leader', [3n], false],
+    ['leader', [2n, 3n], true],
+    ['follower', [2n, 3n], false],
+  ] as const) {
+    const fixture = new Fixture(role);
+    fixture.failingIds = failingIds;
+    const status = JSON.parse(await fixture.autopilot.handle(encodeMessage({ kind: 'status' })));
+    assert.equal(status.lacksWorkingVoters, expected, `${role}, ${failingIds} fail`);
+  }
 });

@@ -8,6 +8,7 @@ import type { AutopilotDeps, PilotedMember } from './contract.ts';
 import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
 import { HashComparison } from './members/hash-comparison.ts';
+import { missingVoters } from './members/working-majority.ts';
 import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
 import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
@@ -133,6 +134,7 @@ export class Autopilot {
       clusterToken: this.options.clusterToken,
       refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
       staysLearner: this.staysLearner,
+      lacksWorkingVoters: member.raft.isLeader && missingVoters(member) !== undefined,
     });
   }
 

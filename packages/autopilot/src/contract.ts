@@ -57,6 +57,6 @@ export interface PilotedMember {
   /** Returns the ids of the members that have this alarm. */
   alarmedIds(name: 'NOSPACE' | 'CORRUPT'): readonly bigint[];
   disarm(name: 'NOSPACE' | 'CORRUPT', id: bigint): Promise<ErrorSymbol | undefined>;
-  /** Tells whether this member has a working Raft connection to another member. */
-  isConnected(id: bigint): boolean;
+  /** Tells whether a member responds, stores entries and may vote. Only the leader knows that of all members. */
+  isWorking(id: bigint): boolean;
 }

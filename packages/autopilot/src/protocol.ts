@@ -25,12 +25,14 @@ export interface MemberStatus {
   readonly leader: bigint;
   readonly appliedIndex: number;
   readonly revision: number;
-  /** A digest of the member's `--initial-cluster-token`. Earlier releases send neither this field nor the next two. */
+  /** A digest of the member's `--initial-cluster-token`. Earlier releases send neither this field nor the next ones. */
   readonly clusterToken?: string | undefined;
   /** The member has a join token, and the request was not signed with it. */
   readonly refusesJoinToken?: boolean;
   /** The member is a learner that cannot get its promotion by itself. */
   readonly staysLearner?: boolean;
+  /** The member leads, but no majority of the voters works. */
+  readonly lacksWorkingVoters?: boolean;
 }
 
 /** Asks the leader to add a learner, in place of the member `replaces` unless that is 0. */
@@ -148,6 +150,7 @@ export class AutopilotClient {
       revision,
       clusterToken: fields.clusterToken === undefined ? undefined : textOf(fields, 'clusterToken'),
       refusesJoinToken: fields.refusesJoinToken === true,
+      lacksWorkingVoters: fields.lacksWorkingVoters === true,
       staysLearner: fields.staysLearner === true,
     };
   }

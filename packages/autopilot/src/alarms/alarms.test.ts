@@ -18,7 +18,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
   const state = {
     ids,
     inUseBytes: 0,
-    isConnected: true,
+    isWorking: true,
     version: '3.6.0',
     verdict: 'agrees' as Verdict,
     comparisons: 0,
@@ -49,7 +49,7 @@ function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = t
         },
       },
       store: () => ({ backend: { sizeInUse: () => state.inUseBytes } }),
-      isConnected: () => state.isConnected,
+      isWorking: () => state.isWorking,
       alarmedIds: (wanted: string) => (wanted === name ? state.ids : []),
       disarm: async (wanted: string, id: bigint) => {
         if (wanted === name) state.ids = state.ids.filter((each) => each !== id);
@@ -73,16 +73,16 @@ test('a member with space ends its own NOSPACE alarm and those of ids that are n
   state.inUseBytes = 98;
   assert.equal((await run(9)).length, 4);
   state.inUseBytes = 97;
-  state.isConnected = false;
+  state.isWorking = false;
   assert.deepEqual(await run(9), [2n]);
 });
 
-test('the leader ends the NOSPACE alarm of a member that has been down for five election timeouts without a break', async () => {
+test('the leader ends the NOSPACE alarm of a member that has not worked for five election timeouts without a break', async () => {
   const { state, run } = setUp('NOSPACE', [2n]);
   assert.deepEqual(await run(9), [2n]);
   assert.match(state.warning, /that member runs/);
-  for (const isConnected of [false, true, false]) {
-    state.isConnected = isConnected;
+  for (const isWorking of [false, true, false]) {
+    state.isWorking = isWorking;
     assert.deepEqual(await run(5), [2n]);
   }
   assert.deepEqual(await run(1), []);
@@ -90,7 +90,7 @@ test('the leader ends the NOSPACE alarm of a member that has been down for five 
 
 test('a leader without space leaves the NOSPACE alarm of a member that is down', async () => {
   const { state, run } = setUp('NOSPACE', [2n]);
-  Object.assign(state, { inUseBytes: 100, isConnected: false });
+  Object.assign(state, { inUseBytes: 100, isWorking: false });
   assert.deepEqual(await run(20), [2n]);
 });
 

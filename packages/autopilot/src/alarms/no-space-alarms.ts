@@ -13,17 +13,17 @@ import { disarmNoSpace } from './disarm-no-space.ts';
 const patienceElections = 5;
 
 /**
- * Ends NOSPACE alarms when this member has space. The leader also decides for a member that is down, which raises the
- * alarm again if it returns and is still full.
+ * Ends NOSPACE alarms when this member has space. The leader also decides for a member that does not work, which raises
+ * the alarm again if it returns and is still full.
  */
 export class NoSpaceAlarms {
   private readonly deps: SpaceKeeperDeps;
   private readonly options: AutopilotOptions;
   /**
-   * Holds the other members with an alarm while this member leads, and the time since which each is connected or is
+   * Holds the other members with an alarm while this member leads, and the time since which each works or does
    * not.
    */
-  private others = new Map<bigint, { readonly isConnected: boolean; readonly sinceMs: number }>();
+  private others = new Map<bigint, { readonly isWorking: boolean; readonly sinceMs: number }>();
   private hasReportedPrefixes = false;
 
   constructor(deps: SpaceKeeperDeps, options: AutopilotOptions) {
@@ -42,7 +42,7 @@ export class NoSpaceAlarms {
     }
     const hasSpace = () => !isFull(member.store().backend.sizeInUse(), quota.bytes);
     if (!hasSpace()) return this.reportPrefixes();
-    for (const id of ids.filter((each) => this.others.get(each)?.isConnected === true && this.isLasting(each))) {
+    for (const id of ids.filter((each) => this.others.get(each)?.isWorking === true && this.isLasting(each))) {
       log.warn('leaves alarm NOSPACE to the member that raised it', {
         'alarm-member-id': id,
         reason: 'that member runs, and is full or has no autopilot; `quorate ctl doctor` prints what to do',
@@ -50,7 +50,7 @@ export class NoSpaceAlarms {
     }
     await disarmNoSpace(member, {
       hasSpace,
-      decidesFor: (id) => this.others.get(id)?.isConnected === false && this.isLasting(id),
+      decidesFor: (id) => this.others.get(id)?.isWorking === false && this.isLasting(id),
       onDisarm: (id) => log.record('disarm', this.reasonToDisarm(id), { 'alarm-member-id': id }),
       onFailure: (id, error) => log.warn('failed to disarm alarm NOSPACE', { 'alarm-member-id': id, error }),
     });
@@ -62,9 +62,9 @@ export class NoSpaceAlarms {
     this.others = new Map();
     if (!member.raft.isLeader) return;
     for (const id of ids.filter((each) => each !== member.memberId && member.cluster.member(each) !== undefined)) {
-      const isConnected = member.isConnected(id);
+      const isWorking = member.isWorking(id);
       const last = before.get(id);
-      this.others.set(id, last?.isConnected === isConnected ? last : { isConnected, sinceMs: clock.nowMs() });
+      this.others.set(id, last?.isWorking === isWorking ? last : { isWorking, sinceMs: clock.nowMs() });
     }
   }
 
@@ -75,7 +75,7 @@ export class NoSpaceAlarms {
 
   private reasonToDisarm(id: bigint): string {
     if (!this.others.has(id)) return 'the data fits into the quota again';
-    return `member ${memberIdText(id)} is down, and the data of the leader fits into the quota`;
+    return `member ${memberIdText(id)} is down or stores no entries, and the data of the leader fits into the quota`;
   }
 
   /** Says once what takes the space, as soon as no compaction can help. */

@@ -7,6 +7,7 @@ import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract
 import type { AutopilotClient, ChangeRequest, ChangeResponse } from '../protocol.ts';
 import { refuseSender } from './credentials.ts';
 import { type ChangeDecision, decideChange } from './decide-change.ts';
+import { missingVoters } from './working-majority.ts';
 
 export interface AdmissionsDeps extends AutopilotDeps {
   readonly member: PilotedMember;
@@ -66,8 +67,18 @@ export class Admissions {
       const decision = decideChange({ ...view, learnersMax: this.options.learnersMax }, request);
       if ('reason' in decision) return decision;
       if (decision.kind === 'done') return { kind: 'done', members: cluster.members };
+      const obstacle = this.findObstacle(decision, request);
+      if (obstacle !== undefined) return later(obstacle);
       if (!(await this.carryOut(decision, request, term))) return later('the change was not applied in time');
     }
+  }
+
+  /** A change that cannot commit stays in the log, and takes effect when its reason may be gone. */
+  private findObstacle(decision: ChangeDecision, { id }: ChangeRequest): string | undefined {
+    const { member } = this.deps;
+    // A learner applies entries before it has stored them, so it keeps up even if its disk hangs.
+    if (decision.kind === 'promote' && !member.isWorking(id)) return 'the learner does not respond or store entries';
+    return missingVoters(member, decision.kind === 'remove' ? decision.id : undefined);
   }
 
   /**

@@ -27,6 +27,9 @@ class Fixture {
   contacts: readonly string[] = [];
   arePeersEmpty = false;
   hasForked = false;
+  lacksWorkingVoters = false;
+  /** The leader lets member 1 keep its id. */
+  forbids = false;
   /** The instance that the peers report. */
   instance: string | undefined = `founded/${instanceId}`;
   onAdmitted = () => {};
@@ -122,8 +125,10 @@ class Fixture {
         const request = decodeRequest(text);
         const id = url === urlOf(2) ? 2n : 3n;
         if (this.arePeersEmpty) return encodeMessage({ kind: 'empty', id });
+        const lacksWorkingVoters = id === 2n && this.lacksWorkingVoters;
         if (request.kind === 'status')
-          return encodeMessage({ kind: 'member', id, leader: 2n, appliedIndex: 9, revision: 5 });
+          return encodeMessage({ kind: 'member', id, leader: 2n, appliedIndex: 9, revision: 5, lacksWorkingVoters });
+        if (this.forbids) return encodeMessage({ kind: 'forbidden', reason: 'no credentials' });
         const learner = { id: request.id, name: '', isLearner: true, peerUrls: [urlOf(1)], clientUrls: [] };
         this.members = [learner, ...this.members.slice(1)];
         this.onAdmitted();
@@ -194,5 +199,14 @@ test('a member with writes that its instance lacks waits, also when that no long
     await fixture.fail(error);
     fixture.crash();
     assert.equal(await fixture.start(), 'waits');
+  }
+});
+
+test('a damaged member that keeps its id moves its files only while a majority of the voters works', async () => {
+  for (const lacksWorkingVoters of [true, false]) {
+    const fixture = await Fixture.create();
+    Object.assign(fixture, { forbids: true, lacksWorkingVoters });
+    await fixture.fail();
+    assert.equal(await fixture.start(), lacksWorkingVoters ? 'waits' : 'other id');
   }
 });

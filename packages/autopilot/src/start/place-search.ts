@@ -176,6 +176,8 @@ export class PlaceSearch {
     const running = membersOfOwnHistory(view.own, runningOf(view.peers));
     if (damage !== undefined && !(await diagnosis.hasMajority(running)))
       return { kind: 'wait', reason: 'no member confirms that the cluster has a majority' };
+    if (damage !== undefined && running.some(({ status }) => status?.lacksWorkingVoters === true))
+      return { kind: 'wait', reason: 'the leader reports that no majority of the voters works' };
     if (decision.kind === 'resume') return decision;
     const { leader, replaces } = decision;
     const { clusterId, instance } = leader;

@@ -68,7 +68,7 @@ export class ReplicaLoop<Result, Failure, Author> {
   protected readonly writer: LogWriter;
   private readonly failover: Failover;
   protected readonly inbox: Inbox;
-  private readonly id: bigint;
+  protected readonly id: bigint;
   /** While `scheduled`, one turn is deferred. `stopped` is final: nothing is sent or applied after it. */
   protected state: 'idle' | 'scheduled' | 'stopped' = 'idle';
   /** The commit index of the last `Ready`. It never decreases, and no entry after it is in {@link applying}. */

@@ -74,6 +74,11 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return this.voters.workingSince(id);
   }
 
+  /** Tells whether this member or another member responds, stores entries and may vote, as far as this member knows. */
+  isWorking(id: bigint): boolean {
+    return id === this.id ? this.candidacy.fitness !== Fitness.unfit : this.workingSince(id) !== undefined;
+  }
+
   /** Tells whether another member has lost its log, and waits until all other members run. */
   hasLostLog(id: bigint): boolean {
     return this.voters.hasLostLog(id);

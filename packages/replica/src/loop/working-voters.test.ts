@@ -55,6 +55,17 @@ test('a member that has lost its log does not work until it takes part in raft a
   assert.equal(member(2).replica.workingSince(3n), 0);
 });
 
+test('a member whose disk hangs does not work, in its own view and in that of the leader', async () => {
+  const { clock, member } = await startReplicas([1, 1, 1]);
+  const views = () => [1, 2].map((id) => [1n, 2n, 3n].filter((other) => member(id).replica.isWorking(other)));
+  for (const hangs of [true, false]) {
+    member(2).replica.candidacy.setObstacle('hanging-disk', hangs);
+    await clock.advanceAsync(2 * heartbeatMs);
+    const working = hangs ? [1n, 3n] : [1n, 2n, 3n];
+    assert.deepEqual(views(), [working, working]);
+  }
+});
+
 test('pauses of all members cause no election', async () => {
   const { clock, member, leaders } = await startReplicas([1, 1, 1]);
   const { term } = member(1).replica;

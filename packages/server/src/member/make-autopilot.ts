@@ -38,7 +38,7 @@ export function makeAutopilot(
     changeAsLeader: (change, term) => changes.proposeOnce(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
     ...alarmCalls(state.alarms, replica),
-    isConnected: (id) => replica.network.activeSince(id) !== undefined,
+    isWorking: (id) => replica.isWorking(id),
   };
   const options = {
     ...autopilotOptions(config),

@@ -21,7 +21,7 @@ export const space = [
     name: 'alarm of a member that is down stays',
     why: 'The NOSPACE alarm of a member that is down is never disarmed.',
     test: alarmsTest,
-    edits: [edit('alarms/no-space-alarms.js', '?.isConnected === false', '?.isConnected === null')],
+    edits: [edit('alarms/no-space-alarms.js', '?.isWorking === false', '?.isWorking === null')],
   },
   {
     name: 'CORRUPT ends without a majority',
