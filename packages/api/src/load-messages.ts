@@ -100,6 +100,8 @@ export interface MemberLoad extends LoadTables {
   readonly keys: number;
   /** It is missing without TLS. */
   readonly certificates?: readonly MemberCertificate[] | undefined;
+  /** It is true while a disk of the member hangs or a write would fail there, and is missing otherwise. */
+  readonly isUnhealthy?: boolean;
   /** It is false with `--count-load=false`. The member then reports no requests. */
   readonly isCounting: boolean;
   /** The time that the tables and the latency cover. */

@@ -15,7 +15,7 @@ export interface LoadParts {
 
 /** Creates the parts that tell an operator who causes the load and what uses the space. */
 export function makeLoadParts(
-  { deps, config, state, storage: { memberId } }: PartContext,
+  { deps, config, state, serving, storage: { memberId } }: PartContext,
   { machine, replica }: ReplicaParts,
   { access, quota, streams }: { readonly access: Access; readonly quota: Quota; readonly streams: OpenStreams },
 ): LoadParts {
@@ -31,6 +31,7 @@ export function makeLoadParts(
     quotaBytes: Number.isFinite(quota.bytes) ? quota.bytes : 0,
     keys: state.store.keyCount,
     certificates: deps.certificates?.(),
+    ...(serving.isUnhealthy && { isUnhealthy: true }),
     isCounting: config.countsLoad,
   });
   const counter = new LoadCounter({ clock, metrics, machine, access, status });

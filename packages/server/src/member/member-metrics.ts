@@ -14,7 +14,7 @@ interface MeasuredMember {
   readonly config: { readonly featureGates: ReadonlyMap<string, boolean> };
   readonly store: MvccStore;
   readonly cluster: Pick<Cluster, 'removedIds'>;
-  readonly serving: Pick<ServingState, 'kind'>;
+  readonly serving: Pick<ServingState, 'kind' | 'isUnhealthy'>;
   hasLeader(): boolean;
   isLeader(): boolean;
   isLearner(): boolean;
@@ -49,25 +49,42 @@ export function registerMemberMetrics(
   showFeatures(metrics, member.config.featureGates);
   const showVersion = clusterVersionGauge(metrics);
   const showAlarms = alarmGauges(metrics, member);
-  const showLostLogs = lostLogGauges(metrics, replica);
+  const showLostLogs = peerGauges(
+    metrics,
+    replica,
+    'quorate_network_peer_lost_log',
+    '1 while the peer has lost its log and waits until all other members run, and 0 afterwards.',
+    (id) => replica.hasLostLog(id),
+  );
+  const showNotWorking = peerGauges(
+    metrics,
+    replica,
+    'quorate_network_peer_not_working',
+    '1 while a connected voter does not store entries or may not vote, and 0 afterwards. Only the leader knows all such voters.',
+    (id) => id !== member.memberId && replica.network.activeSince(id) !== undefined && !replica.isWorking(id),
+  );
   metrics.onScrape(() => {
     showVersion(member.clusterVersion());
     showAlarms(alarms());
     showLostLogs();
+    showNotWorking();
     for (const { gauge, read } of gauges) gauge.set(read());
   });
 }
 
-/** A peer gets its gauge when it first loses its log. */
-function lostLogGauges(metrics: MetricsRegistry, replica: MemberReplica): () => void {
+/** A voter gets its gauge when the condition first holds for that voter. */
+function peerGauges(
+  metrics: MetricsRegistry,
+  replica: MemberReplica,
+  name: string,
+  help: string,
+  holds: (id: bigint) => boolean,
+): () => void {
   const gauges = new Map<bigint, Gauge>();
-  const help = '1 while the peer has lost its log and waits until all other members run, and 0 afterwards.';
   return () => {
-    for (const id of replica.configuration.voters) {
-      if (gauges.has(id) || !replica.hasLostLog(id)) continue;
-      gauges.set(id, metrics.gauge('quorate_network_peer_lost_log', help, { To: id.toString(16) }));
-    }
-    for (const [id, gauge] of gauges) gauge.set(Number(replica.hasLostLog(id)));
+    for (const id of replica.configuration.voters)
+      if (!gauges.has(id) && holds(id)) gauges.set(id, metrics.gauge(name, help, { To: id.toString(16) }));
+    for (const [id, gauge] of gauges) gauge.set(Number(holds(id)));
   };
 }
 
@@ -98,7 +115,7 @@ function gaugesOf(
     [
       'quorate_server_unhealthy',
       '1 while a disk of this member hangs or a write would fail, and 0 otherwise.',
-      () => Number(member.serving.kind === 'stalled' || member.serving.kind === 'unhealthy'),
+      () => Number(member.serving.isUnhealthy),
     ],
     [
       'quorate_wal_synced_index',

@@ -25,6 +25,11 @@ export class ServingState {
     return this.state.kind;
   }
 
+  /** Tells whether a disk of this member hangs, or a write would fail here. */
+  get isUnhealthy(): boolean {
+    return this.kind === 'unhealthy' || this.kind === 'stalled';
+  }
+
   /** Says why the health checks fail; undefined if this state is no reason. */
   get problem(): string | undefined {
     const { state } = this;

@@ -6,6 +6,7 @@ import { NodeClock } from '@quorate/base/node';
 import { type Message, MessageType } from '@quorate/raft';
 import type { PeerVersion } from '@quorate/rafthttp';
 import { noPeers } from '@quorate/replica/core';
+import { MetricsRegistry } from '@quorate/telemetry';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -20,7 +21,7 @@ const clock = new NodeClock();
 
 export interface LocalMember {
   readonly name: string;
-  readonly disk: MemoryDisk;
+  disk: MemoryDisk;
   member: Member;
 }
 
@@ -35,6 +36,10 @@ export class LocalCluster {
   /** The fatal errors of the members. */
   readonly errors: unknown[] = [];
   snapshotsSent = 0;
+  /** The metrics of each member, by its name. */
+  readonly metrics = new Map<string, MetricsRegistry>();
+  /** Each operation of the disk of a first member waits for the result. */
+  settle: (name: string) => Promise<void> | undefined = () => undefined;
   /** The version that every member seems to have to the other members. Set it before the start. */
   peerVersion: Omit<PeerVersion, 'cluster'> = { server: etcdVersion, isQuorate: true };
   logger = silentLogger;
@@ -56,7 +61,7 @@ export class LocalCluster {
   /** Starts all members. Resolves when all serve. */
   async start(): Promise<void> {
     for (const name of this.names) {
-      const disk = new MemoryDisk();
+      const disk = new MemoryDisk({ settle: () => this.settle(name) });
       this.locals.push({ name, disk, member: await this.open(name, disk) });
     }
     await Promise.all(this.members.map((member) => member.start()));
@@ -81,6 +86,13 @@ export class LocalCluster {
   async restart(local: LocalMember): Promise<void> {
     local.member = await this.open(local.name, local.disk);
     await local.member.start();
+  }
+
+  /** Restarts a stopped member with an empty disk. It does not wait until the member serves. */
+  async wipe(local: LocalMember): Promise<void> {
+    local.disk = new MemoryDisk();
+    local.member = await this.open(local.name, local.disk, ['--initial-cluster-state=existing']);
+    local.member.start().catch(() => {});
   }
 
   async stop(): Promise<void> {
@@ -114,11 +126,14 @@ export class LocalCluster {
       ]),
     );
     const random = new SeededRandom(this.names.indexOf(name) + 1);
+    const metrics = new MetricsRegistry();
+    this.metrics.set(name, metrics);
     return Member.open(
       {
         ...memberDeps(disk, random),
         ...(this.makeTokens === undefined ? {} : { tokens: this.makeTokens() }),
         logger: this.logger,
+        metrics,
         connect: (source) => this.networkOf(source.memberId),
         peerClient: {
           ...noPeerClient,
