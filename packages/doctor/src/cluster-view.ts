@@ -139,12 +139,22 @@ export class ClusterView {
     return this.voters.filter(({ presence }) => presence === 'responds' || presence === 'connected');
   }
 
-  /** The running voters without those that have lost the leader or fail reads. */
+  /** The voters that respond, store entries and may vote, as far as they and the leader know. */
   get working(): readonly ViewedMember[] {
     return this.running.filter(({ id }) => {
       const responder = this.responderOf(id);
-      return responder === undefined || isWorking(responder);
+      return !this.isReportedNotWorking(id) && (responder === undefined || isWorking(responder));
     });
+  }
+
+  /** Only the leader knows that of each voter. */
+  isReportedNotWorking(id: bigint): boolean {
+    return this.leader !== undefined && metricsOf(this.leader.now)?.notWorking?.includes(id) === true;
+  }
+
+  /** Tells whether a disk that hangs keeps the cluster from committing entries. Reads may still succeed. */
+  get areWritesStuck(): boolean {
+    return this.working.length < this.majority && this.responders.some(isUnhealthy);
   }
 
   /**
@@ -212,7 +222,13 @@ export class ClusterView {
   }
 }
 
-export const isWorking = ({ now, read = 'served' }: Responder): boolean => now.hasLeader && read === 'served';
+export const servesReads = ({ now, read = 'served' }: Responder): boolean => now.hasLeader && read === 'served';
+
+export const isUnhealthy = ({ now }: Responder): boolean =>
+  metricsOf(now)?.isUnhealthy === true || statusOf(now)?.isUnhealthy === true;
+
+/** A member whose disk hangs may still serve reads. */
+export const isWorking = (responder: Responder): boolean => servesReads(responder) && !isUnhealthy(responder);
 
 /** Quorate reports a version of etcd 3.7, so only the metrics tell it from that release. */
 export function programOf({ now }: Responder): 'etcd' | 'quorate' | undefined {

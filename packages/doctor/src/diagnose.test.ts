@@ -60,6 +60,12 @@ test('a member that has lost its log is no running voter, although its peers are
   assert.match(textOf(diagnosis), /Start or remove m5\./);
 });
 
+test('without a majority, the doctor advises the start of the dead member, and not of the wiped member', () => {
+  const text = textOf(examine([responder(1n, { leader: 0n, connected: [1n, 2n], lostLogs: [2n] })]));
+  assert.match(text, /Missing: m2 \(it has lost its data\) and m3/);
+  assert.match(text, /1\. Start or reconnect m3, with the data directory unchanged/);
+});
+
 test('another cluster is critical at an endpoint of the user, but not at an advertised URL', () => {
   const foreign = (isGiven: boolean) =>
     responder(9n, { clusterId: 0xdn, committedIndex: 1e6, endpoint: 'http://c3:1', isGiven });

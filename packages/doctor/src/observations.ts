@@ -43,6 +43,8 @@ export interface StatusDetails {
   readonly term: number;
   readonly alarms: readonly Alarm[];
   readonly downgradeTarget: string | undefined;
+  /** See {@link MetricsDetails.isUnhealthy}. */
+  readonly isUnhealthy?: boolean;
 }
 
 /** The facts that only the metrics have. */
@@ -57,6 +59,8 @@ export interface MetricsDetails {
   readonly connected: readonly bigint[];
   /** The peers that have lost their logs, and wait until all other members run. */
   readonly lostLogs?: readonly bigint[];
+  /** The connected voters that do not work. A follower knows only of those that have lost their logs. */
+  readonly notWorking?: readonly bigint[];
   /** The peer URLs in the flags of the member, and the peers that its probes do not reach. etcd shows neither. */
   readonly probes?: { readonly advertisedUrls: readonly string[]; readonly failing: readonly bigint[] } | undefined;
   /** The count and the sum of the histogram of round trips, by the id of the peer. */

@@ -30,6 +30,7 @@ const names = {
   advertisedUrl: 'quorate_network_advertised_peer_url',
   isReachable: 'quorate_network_peer_reachable',
   hasLostLog: 'quorate_network_peer_lost_log',
+  notWorking: 'quorate_network_peer_not_working',
   roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
   roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
   certificateExpiry: 'quorate_certificate_expiry_timestamp_seconds',
@@ -79,10 +80,15 @@ export function readingOf(
       term: status.raftTerm,
       alarms: status.errors.flatMap(alarmIn),
       downgradeTarget: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
+      ...(reportsUnhealthy(status) && { isUnhealthy: true }),
     },
     metrics: isFailure(own) ? own : own.metrics,
   };
 }
+
+/** The status has the state of a Quorate member only as a text among its errors. */
+export const reportsUnhealthy = ({ errors }: Pick<StatusFields, 'errors'>): boolean =>
+  errors.some((text) => /^quorate: the member is (unhealthy|stalled):/.test(text));
 
 /** The status has the alarms as text. The call Alarm needs a leader, and appends an entry to the log. */
 function alarmIn(error: string): Alarm[] {
@@ -166,7 +172,7 @@ function certificatesOf(samplesOf: (name: keyof typeof names) => readonly Sample
 
 function peerDetails(
   samplesOf: (name: keyof typeof names) => readonly Sample[],
-): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips' | 'lostLogs'> {
+): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips' | 'lostLogs' | 'notWorking'> {
   // A gauge stays with the value 0 when its labels no longer apply.
   const labelsOf = (name: keyof typeof names) =>
     samplesOf(name).flatMap(({ labels, value }) => (value === 1 ? [labels] : []));
@@ -176,7 +182,8 @@ function peerDetails(
     );
   const advertisedUrls = labelsOf('advertisedUrl').flatMap(({ url }) => url ?? []);
   const failing = [...byPeer('isReachable')].flatMap(([id, value]) => (value === 0 ? id : []));
-  const lostLogs = [...byPeer('hasLostLog')].flatMap(([id, value]) => (value === 1 ? id : []));
+  const peersWith = (name: keyof typeof names) => [...byPeer(name)].flatMap(([id, value]) => (value === 1 ? id : []));
+  const [lostLogs, notWorking] = [peersWith('hasLostLog'), peersWith('notWorking')];
   const seconds = byPeer('roundTripSeconds');
   return {
     instance: labelsOf('instance')[0]?.instance || undefined,
@@ -185,6 +192,7 @@ function peerDetails(
       instance,
     })),
     ...(lostLogs.length > 0 && { lostLogs }),
+    ...(notWorking.length > 0 && { notWorking }),
     probes: advertisedUrls.length === 0 ? undefined : { advertisedUrls, failing },
     roundTrips: new Map(
       [...byPeer('roundTripCount')].map(([id, count]) => [id, { count, seconds: seconds.get(id) ?? 0 }]),
@@ -198,4 +206,10 @@ export function connectedIds(text: string): bigint[] {
     /^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm,
   );
   return [...samples].map(([, id]) => BigInt(`0x${id}`));
+}
+
+/** Returns the ids of the voters that a member is connected to, but that do not work, from the text of its metrics. */
+export function notWorkingIds(text: string): readonly bigint[] {
+  const samples = parseMetrics(text, new Set([names.notWorking]));
+  return peerDetails((name) => samples.get(names[name]) ?? []).notWorking ?? [];
 }

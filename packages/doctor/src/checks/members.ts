@@ -15,7 +15,7 @@ const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: Viewe
 /** Returns the steps for a member whose data is lost. */
 function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] {
   const { view, command } = context;
-  if (view.isDown) return [];
+  if (view.isDown || view.areWritesStuck) return [];
   const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
   if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
   if (hasOtherHistory(context)) return [step(decideFirstText)];
@@ -91,6 +91,11 @@ export function absence(context: Context, member: ViewedMember): Finding[] {
     const summary = `${name} accepts connections, but does not respond (${problem}).`;
     const text = 'Check its log, disk and memory. A defragmentation or a start ends by itself; otherwise restart it.';
     return [{ ...about, code: 'member-hangs', summary, steps: [step(text)] }];
+  }
+  if (view.isReportedNotWorking(id)) {
+    const summary = `${name} cannot be reached from here (${problem}). The leader is connected to it, but it does not work.`;
+    const text = 'Read its log. It stops, gets the data of the leader, or has a disk that hangs.';
+    return [{ ...about, code: 'member-not-examined', summary, steps: [step(text)] }];
   }
   const isGiven = view.failed.some(
     ({ endpoint, isGiven }) => isGiven && clientUrls.some((url) => isSameAddress(url, endpoint)),

@@ -1,5 +1,5 @@
 import { listed } from '@quorate/text-formats';
-import { type ClusterView, idsOf, isSameAddress, isWorking } from '../cluster-view.ts';
+import { type ClusterView, idsOf, isSameAddress, servesReads } from '../cluster-view.ts';
 import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import type { Context } from './context.ts';
@@ -31,18 +31,23 @@ function missingList({ view }: Context): Result[] {
 function lostMajority(context: Context): Finding {
   const { view } = context;
   const missing = view.voters.filter((member) => !view.running.includes(member));
-  const problems = missing.map((member) => `${view.nameOf(member.id)} (${view.problemOf(member)})`);
+  const problems = missing.map(
+    (member) =>
+      `${view.nameOf(member.id)} (${view.hasLostLog(member.id) ? 'it has lost its data' : view.problemOf(member)})`,
+  );
   const { steps, ...source } = recovery(context);
   const needed = view.majority - view.running.length;
+  // A member that has lost its log runs already, and votes only after the others have elected a leader.
+  const intact = missing.map(({ id }) => id).filter((id) => !view.hasLostLog(id));
+  let which = `${needed} of them`;
+  if (intact.length < missing.length && intact.length >= needed)
+    which = `${intact.length > needed ? `${needed} of ` : ''}${view.namesOf(intact)}`;
   return {
     code: 'majority-lost',
     severity: 'critical',
     summary: `The cluster is down, because its majority is lost. Missing: ${listed(problems)}.`,
     members: missing.map(({ id }) => id),
-    steps: [
-      step(`Start or reconnect ${needed} of them, with the data directory unchanged. That loses nothing.`),
-      ...steps,
-    ],
+    steps: [step(`Start or reconnect ${which}, with the data directory unchanged. That loses nothing.`), ...steps],
     ...source,
   };
 }
@@ -84,7 +89,7 @@ function onlyLearners({ view }: Context): Finding {
 }
 
 function failedReads({ view }: Context): Finding[] {
-  const failing = view.responders.filter((responder) => responder.now.hasLeader && !isWorking(responder));
+  const failing = view.responders.filter((responder) => responder.now.hasLeader && !servesReads(responder));
   if (failing.length === 0) return [];
   return [
     {
@@ -129,8 +134,16 @@ function voterCount({ view }: Context): Finding[] {
   const findings: Finding[] = [];
   const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
   const add = growthText(view);
-  if (isKnown && working.length <= majority) {
-    const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
+  const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
+  if (isKnown && view.areWritesStuck) {
+    findings.push({
+      code: 'no-failure-tolerated',
+      severity: 'warning',
+      summary: `Writes wait: the cluster needs ${majority} of ${counted(voters.length, 'voter')}, and fewer store entries.`,
+      members: missing,
+      steps: [step('Start the voters that are down, or mend the disks that hang. Do not stop any member until then.')],
+    });
+  } else if (isKnown && working.length <= majority) {
     findings.push({
       code: 'no-failure-tolerated',
       severity: voters.length === 1 ? 'note' : 'warning',

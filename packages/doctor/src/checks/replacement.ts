@@ -21,7 +21,7 @@ const keepFlag = (source: ListedMember | undefined): string => `--keep=${shellWo
 export function replaceStep(context: Context, opening: string, id: bigint, differing: readonly bigint[] = []): Step {
   const { view, command } = context;
   if (!runsEtcd(context, id)) {
-    const source = view.running.find((one) => one.id !== id && !differing.includes(one.id));
+    const source = [...view.working, ...view.running].find((one) => one.id !== id && !differing.includes(one.id));
     const flags = [keepFlag(source), ...(differing.length > 0 ? ['--replace'] : [])];
     return step(`${opening} Stop it, ${recoverText}`, recoverCommand(...flags));
   }

@@ -1,10 +1,10 @@
+import { idsOf, isUnhealthy } from '../cluster-view.ts';
 import { type Finding, step } from '../finding.ts';
-import { metricsOf } from '../observations.ts';
 import type { Context } from './context.ts';
 
 /** Reports the members that say that a write would fail on them. */
 export function checkStalls({ view }: Context): Finding[] {
-  const members = view.responders.filter(({ now }) => metricsOf(now)?.isUnhealthy === true).map(({ now }) => now.id);
+  const members = idsOf(view.responders.filter(isUnhealthy));
   if (members.length === 0) return [];
   return [
     {

@@ -18,6 +18,10 @@ function summarize({ view, findings }: Examination): Summary {
     const text = `It accepts no writes until ${majority} of its ${all} run and reach each other.`;
     return { level: 'error', title: `The cluster has no ${view.hasLeader ? 'quorum' : 'leader'}.`, text };
   }
+  if (view.areWritesStuck) {
+    const text = `Writes wait until ${majority} of its ${all} store entries.`;
+    return { level: 'error', title: 'The cluster has a critical problem.', text };
+  }
   const unseen = voters.filter(({ presence }) => presence === 'unknown').length;
   if (unseen > 0)
     return unknown(
@@ -26,7 +30,8 @@ function summarize({ view, findings }: Examination): Summary {
   const spare = working.length - majority;
   const tolerance =
     spare <= 0 ? 'The next failure stops the cluster.' : `It tolerates the failure of ${formatCount(spare, 'member')}.`;
-  const text = `${working.length} of ${all} ${working.length === 1 ? 'is' : 'are'} connected. ${tolerance}`;
+  const verbs = working.length < view.running.length ? ['works', 'work'] : ['is connected', 'are connected'];
+  const text = `${working.length} of ${all} ${verbs[working.length === 1 ? 0 : 1]}. ${tolerance}`;
   const worst = findings[0]?.severity;
   if (worst === 'critical') return { level: 'error', title: 'The cluster has a critical problem.', text };
   if (working.length < voters.length) return { level: 'warning', title: 'The cluster is degraded.', text };

@@ -39,6 +39,7 @@ export function reportedReading(member: LoadMember, load: MemberLoad, own: Metri
             isQuorate: true,
             autopilot,
             keys: load.keys,
+            isUnhealthy: load.isUnhealthy === true,
             certificates: load.certificates,
             compactRevision: undefined,
             otherInstances: [],
