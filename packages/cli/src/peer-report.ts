@@ -9,6 +9,7 @@ type Peer = Pick<MemberInfo, 'id' | 'name' | 'peerUrls' | 'isLearner'>;
 export interface OpenMember {
   readonly cluster: { readonly members: readonly Peer[] };
   isConnectedTo(id: bigint): boolean;
+  isWorking(id: bigint): boolean;
 }
 
 const checkIntervalMs = 1_000;
@@ -91,20 +92,24 @@ export class PeerReport {
     for (const id of errors.keys()) if (!absent.some((peer) => peer.id === id)) errors.delete(id);
     const voters = members.filter(({ isLearner }) => !isLearner).length;
     const connected = voters - absent.filter(({ isLearner }) => !isLearner).length;
-    const text = this.describe(absent, connected, voters);
+    const notWorking = members.filter(
+      ({ id, isLearner }) => !isLearner && member.isConnectedTo(id) && !member.isWorking(id),
+    ).length;
+    const text = this.describe(absent, connected, voters, notWorking);
     if (text === this.lastText) return;
     this.lastText = text;
     if (text !== '') this.write(text);
     else if (this.isReady) this.write(`All members are connected. ${tolerance(connected, voters)}`);
   }
 
-  private describe(absent: readonly Peer[], connected: number, voters: number): string {
-    if (absent.length === 0) return '';
+  private describe(absent: readonly Peer[], connected: number, voters: number, notWorking: number): string {
+    const count = tolerance(connected, voters, notWorking);
+    if (absent.length === 0) return this.isReady && notWorking > 0 ? count : '';
     const names = listed(absent.map(describeMember).sort());
     const errors = absent.flatMap(({ id, name }) =>
       this.errors.has(id) ? ` ${name || id.toString(16)}: ${this.errors.get(id)}.` : [],
     );
-    if (this.isReady) return `No connection to ${names}. ${tolerance(connected, voters)}${errors.join('')}`;
+    if (this.isReady) return `No connection to ${names}. ${count}${errors.join('')}`;
     if (connected >= quorumOf(voters)) return '';
     return `Waiting for ${names}. The cluster needs ${quorumOf(voters)} of its ${voters} voting members.${errors.join('')}`;
   }

@@ -46,9 +46,13 @@ function startLog(isBrief = true) {
 }
 
 /** Returns the first of three members, which is connected to the members with these ids. */
-function firstOfThree(connected: ReadonlySet<bigint>) {
+function firstOfThree(connected: ReadonlySet<bigint>, notWorking: ReadonlySet<bigint> = new Set()) {
   const members = [1n, 2n, 3n].map((id) => ({ id, name: `m${id}`, peerUrls: [`http://h${id}:1`], isLearner: false }));
-  return { cluster: { members }, isConnectedTo: (id: bigint) => id === 1n || connected.has(id) };
+  return {
+    cluster: { members },
+    isConnectedTo: (id: bigint) => id === 1n || connected.has(id),
+    isWorking: (id: bigint) => !notWorking.has(id),
+  };
 }
 
 test('while a member starts, each warning is logged once and none about defaults; later warnings are all logged', () => {
@@ -135,6 +139,21 @@ test('a member names the members that are not connected, once for each change', 
     linesAfter(() => connected.clear()),
     ['No connection to m2 (http://h2:1) and m3 (http://h3:1). Connected voting members: 1 of 3. That is no quorum.'],
   );
+});
+
+test('a member does not count on a connected member that does not work', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const { log, warnings, ready } = startLog();
+  const notWorking = new Set([3n]);
+  log.opened(firstOfThree(new Set([2n, 3n]), notWorking));
+  ready();
+  t.mock.timers.tick(3_000);
+  notWorking.clear();
+  t.mock.timers.tick(3_000);
+  assert.deepEqual(warnings, [
+    'Connected voting members: 3 of 3, of which 1 does not work. The next failure stops the cluster.',
+    'All members are connected. Connected voting members: 3 of 3. The cluster tolerates 1 failure.',
+  ]);
 });
 
 test('with --log-level, a member logs the warnings about connections', () => {

@@ -8,6 +8,7 @@ test('the metrics name the connected members, and other responses name none', as
   const metrics = [
     'etcd_network_active_peers{Local="a",Remote="b"} 1',
     'etcd_network_active_peers{Local="a",Remote="c"} 0',
+    'quorate_network_peer_not_working{To="b"} 1',
     'etcd_server_id{server_id="a"} 1\n',
   ].join('\n');
   const bodies = [metrics, 'not found', metrics.padEnd(17 * 1024 * 1024)];
@@ -16,7 +17,7 @@ test('the metrics name the connected members, and other responses name none', as
   );
   const port = await listenOnLoopback(t, server);
   const read = (timeoutMs = 20_000) => connectedMembers(`127.0.0.1:${port}`, undefined, timeoutMs);
-  assert.deepEqual(await read(), new Set([0xan, 0xbn]));
+  assert.deepEqual(await read(), { connected: new Set([0xan, 0xbn]), notWorking: new Set([0xbn]) });
   assert.equal(await read(), undefined, 'no metrics');
   assert.equal(await read(), undefined, 'too long');
   assert.equal(await read(50), undefined, 'unfinished');

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
-import { connectedIds } from '@quorate/doctor';
+import { connectedIds, notWorkingIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
 import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 
@@ -67,13 +67,16 @@ export async function readPage(
   return { status, text };
 }
 
-/** Returns the ids of a member and of the peers that it is connected to, or undefined if its metrics cannot be read. */
+/**
+ * Returns the ids of a member and of the peers that it is connected to, and the ids of the voters among them that do
+ * not work. Returns undefined if its metrics cannot be read.
+ */
 export async function connectedMembers(
   endpoint: string,
   tls: TlsOptions | undefined,
   timeoutMs: number,
-): Promise<ReadonlySet<bigint> | undefined> {
+): Promise<{ connected: ReadonlySet<bigint>; notWorking: ReadonlySet<bigint> } | undefined> {
   const text = await readMetrics(endpoint, tls, timeoutMs).catch(() => '');
   const ids = connectedIds(text);
-  return ids.length === 0 ? undefined : new Set(ids);
+  return ids.length === 0 ? undefined : { connected: new Set(ids), notWorking: new Set(notWorkingIds(text)) };
 }

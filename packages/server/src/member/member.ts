@@ -224,6 +224,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return id === this.memberId || this.parts.replica.network.activeSince(id) !== undefined;
   }
 
+  /** Tells whether the member with this id responds, stores entries and may vote, as far as this member knows. */
+  isWorking(id: bigint): boolean {
+    return this.parts.replica.isWorking(id);
+  }
+
   /** Returns the factory for the meters that count the load of a gRPC method, or null if the member does not count. */
   meterFactory(path: string, type: GrpcType): MeterFactory | null {
     return this.config.countsLoad ? this.parts.services.load.counter.meterFactory(path, type) : null;

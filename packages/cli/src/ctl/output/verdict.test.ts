@@ -59,3 +59,18 @@ test('a cluster without a leader is told from one whose leader was not asked', (
   assert.match(verdict([answer(2n, { leader: 0n })])[0] ?? '', /^The cluster has no leader/);
   assert.match(verdict([answer(2n)])[0] ?? '', /^Member 1 leads, which is none of the endpoints/);
 });
+
+test('a member whose disk hangs, or that has lost its log, is named and tolerates no failure', () => {
+  const summary = 'Connected voting members: 3 of 3, of which 1 does not work. The next failure stops the cluster.';
+  const hanging = answer(3n, { errors: ['quorate: the member is unhealthy: a sync of the log hangs'] });
+  assert.deepEqual(verdict([answer(1n), hanging], [], connectedTo(2n, 4n)), [
+    summary,
+    'm1:2379 leads, in term 4.',
+    'm3:2379 fails its health checks: run doctor before you stop any member.',
+  ]);
+  assert.deepEqual(verdict([answer(1n)], [], { ...connectedTo(2n, 3n, 4n), notWorking: new Set([3n]) }), [
+    summary,
+    'm1:2379 leads, in term 4.',
+    'Member m3 is connected, but does not work: run doctor before you stop any member.',
+  ]);
+});

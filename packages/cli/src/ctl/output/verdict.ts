@@ -1,6 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
-import { isFragmented, lagMin, quotaShareMin } from '@quorate/doctor';
+import { isFragmented, lagMin, quotaShareMin, reportsUnhealthy } from '@quorate/doctor';
 import { printable } from '@quorate/text-formats';
 import { tolerance } from '../../quorum-text.ts';
 import type { Answer } from './endpoints.ts';
@@ -11,7 +11,11 @@ export interface Membership {
   readonly members: readonly Pick<etcdserverpb.Member, 'id' | 'name' | 'isLearner'>[];
   /** The members that one of the endpoints is connected to, if its metrics were read. */
   readonly connected?: ReadonlySet<bigint> | undefined;
+  /** The connected voters that do not work, as far as that endpoint knows. */
+  readonly notWorking?: ReadonlySet<bigint> | undefined;
 }
+
+const doctorAdvice = 'run doctor before you stop any member.';
 
 export const leaderOf = (answers: readonly Status[]): Status | undefined =>
   answers.find(({ response }) => response.leader !== 0n && response.leader === response.header?.memberId);
@@ -40,12 +44,17 @@ function healthOf(
     return { summary: [], problems: ['The member list cannot be read, so the state of other members is unknown.'] };
   const problems: string[] = [];
   const voters: (boolean | undefined)[] = [];
+  let notWorking = 0;
   for (const { id, name, isLearner } of membership.members) {
     const status = answers.find(({ response }) => response.header?.memberId === id)?.response;
     const isConnected = status === undefined ? membership.connected?.has(id) : status.leader !== 0n;
     if (!isLearner) voters.push(isConnected);
-    if (status !== undefined || isConnected) continue;
     const member = printable(name) || id.toString(16);
+    const fails = status === undefined ? membership.notWorking?.has(id) === true : reportsUnhealthy(status);
+    if (fails && isConnected && !isLearner) notWorking++;
+    if (fails && status === undefined)
+      problems.push(`Member ${member} is connected, but does not work: ${doctorAdvice}`);
+    if (status !== undefined || isConnected) continue;
     problems.push(
       isConnected === undefined
         ? `The state of member ${member} is unknown: --cluster asks all members.`
@@ -54,7 +63,7 @@ function healthOf(
   }
   if (voters.includes(undefined) || answers.every(({ response }) => response.leader === 0n))
     return { summary: [], problems };
-  return { summary: [tolerance(voters.filter(Boolean).length, voters.length)], problems };
+  return { summary: [tolerance(voters.filter(Boolean).length, voters.length, notWorking)], problems };
 }
 
 function leadership({ response }: Status, leader: Status | undefined): string {
@@ -68,6 +77,7 @@ function problemsOf({ endpoint, response }: Status, leader: Status | undefined):
   const { dbSize, dbSizeInUse, dbSizeQuota, errors } = response;
   const lag = (leader?.response.raftAppliedIndex ?? 0) - response.raftAppliedIndex;
   if (leader !== undefined && response.leader === 0n) problems.push(`${endpoint} has no contact with the leader.`);
+  if (reportsUnhealthy(response)) problems.push(`${endpoint} fails its health checks: ${doctorAdvice}`);
   if (lag >= lagMin) problems.push(`${endpoint} is ${lag} entries behind the leader.`);
   if (errors.some((text) => text.includes('NOSPACE'))) {
     problems.push(`${endpoint} accepts no writes (NOSPACE): run free-space.`);

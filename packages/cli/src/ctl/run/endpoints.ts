@@ -130,7 +130,7 @@ async function readMembership(
   const { connectedMembers } = await import('../metrics.ts');
   return {
     members,
-    connected: await connectedMembers(observer.endpoint, session.settings.options.tls, Math.ceil(session.timeoutMs)),
+    ...(await connectedMembers(observer.endpoint, session.settings.options.tls, Math.ceil(session.timeoutMs))),
   };
 }
 
