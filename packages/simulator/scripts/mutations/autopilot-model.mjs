@@ -12,7 +12,7 @@ export const autopilotModel = [
   {
     name: 'sender is not looked for at its URLs',
     why: 'A second process with the flags of a running member removes that member.',
-    detectedAt: 12,
+    detectedAt: 50,
     edits: [
       edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
       edit('start/decide-start.js', 'twin !== undefined', 'false'),
