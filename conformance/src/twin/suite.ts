@@ -120,15 +120,12 @@ async function runRound(name: string, round: Round, options: Options, report: Re
     .map((step, index) => ({ step, stepName: `${name}, step ${index + 1}: ${describeStep(step)}` }))
     .filter(({ stepName }) => stepName.includes(options.filter));
   if (steps.length === 0) return [];
-  const { reference, serverUnderTest } = options;
-  const kindsOfSites: ServerKind[][] = [[reference], [serverUnderTest], [serverUnderTest, mixedKindOf(options)]];
   const root = scratchDir('twin');
   const sites: Site[] = [];
   const restarts = new Restarts();
   const twin = new TwinRound(sites, report, options.verbose);
   await report.guard(name, async () => {
-    for (const [index, pattern] of kindsOfSites.entries()) {
-      const kinds = Array.from({ length: round.size }, (_, at) => pattern[at % pattern.length] as ServerKind);
+    for (const [index, kinds] of kindsOfSites(round.size, options).entries()) {
       const directory = join(root, clusterNames[index] as string);
       mkdirSync(directory);
       const loadCommand = commandOf(twinLoadProgram());
@@ -149,6 +146,17 @@ async function runRound(name: string, round: Round, options: Options, report: Re
 }
 
 const mixedKindOf = ({ mixWith }: Options): ServerKind => mixWith?.[0] ?? 'etcd36';
+
+function kindsOfSites(size: number, options: Options): ServerKind[][] {
+  const { reference, serverUnderTest } = options;
+  const ours = Array<ServerKind>(size).fill(serverUnderTest);
+  // While the only older member is replaced, the version of the cluster rises, and that member cannot join again.
+  return [
+    ours.map(() => reference),
+    ours,
+    ours.map((kind, at) => (at === 1 || at === 2 ? mixedKindOf(options) : kind)),
+  ];
+}
 
 function totalsOf(results: readonly Result[]): Figures[] {
   return clusterNames.map((_, index) => sumOf(results.map(({ outcomes }) => outcomes[index] as Outcome)));
