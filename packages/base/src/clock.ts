@@ -55,7 +55,7 @@ export function delay(clock: Clock, delayMs: number): Promise<void> {
 
 /** Waits for `promise` at most `timeoutMs` milliseconds. After that, `onTimeout` returns the result or throws. */
 export function withTimeout<Value>(
-  clock: Clock,
+  clock: Pick<Clock, 'setTimer'>,
   timeoutMs: number,
   promise: Promise<Value>,
   onTimeout: () => Value,

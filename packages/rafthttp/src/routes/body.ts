@@ -1,4 +1,5 @@
 import { type Clock, CodedError, concatBytes, withTimeout } from '@quorate/base';
+import { setStallTimer } from '../stall-timer.ts';
 
 /**
  * Returns the chunks of a body. Throws `peer/stalled` if the next chunk does not arrive in time. The time that the
@@ -10,9 +11,10 @@ export async function* withStallTimeout(
   stallMs: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const chunks = body[Symbol.asyncIterator]();
+  const timers = { setTimer: (delayMs: number, onStall: () => void) => setStallTimer(clock, delayMs, onStall) };
   try {
     for (;;) {
-      const next = await withTimeout(clock, stallMs, chunks.next(), stall);
+      const next = await withTimeout(timers, stallMs, chunks.next(), stall);
       if (next.done === true) return;
       yield next.value;
     }

@@ -3,6 +3,7 @@ import type { Message } from '@quorate/raft';
 import type { StreamDecoder } from '../codec/stream-codec.ts';
 import { idText, PeerHeader, type ReadHeader, raftRequestHeaders, supportsStreams } from '../protocol/headers.ts';
 import { errorText } from '../protocol/responses.ts';
+import { setStallTimer } from '../stall-timer.ts';
 import type { Activity } from './activity.ts';
 import type { PeerContext } from './peer-context.ts';
 import { newDecoder, type StreamKind, streamName } from './stream-kind.ts';
@@ -218,7 +219,7 @@ export class IncomingStream {
   /** Uses one timer for many chunks: when it fires, it waits for the rest of the time since the last chunk. */
   private startStallTimer(delayMs: number): void {
     const { clock, limits } = this.context;
-    this.stallTimer = clock.setTimer(delayMs, () => {
+    this.stallTimer = setStallTimer(clock, delayMs, () => {
       const leftMs = this.lastReadMs + limits.stallMs - clock.nowMs();
       if (leftMs <= 0) this.fail('i/o timeout');
       else this.startStallTimer(leftMs);

@@ -213,6 +213,17 @@ describe('streams', () => {
     assert.deepEqual([...one.source.messages, ...two.source.messages], []);
   });
 
+  test('a pause of both processes closes no stream, but a stream that stays silent ends a second later', async () => {
+    await connected();
+    const [silent, other] = [streamTo('message'), streamTo('msgapp')];
+    silent.isStuck = true;
+    clock.skip(7_000);
+    await clock.advanceAsync(900);
+    assert.deepEqual([silent.isOpen, other.isOpen], [true, true]);
+    await clock.advanceAsync(200);
+    assert.deepEqual([silent.isOpen, other.isOpen], [false, true]);
+  });
+
   test('a reader that receives nothing for 5 s opens another stream, which replaces the old one', async () => {
     const [one, two] = await connected();
     const old = streamTo('message');
