@@ -79,6 +79,19 @@ test('a wiped member follows only a later leader, and takes part in elections on
   assert.deepEqual([wiped.replica.candidacy.mayCampaign(), await wiped.storedStatus()], [true, { kind: 'complete' }]);
 });
 
+test('the recovery of a wiped member leaves the cluster without a leader for much less than an election timeout', async () => {
+  const { cluster, leader } = await startCluster(5);
+  const lostTerm = leader.replica.term;
+  const wiped = await cluster.start(3n);
+  let leaderlessElections = 0;
+  for (let tenth = 0; tenth < 60; tenth++) {
+    await cluster.run(0.1);
+    if (!cluster.ids.some((id) => cluster.member(id).replica.isLeader)) leaderlessElections += 0.1;
+  }
+  assert.ok(wiped.guard?.isComplete && leader.replica.isLeader && leader.replica.term > lostTerm);
+  assert.ok(leaderlessElections <= 0.2, `${leaderlessElections} election timeouts`);
+});
+
 test('a recovering member whose new leader has failed votes only if it has an entry of that leader', async () => {
   for (const hasEntry of [true, false]) {
     const { cluster, leader } = await startCluster();

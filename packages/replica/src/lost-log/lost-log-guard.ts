@@ -243,8 +243,11 @@ export class LostLogGuard {
   private admitsRecovering(message: Message, lostTerm: number): boolean {
     const { type, from, term } = message;
     if (term <= lostTerm) {
+      if (!isFromLeader(message)) return false;
       // This leader may count acknowledgements of the lost log. A higher term makes it step down.
-      if (isFromLeader(message)) this.send(MsgAppResp, from, lostTerm + 1);
+      this.send(MsgAppResp, from, lostTerm + 1);
+      // Otherwise no member would campaign for an election timeout. A leader of an earlier term is already replaced.
+      if (term === lostTerm) this.send(MsgTimeoutNow, from, lostTerm + 1);
       return false;
     }
     if (!isVoteRequest(message))
