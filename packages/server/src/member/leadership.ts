@@ -34,8 +34,11 @@ const transferElectionTimeouts = 2;
 /** The number of heartbeat intervals after which all members know a new leader. */
 const announceHeartbeats = 2;
 
-/** Streams with the `hasleader` metadata survive a partition for this number of election timeouts, as in etcd. */
-const streamElectionsMax = 3;
+/**
+ * Streams with the `hasleader` metadata survive a partition for this number of election timeouts, and until the next
+ * check. So they end after four election timeouts on average, as in etcd, which needs three to five.
+ */
+const streamElectionsMax = 3.5;
 
 /** Starts and stops what only the leader does, ends streams when the leader is lost, and transfers the leadership. */
 export class Leadership implements MemberPart {
