@@ -11,7 +11,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"sync"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,17 +34,21 @@ func main() {
 	}
 	record := newRecord()
 	var users []*user
-	for i := range len(endpoints) + roamingClients {
-		if i < len(endpoints) {
-			users = append(users, startUser(fmt.Sprintf("client of node%d", i+1), dial(endpoints[i:i+1]), record))
-			continue
-		}
-		roaming := startUser(fmt.Sprintf("roaming client %d", i+1-len(endpoints)), dial(endpoints), record)
-		go roaming.lockForever()
-		users = append(users, roaming)
+	var own, roaming []*watch
+	shared := dial(endpoints)
+	for i := range endpoints {
+		user := startUser(fmt.Sprintf("client of node%d", i+1), dial(endpoints[i:i+1]), record)
+		users = append(users, user)
+		own = append(own, startWatch(user.name, user.client, record))
+		roaming = append(roaming, startWatch("roaming watcher", shared, record))
+	}
+	for i := range roamingClients {
+		user := startUser(fmt.Sprintf("roaming client %d", i+1), dial(endpoints), record)
+		go user.lockForever()
+		users = append(users, user)
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		settle(users, record)
+		settle(users, own, roaming, record)
 		check(json.NewEncoder(os.Stdout).Encode(record.takeTally()))
 	}
 }
@@ -61,24 +65,31 @@ func dial(endpoints []string) *clientv3.Client {
 	return client
 }
 
-// settle waits until all earlier calls have ended, and each client has written and has watched its write.
-func settle(users []*user, record *record) {
+// settle waits until all earlier calls have ended, each client has written, and each watch has the writes.
+func settle(users []*user, own, roaming []*watch, record *record) {
 	since := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	defer cancel()
-	var done sync.WaitGroup
-	for _, user := range users {
-		done.Go(func() {
-			for !user.hasWorkedSince(since) {
-				if ctx.Err() != nil {
-					record.addProblem("the %s does not work again after %v", user.name, settleTimeout)
-					return
-				}
-				time.Sleep(pollInterval)
+	waitFor := func(name string, works func() bool) {
+		for !works() {
+			if ctx.Err() != nil {
+				record.addProblem("the %s does not work again after %v", name, settleTimeout)
+				return
 			}
-		})
+			time.Sleep(pollInterval)
+		}
 	}
-	done.Wait()
+	for _, user := range users {
+		waitFor(user.name, func() bool { return user.hasWorkedSince(since) })
+	}
+	revision := record.newest().revision
+	for _, watch := range slices.Concat(own, roaming) {
+		waitFor("watch of the "+watch.name, func() bool { return watch.next.Load() > revision })
+	}
+	// The client gives new streams to the members in turn. So each fault meets one roaming watch on each member.
+	for _, watch := range roaming {
+		watch.reopen()
+	}
 	record.verifyWrites(ctx, users[len(users)-1].client)
 }
 

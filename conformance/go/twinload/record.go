@@ -25,6 +25,7 @@ type tally struct {
 	EndedWatches        int     `json:"endedWatches"`
 	LostLeases          int     `json:"lostLeases"`
 	SecondsWithoutWrite float64 `json:"secondsWithoutWrite"`
+	SecondsInCalls      float64 `json:"secondsInCalls"`
 	// Causes counts the failures by client and error.
 	Causes map[string]int `json:"causes"`
 	// Problems are writes that are lost or doubled, stale reads, wrong events and second holders of the lock.
@@ -79,9 +80,10 @@ func (r *record) addProblemLocked(format string, values ...any) {
 	}
 }
 
-func (r *record) countCall(client, kind string, err error) {
+func (r *record) countCall(client, kind string, took time.Duration, err error) {
 	defer r.lock()()
 	r.tally.Calls++
+	r.tally.SecondsInCalls += took.Seconds()
 	if err != nil {
 		r.tally.FailedCalls++
 		reason, _, _ := strings.Cut(err.Error(), "\n")

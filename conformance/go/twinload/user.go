@@ -20,7 +20,7 @@ const (
 	lockPause    = time.Second
 )
 
-// A user is one client with its writes, reads, watch and lease.
+// A user is one client with its writes, reads and lease.
 type user struct {
 	name   string
 	client *clientv3.Client
@@ -28,13 +28,9 @@ type user struct {
 
 	mutex   sync.Mutex
 	running map[*time.Time]bool
-	// The start and the revision of the latest acknowledged write.
+	// The start of the latest acknowledged write.
 	wroteAt time.Time
-	wrote   int64
-	// The start of the latest write that the watch has reached.
-	watchedWriteAt time.Time
-	watched        int64
-	session        *concurrency.Session
+	session *concurrency.Session
 }
 
 func startUser(name string, client *clientv3.Client, record *record) *user {
@@ -42,7 +38,6 @@ func startUser(name string, client *clientv3.Client, record *record) *user {
 	go u.repeat("write", callInterval, u.write)
 	go u.repeat("read", callInterval, u.read)
 	go u.repeat("new watch", 2*callInterval, u.openWatch)
-	go u.watchForever()
 	go u.keepLeaseForever()
 	return u
 }
@@ -61,7 +56,8 @@ func (u *user) run(kind string, call func(context.Context) error) {
 	u.locked(func() { u.running[&start] = true })
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	u.record.countCall(u.name, kind, call(ctx))
+	err := call(ctx)
+	u.record.countCall(u.name, kind, time.Since(start), err)
 	u.locked(func() { delete(u.running, &start) })
 }
 
@@ -79,14 +75,7 @@ func (u *user) hasWorkedSince(since time.Time) bool {
 			return false
 		}
 	}
-	return u.watchedWriteAt.After(since) && u.session != nil
-}
-
-// noteProgress needs the mutex. The response to a write and its event arrive in any order.
-func (u *user) noteProgress() {
-	if u.watched >= u.wrote {
-		u.watchedWriteAt = u.wroteAt
-	}
+	return u.wroteAt.After(since) && u.session != nil
 }
 
 func (u *user) write(ctx context.Context) error {
@@ -99,8 +88,7 @@ func (u *user) write(ctx context.Context) error {
 	u.record.acknowledge(write{key, response.Header.Revision}, before)
 	u.locked(func() {
 		if start.After(u.wroteAt) {
-			u.wroteAt, u.wrote = start, response.Header.Revision
-			u.noteProgress()
+			u.wroteAt = start
 		}
 	})
 	return nil
@@ -126,27 +114,6 @@ func (u *user) openWatch(ctx context.Context) error {
 		return nil
 	}
 	return errors.Join(response.Err(), ctx.Err(), errors.New("not created"))
-}
-
-func (u *user) watchForever() {
-	for next := int64(2); ; time.Sleep(retryPause) {
-		ctx, cancel := context.WithCancel(clientv3.WithRequireLeader(context.Background()))
-		isCreated := false
-		var reason error
-		options := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithRev(next), clientv3.WithCreatedNotify()}
-		for response := range u.client.Watch(ctx, "", options...) {
-			isCreated, reason = isCreated || response.Created, response.Err()
-			next = u.record.observe(u.name, next, response.Events)
-			u.locked(func() {
-				u.watched = next - 1
-				u.noteProgress()
-			})
-		}
-		cancel()
-		if isCreated {
-			u.record.countEndedWatch(u.name, reason)
-		}
-	}
 }
 
 func (u *user) keepLeaseForever() {
@@ -184,6 +151,7 @@ func (u *user) lockForever() {
 			err = errors.Join(err, lock.Unlock(ctx))
 		}
 		cancel()
-		u.record.countCall(u.name, "lock", err)
+		// The wait for another holder is not the cluster's.
+		u.record.countCall(u.name, "lock", 0, err)
 	}
 }

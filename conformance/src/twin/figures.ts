@@ -6,6 +6,8 @@ export interface Figures {
   /** The growth of the term, so a transfer of the leadership counts too. */
   readonly elections: number;
   readonly secondsWithoutWrite: number;
+  /** The sum of the durations of all calls. */
+  readonly secondsInCalls: number;
 }
 
 type Measure = keyof Figures;
@@ -20,9 +22,11 @@ const measures: Record<Measure, { readonly title: string; noise(figure: number):
   lostLeases: { title: 'lost leases', noise: (count) => 2 + spreadOf(count) },
   elections: { title: 'elections', noise: () => 0 },
   secondsWithoutWrite: { title: 'seconds without a write', noise: () => 1 },
+  secondsInCalls: { title: 'seconds in calls', noise: () => 60 },
 };
 const measureNames = Object.keys(measures) as Measure[];
 const WORSE_FACTOR = 1.25;
+const REMEDY_FACTOR = 0.9;
 
 export function sumOf(all: readonly Figures[]): Figures {
   const total = (measure: Measure): number => all.reduce((sum, figures) => sum + figures[measure], 0);
@@ -33,14 +37,14 @@ export function sumOf(all: readonly Figures[]): Figures {
 export function worseMeasures(ours: Figures, etcd: Figures): string[] {
   const exceeds = (one: Figures, other: Figures, measure: Measure): boolean =>
     one[measure] > WORSE_FACTOR * other[measure] + measures[measure].noise(other[measure]);
-  // An election is a remedy if it saves calls, as the transfer away from a slow leader does.
-  const isRemedy = exceeds(etcd, ours, 'failedCalls') || exceeds(etcd, ours, 'secondsWithoutWrite');
+  // An election is a remedy if the clients wait less, as after a transfer away from a slow leader.
+  const isRemedy = ours.secondsInCalls < REMEDY_FACTOR * etcd.secondsInCalls;
   return measureNames
     .filter((measure) => exceeds(ours, etcd, measure) && !(measure === 'elections' && isRemedy))
     .map((measure) => measures[measure].title);
 }
 
-const format = (value: number): string => (Number.isInteger(value) ? String(value) : value.toFixed(1));
+const format = (value: number): string => value.toFixed(Number.isInteger(value) || value >= 100 ? 0 : 1);
 
 /** Returns a table in which each cell has the figures of all clusters. */
 export function formatTable(rows: ReadonlyMap<string, readonly Figures[]>): string {
