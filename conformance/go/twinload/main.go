@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"time"
@@ -22,6 +23,9 @@ import (
 
 const (
 	roamingClients = 4
+	// The number of roaming watches without events, for each member.
+	idleWatches    = 15
+	streamDelayMax = 200 * time.Millisecond
 	settleTimeout  = time.Minute
 	pollInterval   = 50 * time.Millisecond
 )
@@ -35,12 +39,15 @@ func main() {
 	record := newRecord()
 	var users []*user
 	var own, roaming []*watch
-	shared := dial(endpoints)
+	shared := dial(endpoints, grpc.WithChainStreamInterceptor(delayStream))
 	for i := range endpoints {
 		user := startUser(fmt.Sprintf("client of node%d", i+1), dial(endpoints[i:i+1]), record)
 		users = append(users, user)
-		own = append(own, startWatch(user.name, user.client, record))
-		roaming = append(roaming, startWatch("roaming watcher", shared, record))
+		own = append(own, startWatch(user.name, allKeys, user.client, record))
+		roaming = append(roaming, startWatch("roaming watcher", allKeys, shared, record))
+		for range idleWatches {
+			roaming = append(roaming, startWatch("idle watcher", unusedKey, shared, record))
+		}
 	}
 	for i := range roamingClients {
 		user := startUser(fmt.Sprintf("roaming client %d", i+1), dial(endpoints), record)
@@ -53,13 +60,22 @@ func main() {
 	}
 }
 
-func dial(endpoints []string) *clientv3.Client {
+// delayStream stands for the network and for a busy client. Without it, a watch would reach the next member before that
+// member has noticed the fault.
+func delayStream(ctx context.Context, description *grpc.StreamDesc, connection *grpc.ClientConn, method string,
+	open grpc.Streamer, options ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	time.Sleep(rand.N(streamDelayMax))
+	return open(ctx, description, connection, method, options...)
+}
+
+func dial(endpoints []string, options ...grpc.DialOption) *clientv3.Client {
 	// With gRPC's default, a client finds a restarted member up to several seconds late, by chance.
 	reconnect := grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1, MaxDelay: 100 * time.Millisecond},
 		MinConnectTimeout: 20 * time.Second,
 	}
-	options := []grpc.DialOption{grpc.WithConnectParams(reconnect)}
+	options = append(options, grpc.WithConnectParams(reconnect))
 	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop(), DialOptions: options})
 	check(err)
 	return client
@@ -84,11 +100,14 @@ func settle(users []*user, own, roaming []*watch, record *record) {
 	}
 	revision := record.newest().revision
 	for _, watch := range slices.Concat(own, roaming) {
-		waitFor("watch of the "+watch.name, func() bool { return watch.next.Load() > revision })
+		waitFor("watch of the "+watch.name, func() bool { return watch.hasReached(revision) })
 	}
-	// The client gives new streams to the members in turn. So each fault meets one roaming watch on each member.
+	// The client gives new streams to the members in turn. So each fault meets as many roaming watches on each member.
 	for _, watch := range roaming {
 		watch.reopen()
+	}
+	for _, watch := range roaming {
+		waitFor("watch of the "+watch.name, watch.isCreated.Load)
 	}
 	record.verifyWrites(ctx, users[len(users)-1].client)
 }

@@ -109,7 +109,7 @@ func (u *user) read(ctx context.Context) error {
 func (u *user) openWatch(ctx context.Context) error {
 	watcher := clientv3.NewWatcher(u.client)
 	defer watcher.Close()
-	response := <-watcher.Watch(clientv3.WithRequireLeader(ctx), "unused", clientv3.WithCreatedNotify())
+	response := <-watcher.Watch(clientv3.WithRequireLeader(ctx), unusedKey, clientv3.WithCreatedNotify())
 	if response.Created {
 		return nil
 	}

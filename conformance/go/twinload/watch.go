@@ -8,17 +8,24 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// A watch follows all keys on a stream of its own that requires a leader, as a cache of kube-apiserver does.
+const (
+	allKeys   = ""
+	unusedKey = "unused"
+)
+
+// A watch follows a prefix on a stream of its own that requires a leader, as a cache of kube-apiserver does.
 type watch struct {
-	name    string
-	client  *clientv3.Client
-	record  *record
-	next    atomic.Int64
-	reopens chan struct{}
+	name      string
+	prefix    string
+	client    *clientv3.Client
+	record    *record
+	next      atomic.Int64
+	isCreated atomic.Bool
+	reopens   chan struct{}
 }
 
-func startWatch(name string, client *clientv3.Client, record *record) *watch {
-	w := &watch{name: name, client: client, record: record, reopens: make(chan struct{})}
+func startWatch(name, prefix string, client *clientv3.Client, record *record) *watch {
+	w := &watch{name: name, prefix: prefix, client: client, record: record, reopens: make(chan struct{})}
 	w.next.Store(2)
 	go func() {
 		for {
@@ -28,8 +35,13 @@ func startWatch(name string, client *clientv3.Client, record *record) *watch {
 	return w
 }
 
+func (w *watch) hasReached(revision int64) bool {
+	return w.isCreated.Load() && (w.prefix == unusedKey || w.next.Load() > revision)
+}
+
 // reopen replaces the stream, without counting an ended watch.
 func (w *watch) reopen() {
+	w.isCreated.Store(false)
 	select {
 	case w.reopens <- struct{}{}:
 	case <-time.After(callTimeout):
@@ -39,21 +51,25 @@ func (w *watch) reopen() {
 func (w *watch) follow() {
 	watcher := clientv3.NewWatcher(w.client)
 	defer watcher.Close()
-	options := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithRev(w.next.Load()), clientv3.WithCreatedNotify()}
-	responses := watcher.Watch(clientv3.WithRequireLeader(context.Background()), "", options...)
-	for isCreated := false; ; {
+	options := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithCreatedNotify()}
+	if w.prefix == allKeys {
+		options = append(options, clientv3.WithRev(w.next.Load()))
+	}
+	responses := watcher.Watch(clientv3.WithRequireLeader(context.Background()), w.prefix, options...)
+	for {
 		select {
 		case <-w.reopens:
+			w.isCreated.Store(false)
 			return
 		case response, isOpen := <-responses:
 			if !isOpen || response.Err() != nil {
-				if isCreated {
+				if w.isCreated.Swap(false) {
 					w.record.countEndedWatch(w.name, response.Err())
 				}
 				time.Sleep(retryPause)
 				return
 			}
-			isCreated = isCreated || response.Created
+			w.isCreated.Store(true)
 			w.next.Store(w.record.observe(w.name, w.next.Load(), response.Events))
 		}
 	}

@@ -11,6 +11,9 @@ import { step } from './step.ts';
 
 const KILLS = 5;
 const TIMEOUT_MS = 60_000;
+const watchStreamsMetric = 'etcd_debugging_mvcc_watch_stream_total';
+const SHORT_WATCH_MS = 20;
+const eventsPath = '/api/v1/namespaces/default/events';
 const path = '/api/v1/namespaces/default/configmaps';
 
 export async function checkLeaderKills(site: DeploySite, { serverUnderTest }: Options): Promise<void> {
@@ -19,10 +22,17 @@ export async function checkLeaderKills(site: DeploySite, { serverUnderTest }: Op
   const machines = await site.addThree([]);
   await startAll(machines);
   const { api, child } = await startApiServer(site, machines.map(({ endpoint }) => `http://${endpoint}`).join());
-  const watch = await api.watch(path, await api.call<ApiList>(path));
-  const findLeader = async () => {
-    const statuses = await Promise.all(machines.map((machine) => machine.status()));
-    return machines.find((_, at) => statuses[at] !== undefined && statuses[at].leaderId === statuses[at].memberId);
+  const list = await api.call<ApiList>(path);
+  const watch = await api.watch(path, list);
+  /** Watches stay where they are, so a leader that has restarted has none. */
+  const leadMostWatched = async () => {
+    const streams = await Promise.all(machines.map((machine) => machine.metric(watchStreamsMetric)));
+    const target = machines[streams.indexOf(Math.max(...streams.map(Number)))];
+    const status = await target?.status();
+    if (status === undefined) return undefined;
+    if (status.leaderId === status.memberId) return target;
+    await Promise.all(machines.map((machine) => machine.call('Maintenance.MoveLeader', { targetID: status.memberId })));
+    return undefined;
   };
   const writeAndWatch = async (prefix: string): Promise<void> => {
     const create = () => api.call(path, { metadata: { generateName: prefix } }, 2000).catch(() => undefined);
@@ -30,13 +40,26 @@ export async function checkLeaderKills(site: DeploySite, { serverUnderTest }: Op
     const isWatched = () => watch.hasEnded || watch.events.some(({ object }) => object.metadata.uid === metadata.uid);
     await waitUntil('the event of the object', TIMEOUT_MS, isWatched);
   };
+  /** kube-apiserver has no cache of events, so each of these watches opens a stream to a member. */
+  const openWatches = async (goesOn: () => boolean): Promise<void> => {
+    while (goesOn()) {
+      const signal = AbortSignal.timeout(SHORT_WATCH_MS);
+      const events = api.open(`${eventsPath}?watch=true&resourceVersion=${list.metadata.resourceVersion}`, { signal });
+      await events.then((response) => response.toArray()).catch(() => undefined);
+    }
+  };
   const linesWith = (text: string) => child.stderr.split('\n').filter((line) => line.includes(text));
 
   for (let kill = 1; kill <= KILLS; kill++) {
     await step(`kill ${kill} of the leader`, async () => {
-      const leader = await waitFor('a leader', TIMEOUT_MS, findLeader);
+      const leader = await waitFor('the most watched member to lead', TIMEOUT_MS, leadMostWatched);
+      let isElecting = true;
+      const opening = openWatches(() => isElecting);
       await leader.kill();
-      await writeAndWatch('without-');
+      await writeAndWatch('without-').finally(() => {
+        isElecting = false;
+      });
+      await opening;
       leader.start();
       await whenWhole(machines);
       await writeAndWatch('with-');

@@ -59,17 +59,22 @@ async function replace(cluster: Cluster, member: ClusterMember): Promise<void> {
   await cluster.join(member);
 }
 
+/** Without their streams, the members send each message in a request of its own. */
+function reset({ network, member, choices }: Scene, { breaksStreams }: { breaksStreams: boolean }): End {
+  const percent = choices.pick([5, 10, 20]);
+  network.resetWhen(member.name, (chunk) => {
+    if (breaksStreams && chunk.includes('GET /raft/stream/')) return 0;
+    if (!choices.chance(percent)) return undefined;
+    // A reset before the first byte of a response comes between a request and its response.
+    return choices.chance(50) ? 0 : choices.below(chunk.length + 1);
+  });
+  return () => network.heal();
+}
+
 const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   'hanging disk': ({ member }) => (member.server === undefined ? () => {} : slowDisk(member.server, HANG_MS)),
-  resets: ({ network, member, choices }) => {
-    const percent = choices.pick([5, 15, 30]);
-    // A reset before the first byte of a response comes between a request and its response.
-    network.resetWhen(member.name, (length) => {
-      if (!choices.chance(percent)) return undefined;
-      return choices.chance(50) ? 0 : choices.below(length + 1);
-    });
-    return () => network.heal();
-  },
+  resets: (scene) => reset(scene, { breaksStreams: false }),
+  'broken streams': (scene) => reset(scene, { breaksStreams: true }),
   delay: ({ network, member, others, choices }) => {
     const delayMs = choices.pick([20, 100, 300, 700]);
     for (const other of others) {

@@ -5,6 +5,7 @@ import { RandomChoices } from '../support/random-choices.ts';
 export const faultKinds = [
   'hanging disk',
   'resets',
+  'broken streams',
   'delay',
   'isolation',
   'one-way partition',

@@ -44,7 +44,7 @@ const quickRound: Round = {
   size: 3,
   hasAutopilot: true,
   steps: [
-    quickStep(4000, 1, ['resets', 0]),
+    quickStep(4000, 1, ['broken streams', 0]),
     quickStep(2000, 0, ['kill', 0]),
     quickStep(2200, 0, ['pause of all', 0]),
     quickStep(3000, 1, ['pause', 0]),

@@ -7,7 +7,7 @@ export interface ForwarderRules {
   delayMs(): number;
   inspect(chunk: Buffer): void;
   /** Returns how many bytes of the next chunk pass before the connection is reset; undefined for no reset. */
-  resetAfter?(length: number): number | undefined;
+  resetAfter?(chunk: Buffer): number | undefined;
 }
 
 /** Above this number of buffered bytes the proxy stops reading, so TCP flow control slows the sender down. */
@@ -63,7 +63,7 @@ export class Forwarder {
       }
       this.buffered.shift();
       this.bufferedBytes -= next.chunk.length;
-      const passing = this.rules.resetAfter?.(next.chunk.length);
+      const passing = this.rules.resetAfter?.(next.chunk);
       this.sink.write(next.chunk.subarray(0, passing));
       if (passing === undefined) continue;
       for (const socket of [this.source, this.sink]) if (!socket.destroyed) socket.resetAndDestroy();

@@ -96,8 +96,8 @@ export class PeerNetwork {
     const connection: ProxyConnection = new ProxyConnection(client, target, targetPort, {
       isBlocked: (owner, direction) => this.isBlocked(owner, target, direction),
       delayMs: (owner, direction) => this.delayMs(owner, target, direction),
-      resetAfter: (owner, length) =>
-        (this.resets.get(target) ?? this.resets.get(this.names.get(owner ?? '') ?? ''))?.(length),
+      resetAfter: (owner, chunk) =>
+        (this.resets.get(target) ?? this.resets.get(this.names.get(owner ?? '') ?? ''))?.(chunk),
       isRefused: (request) => this.hidesMembers && request.startsWith('GET /members '),
       ended: () => this.connections.delete(connection),
     });
@@ -122,8 +122,8 @@ export class PeerNetwork {
   }
 }
 
-/** Gets the length of a chunk. Returns how many of its bytes pass before a reset, or undefined for no reset. */
-export type ResetRule = (length: number) => number | undefined;
+/** Returns how many bytes of a chunk pass before a reset, or undefined for no reset. */
+export type ResetRule = (chunk: Buffer) => number | undefined;
 
 interface Node {
   readonly name: string;
@@ -139,7 +139,7 @@ function link(from: string, to: string): string {
 interface NetworkRules {
   isBlocked(ownerId: string | undefined, direction: Direction): boolean;
   delayMs(ownerId: string | undefined, direction: Direction): number;
-  resetAfter(ownerId: string | undefined, length: number): number | undefined;
+  resetAfter(ownerId: string | undefined, chunk: Buffer): number | undefined;
   /** Tells whether a connection that begins with this text is closed. */
   isRefused(request: string): boolean;
   ended(): void;
@@ -167,7 +167,7 @@ class ProxyConnection {
     this.requests = new Forwarder(client, this.server, {
       isBlocked: () => rules.isBlocked(this.owner, 'request'),
       delayMs: () => rules.delayMs(this.owner, 'request'),
-      resetAfter: (length) => rules.resetAfter(this.owner, length),
+      resetAfter: (chunk) => rules.resetAfter(this.owner, chunk),
       inspect: (chunk) => {
         if (this.scanned === '' && rules.isRefused(chunk.toString('latin1', 0, 16))) this.destroy();
         else this.inspect(chunk);
@@ -176,7 +176,7 @@ class ProxyConnection {
     this.responses = new Forwarder(this.server, client, {
       isBlocked: () => rules.isBlocked(this.owner, 'response'),
       delayMs: () => rules.delayMs(this.owner, 'response'),
-      resetAfter: (length) => rules.resetAfter(this.owner, length),
+      resetAfter: (chunk) => rules.resetAfter(this.owner, chunk),
       inspect: () => undefined,
     });
     for (const socket of [client, this.server]) {
