@@ -396,6 +396,22 @@ describe('POSTs', () => {
     assert.equal(network.requests.filter((request) => request.path === '/raft').length, 1 + 4);
   });
 
+  test('four are active while the peer responds, although its streams cannot be opened', async () => {
+    const [one] = [node(a, urlA), node(b, urlB)];
+    network.hangs = (request) => request.path.startsWith('/raft/stream/');
+    one.transport.setPeer(b, [urlB]);
+    await clock.advanceAsync(4_000);
+    await send(one, [message(MessageType.MsgVote)]);
+    await clock.advanceAsync(1_500);
+    assert.equal(one.transport.activeSince(b), undefined);
+    network.hangs = () => true;
+    await send(
+      one,
+      Array.from({ length: 10 }, () => message(MessageType.MsgVote)),
+    );
+    assert.equal(network.requests.filter((request) => request.path === '/raft').length, 1 + 4);
+  });
+
   test('one that fails after the streams have opened leaves the peer active', async () => {
     const [one, two] = [node(a, urlA), node(b, urlB)];
     let fail: (error: Error) => void = () => {};

@@ -19,6 +19,7 @@ export class Pipeline {
   private readonly picker: UrlPicker;
   private readonly waiting: Message[] = [];
   private readonly inflight = new Set<PeerExchange>();
+  private respondedMs = Number.NEGATIVE_INFINITY;
   private isStopped = false;
 
   constructor(context: PeerContext, id: bigint, activity: Activity, picker: UrlPicker) {
@@ -45,8 +46,11 @@ export class Pipeline {
 
   /** A peer that does not respond gets one POST at a time, because each one holds a connection of a proxy before it. */
   private postWaiting(): void {
-    const workers = this.activity.sinceMs === undefined ? 1 : this.context.limits.pipelineWorkers;
-    for (const message of this.waiting.splice(0, workers - this.inflight.size)) this.post(message);
+    const { clock, limits } = this.context;
+    // Each failed attempt to open a stream makes the peer inactive, although it may respond to every POST.
+    const responds = this.activity.sinceMs !== undefined || clock.nowMs() - this.respondedMs < limits.stallMs;
+    const workers = responds ? limits.pipelineWorkers : 1;
+    for (const message of this.waiting.splice(0, Math.max(0, workers - this.inflight.size))) this.post(message);
   }
 
   private post(message: Message): void {
@@ -68,6 +72,7 @@ export class Pipeline {
     this.inflight.delete(exchange);
     const { metrics, reports } = this.context;
     if (failure === undefined) {
+      this.respondedMs = this.context.clock.nowMs();
       this.activity.activate();
       metrics.sentBytes(this.id).add(bytes);
     } else {
