@@ -98,7 +98,9 @@ export class Site {
     return Math.max(...statuses.map((status) => status?.term ?? 0));
   }
 
-  /** Waits until all members vote and serve. Like a supervisor, it starts members that exit, and returns their exits. */
+  /**
+   * Waits until all members vote and serve. Like a supervisor, it starts members that exit, and returns their exits.
+   */
   private async recover(): Promise<Record<string, number>> {
     const exits: Record<string, number> = {};
     const isRecovered = async (): Promise<boolean> => {

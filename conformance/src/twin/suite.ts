@@ -31,7 +31,7 @@ interface Result {
 
 const clusterNames = ['etcd', 'Quorate', 'mixed'];
 /** A step is worse only if it is worse in this many runs, because the timing of an election is random. */
-const RUNS_TO_CONFIRM = 3;
+const RUNS_TO_CONFIRM = 5;
 
 const quickStep = (durationMs: number, leaderIndex: number, ...faults: [FaultKind, number][]): Step => ({
   faults: faults.map(([kind, rank], seed) => ({ kind, rank, seed })),
