@@ -91,6 +91,11 @@ export interface ReplicaOptions {
   readonly preVote: boolean;
   /** A member with a higher number is preferred as the leader. The default is 1. */
   readonly priority?: number | undefined;
+  /**
+   * The leader gives way to any higher priority. Leave it out if a `SpeedMonitor` chooses the leader, because that may
+   * prefer a faster member.
+   */
+  readonly followsPriorities?: boolean | undefined;
   readonly readTimeoutMs: number;
   /** Requests of these kinds are accepted up to twice `applyGapMax` (the same factor as in etcd). */
   readonly priorityKinds?: ReadonlySet<number>;

@@ -55,3 +55,17 @@ test('transfers of a leader with the priority 0 that fail have growing pauses', 
   await clock.advanceAsync(40 * electionMs);
   assert.deepEqual([member(1).replica.isLeader, transfers], [true, 4]);
 });
+
+test('a leader gives way to any higher priority only if it follows the priorities', async () => {
+  for (const followsPriorities of [false, true]) {
+    const { clock, leaders } = await startReplicas([1, 1, 2], {}, true, followsPriorities);
+    await clock.advanceAsync(20 * electionMs);
+    assert.deepEqual(new Set(leaders()), new Set([followsPriorities ? 3n : 1n]));
+  }
+});
+
+test('a follower does not count a member that has reported itself as unfit, and a leader knows better', async () => {
+  const { member } = await startReplicas([1, 1, 1]);
+  for (const id of [1, 2]) member(id).replica.learnFitness(3n, true);
+  assert.deepEqual([member(1).replica.isWorking(3n), member(2).replica.isWorking(3n)], [true, false]);
+});

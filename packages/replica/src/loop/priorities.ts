@@ -23,9 +23,14 @@ export class Priorities {
     return this.reported.get(id) ?? defaultPriority;
   }
 
-  /** Tells whether a member has itself reported a priority above 0. */
+  /** Tells whether a member is known to have a higher priority than this member. */
   wantsToLead(id: bigint): boolean {
-    return (this.reported.get(id) ?? 0) > 0;
+    return (this.reported.get(id) ?? 0) > this.own;
+  }
+
+  hasHigher(): boolean {
+    for (const priority of this.reported.values()) if (priority > this.own) return true;
+    return false;
   }
 
   /** Tells whether one member campaigns before another one when the leader has died. */

@@ -79,6 +79,11 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return id === this.id ? this.candidacy.fitness !== Fitness.unfit : this.workingSince(id) !== undefined;
   }
 
+  /** Records what another member says about itself. */
+  learnFitness(id: bigint, isUnfit: boolean): void {
+    this.voters.learnFitness(id, isUnfit);
+  }
+
   /** Tells whether another member has lost its log, and waits until all other members run. */
   hasLostLog(id: bigint): boolean {
     return this.voters.hasLostLog(id);

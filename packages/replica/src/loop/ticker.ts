@@ -59,7 +59,7 @@ export class Ticker {
     this.meter = new SpeedMeter(options.heartbeatMs);
     this.elections = new ElectionTimer(deps, options);
     this.stalledDisk = new StalledDisk(deps.node, options.electionMs);
-    this.reluctantLeader = new ReluctantLeader(deps, options.electionMs);
+    this.reluctantLeader = new ReluctantLeader(deps, options);
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
   }
 
@@ -132,7 +132,7 @@ export class Ticker {
     else this.elections.tick(this.lastTickMs, this.lastTickMs - (syncSinceMs ?? this.lastTickMs));
     role.refresh();
     this.leaveStalledDisk(syncSinceMs !== undefined);
-    this.leaveLowestPriority();
+    this.leaveToHigherPriority();
   }
 
   /**
@@ -146,11 +146,13 @@ export class Ticker {
     node.tick();
   }
 
-  private leaveLowestPriority(): void {
+  private leaveToHigherPriority(): void {
     const { logger, node, role } = this.deps;
     const to = this.reluctantLeader.tick(this.lastTickMs, role.isLeader);
     if (to === undefined) return;
-    logger.info('this leader has the priority 0, so it transfers the leadership', { 'transferee-member-id': to });
+    logger.info('a voter has a higher priority, so this leader transfers the leadership', {
+      'transferee-member-id': to,
+    });
     node.transferLeader(to);
   }
 

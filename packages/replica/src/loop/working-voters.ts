@@ -54,6 +54,7 @@ export class WorkingVoters {
   private readonly electionMs: number;
   private readonly heartbeatMs: number;
   private readonly peers = new Map<bigint, Peer>();
+  private readonly reportedUnfit = new Set<bigint>();
   /** On the leader, while entries wait for their commit: since when the last stored index of a voter is unchanged. */
   private readonly lagging = new Map<bigint, { readonly match: number; readonly sinceMs: number }>();
   /** The voters whose responses must not keep this member the leader. */
@@ -102,7 +103,14 @@ export class WorkingVoters {
 
   /** Returns since when another member is connected, or undefined if it does not work, as far as this member knows. */
   workingSince(id: bigint): number | undefined {
-    return this.fitnessOf(id) === Fitness.unfit ? undefined : this.deps.activeSince(id);
+    const isUnfit = this.fitnessOf(id) === Fitness.unfit || (!this.deps.role.isLeader && this.reportedUnfit.has(id));
+    return isUnfit ? undefined : this.deps.activeSince(id);
+  }
+
+  /** Followers exchange no Raft messages, so they learn of each other's fitness from the reports of their speed. */
+  learnFitness(id: bigint, isUnfit: boolean): void {
+    if (isUnfit) this.reportedUnfit.add(id);
+    else this.reportedUnfit.delete(id);
   }
 
   hasHeardQuorumAfter(sinceMs: number): boolean {

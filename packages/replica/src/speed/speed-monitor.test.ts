@@ -9,7 +9,7 @@ import { SpeedMonitor, type SpeedMonitorDeps } from './speed-monitor.ts';
 const ids = [1n, 2n, 3n];
 
 /** Starts three monitors that choose the leader, and waits until they have settled. Member 1 leads. */
-async function start(settleMs = 10_000, usualTripMs = 1) {
+async function start(settleMs = 10_000, usualTripMs = 1, secondPriority = 1) {
   const clock = new ManualClock();
   const cluster = {
     diskMs: (_id: bigint): number => 1,
@@ -18,6 +18,11 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
     isIdle: false,
     transfers: 0,
     warnings: 0,
+    priorities: ids.map((id) => new Priorities(id, id === 2n ? secondPriority : 1)),
+    etcdId: 0n,
+    unfitId: 0n,
+    /** What member 2 has learned. */
+    learnedUnfit: new Map<bigint, boolean>(),
   };
   const monitors: SpeedMonitor[] = ids.map((memberId) => {
     const speed = async (url: string, timeoutMs: number) => {
@@ -25,11 +30,13 @@ async function start(settleMs = 10_000, usualTripMs = 1) {
       const tripMs = cluster.tripMs(memberId, BigInt(url));
       await delay(clock, Math.min(tripMs, timeoutMs));
       if (tripMs > timeoutMs) throw new Error('timeout');
-      return monitors[Number(url) - 1]?.describe();
+      return BigInt(url) === cluster.etcdId ? undefined : monitors[Number(url) - 1]?.describe();
     };
     const replica = {
       isEstablishedLeader: memberId === 1n,
-      priorities: new Priorities(memberId),
+      priorities: cluster.priorities[Number(memberId) - 1] as Priorities,
+      isWorking: (id: bigint) => id !== cluster.unfitId,
+      learnFitness: (id: bigint, isUnfit: boolean) => void (memberId === 2n && cluster.learnedUnfit.set(id, isUnfit)),
       term: 2,
       committedIndex: 10,
       configuration: createConfState({ voters: ids }),
@@ -113,4 +120,20 @@ test('all members report a slow follower within six seconds, and ask rarely agai
     await clock.advanceAsync(20_000);
     assert.equal(cluster.requests, 10 * 6);
   }
+});
+
+test('a follower learns that another follower does not work, and that it works again', async () => {
+  const { clock, cluster } = await start();
+  for (const unfitId of [3n, 0n]) {
+    cluster.unfitId = unfitId;
+    await clock.advanceAsync(2_500);
+    assert.deepEqual([cluster.learnedUnfit.get(1n), cluster.learnedUnfit.get(3n)], [false, unfitId === 3n]);
+  }
+});
+
+test('a member with the priority 0 would give way to a member of etcd', async () => {
+  const { clock, cluster } = await start(10_000, 1, 0);
+  cluster.etcdId = 3n;
+  await clock.advanceAsync(2_500);
+  assert.equal(cluster.priorities[1]?.wantsToLead(3n), true);
 });

@@ -1,5 +1,6 @@
 import { type Clock, type Gauge, type Logger, type Metrics, PeriodicTask } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
+import { defaultPriority } from '../loop/priorities.ts';
 import type { Replica } from '../loop/replica.ts';
 import { type Cause, causes, hasChanged, type MemberSpeed, slowCauses, speedsOf } from './compare-members.ts';
 import { Lasting } from './lasting.ts';
@@ -12,7 +13,7 @@ export interface SpeedMonitorDeps extends LeaderChooserDeps {
   readonly metrics: Metrics;
   readonly peerClient: Pick<PeerClient, 'speed'>;
   readonly replica: LeaderChooserDeps['replica'] &
-    Pick<Replica<unknown, unknown>, 'delays' | 'network' | 'lastIndex' | 'priorities'>;
+    Pick<Replica<unknown, unknown>, 'delays' | 'network' | 'lastIndex' | 'priorities' | 'isWorking' | 'learnFitness'>;
   readonly members: () => readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[];
 }
 
@@ -142,7 +143,7 @@ export class SpeedMonitor {
       const text = await peerClient.speed?.(url, this.options.electionMs, this.deps.memberId);
       peer.roundTripsMs = [...peer.roundTripsMs, clock.nowMs() - sinceMs].slice(-roundTripsMax);
       peer.report = text === undefined ? undefined : decodeReport(text, id);
-      this.deps.replica.priorities.learn(id, peer.report?.priority);
+      this.deps.replica.priorities.learn(id, text === undefined ? defaultPriority : peer.report?.priority);
       if (peer.report?.lastTransfer !== undefined) this.chooser.learn(peer.report.lastTransfer, clock.nowMs());
       if (text === undefined) this.logUnmeasured(id);
     } catch {
@@ -151,6 +152,7 @@ export class SpeedMonitor {
       peer.report = undefined;
     }
     peer.isAsking = false;
+    this.deps.replica.learnFitness(id, peer.report?.isUnfit === true);
     if (this.isSteady(peer, before)) return;
     this.urgentSteps ||= 1;
     // One more round shows whether the change lasts.
@@ -179,7 +181,7 @@ export class SpeedMonitor {
     this.deps.logger.info('a member runs etcd or an earlier release, and does not report its speed', {
       member: this.deps.nameOf(id),
       'left-out':
-        'That member gets no automatic transfer of the leadership, and starts none. It waits for the election timeout when its leader dies. A transfer from or to that member restarts the TTLs of all leases.',
+        'The autopilot transfers no leadership to that member, and that member transfers none. It waits for the election timeout when its leader dies. A transfer from or to that member restarts the TTLs of all leases.',
     });
   }
 
@@ -192,6 +194,7 @@ export class SpeedMonitor {
       priority: replica.priorities.own,
       roundTripsMs: new Map(reached.map(([id, peer]) => [id, Math.min(...peer.roundTripsMs)])),
       lastTransfer: this.chooser.lastTransfer(clock.nowMs()),
+      ...(!replica.isWorking(memberId) && { isUnfit: true }),
     };
   }
 

@@ -19,6 +19,8 @@ export interface SpeedReport extends OwnDelays {
   /** The round trips to the members that this member reaches. */
   readonly roundTripsMs: ReadonlyMap<bigint, number>;
   readonly lastTransfer?: TransferRecord | undefined;
+  /** The member stops, restores a snapshot, recovers its lost log, or has a disk that hangs. */
+  readonly isUnfit?: true;
 }
 
 export function encodeReport(report: SpeedReport): string {
@@ -29,12 +31,14 @@ export function encodeReport(report: SpeedReport): string {
 /** Returns undefined unless the text is a valid report of the member `id`. */
 export function decodeReport(text: string, id: bigint): SpeedReport | undefined {
   try {
-    const { id: idText, priority, diskMs, loopMs, roundTripsMs: trips, lastTransfer } = JSON.parse(text);
+    const { id: idText, priority, diskMs, loopMs, roundTripsMs: trips, lastTransfer, isUnfit } = JSON.parse(text);
     const roundTripsMs = new Map(Object.entries<number>(trips).map(([peer, ms]) => [BigInt(`0x${peer}`), ms]));
     const transfer = lastTransfer === undefined ? [] : [lastTransfer.term, lastTransfer.count, lastTransfer.agoMs];
     const numbers = [priority, diskMs, loopMs, ...roundTripsMs.values(), ...transfer];
     const isValid = idText === id.toString(16) && numbers.every((value) => Number.isFinite(value) && value >= 0);
-    return isValid ? { id, priority, diskMs, loopMs, roundTripsMs, lastTransfer } : undefined;
+    return isValid
+      ? { id, priority, diskMs, loopMs, roundTripsMs, lastTransfer, ...(isUnfit === true && { isUnfit }) }
+      : undefined;
   } catch {
     return undefined;
   }

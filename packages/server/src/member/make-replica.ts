@@ -101,6 +101,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       electionMs: config.electionMs,
       preVote: config.preVote,
       priority: config.autopilot?.leaderPriority ?? config.leaderPriority,
+      followsPriorities: config.autopilot === undefined,
       readTimeoutMs: requestTimeoutMs,
       limits: {
         ...(windowBytesMin !== undefined && { windowBytesMin }),

@@ -23,6 +23,7 @@ function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigChe
         isLeader: true,
         committedIndex: 5,
         workingSince: (id) => (dead.includes(id) || idle.includes(id) ? undefined : -10_000),
+        isWorking: (id) => !dead.includes(id) && !idle.includes(id),
         linearizableRead: ({ readable }) => readable(),
         proposeConfChange: (change) => {
           proposed.push(change.nodeId);
@@ -49,6 +50,18 @@ test('a promotion waits until the entry that adds the learner is applied', async
   apply();
   await clock.advanceAsync(100);
   assert.deepEqual(proposed, [2n]);
+});
+
+test('a promotion fails if the cluster would need a learner that is dead', async () => {
+  for (const dead of [[], [2n]]) {
+    const { clock, cluster, changes, proposed, apply } = start({ dead, strictReconfigCheck: true });
+    cluster.apply({ type: 0, nodeId: 1n, context: encodeMember(listed(1n, urlOf(1n))) });
+    cluster.setAttributes(1n, 'm1', [urlOf(1n)]);
+    apply();
+    void changes.promoteAsLeader(2n, () => {});
+    await clock.advanceAsync(100);
+    assert.deepEqual(proposed, dead.length === 0 ? [2n] : []);
+  }
 });
 
 test('a promotion fails when committed entries are not applied within a second', async () => {
@@ -90,6 +103,7 @@ function promoteOnFollower(onLost: (follower: { leader: bigint; promote(): void 
     isLeader: false,
     committedIndex: 5,
     workingSince: () => 0,
+    isWorking: () => true,
     // The follower applies the promotion only when it catches up.
     linearizableRead: ({ readable }: { readable(): void }) => {
       if (isPromoted) cluster.apply({ type: 0, nodeId: 2n, context: encodePromotion(2n) });

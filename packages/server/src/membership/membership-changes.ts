@@ -1,5 +1,5 @@
 import { type ErrorSymbol, errors, followsDifference, mayHaveDifference } from '@quorate/api';
-import type { Clock, Counter, Logger, Metrics } from '@quorate/base';
+import { type Clock, type Counter, type Logger, type Metrics, quorumOf } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
@@ -44,6 +44,7 @@ export interface MembershipChangesDeps {
     readonly isLeader: boolean;
     readonly committedIndex: number;
     workingSince(id: bigint): number | undefined;
+    isWorking(id: bigint): boolean;
     proposeConfChange(change: Omit<ConfChange, 'id'>, outcome: ProposalOutcome, term?: number): () => void;
   };
   readonly appliedIndex: () => number;
@@ -245,6 +246,10 @@ export class MembershipChanges {
       const requestFields = { 'requested-member-promote-id': id };
       return failed(this.reject('promote', 'ErrGRPCMemberNotEnoughStarted', requestFields));
     }
+    // A learner that has died keeps its position in the log.
+    const working = [...cluster.voters, member].filter((one) => this.deps.replica.isWorking(one.id));
+    if (this.options.strictReconfigCheck && working.length < quorumOf(cluster.voters.length + 1))
+      return failed(this.reject('promote', 'ErrGRPCLearnerNotReady', { 'requested-member-promote-id': id }));
     return this.propose({ type: ConfChangeKind.addNode, nodeId: id, context: encodePromotion(id) }, onCancel);
   }
 
@@ -259,7 +264,7 @@ export class MembershipChanges {
     // Removing a member that is not connected does not reduce the number of healthy members.
     if (id !== memberId && network.activeSince(id) === undefined) return undefined;
     // The check subtracts the removed member, whether it works or not.
-    const active = this.workingVoters() + Number(id !== memberId && replica.workingSince(id) === undefined);
+    const active = this.workingVoters() + Number(!replica.isWorking(id));
     if (isHealthyForRemove(cluster.members, active)) return undefined;
     return this.reject('remove', 'ErrGRPCUnhealthy', { 'requested-member-remove': id, 'active-peers': active });
   }
@@ -281,12 +286,13 @@ export class MembershipChanges {
     return symbol;
   }
 
-  /** Returns the number of healthy voters, including this member. */
+  /** Returns the number of healthy voters, of which this member may be one. */
   private workingVoters(): number {
     const { clock, cluster, memberId, replica } = this.deps;
     const sinceMs = clock.nowMs() - connectedMs;
-    return cluster.voters.filter(({ id }) => id === memberId || (replica.workingSince(id) ?? Infinity) <= sinceMs)
-      .length;
+    return cluster.voters.filter(({ id }) =>
+      id === memberId ? replica.isWorking(id) : (replica.workingSince(id) ?? Infinity) <= sinceMs,
+    ).length;
   }
 
   /**

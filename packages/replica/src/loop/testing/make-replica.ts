@@ -18,7 +18,14 @@ export const electionMs = 10 * heartbeatMs;
 export function makeReplica(
   limits: Partial<ReplicaLimits> = {},
   voters: readonly bigint[] = [1n],
-  { id = 1n, clock = new ManualClock(), checkQuorum = false, preVote = false, priority = 1 } = {},
+  {
+    id = 1n,
+    clock = new ManualClock(),
+    checkQuorum = false,
+    preVote = false,
+    priority = 1,
+    followsPriorities = false,
+  } = {},
 ) {
   const raftStorage = new MemoryStorage();
   const node = new RawNode({
@@ -108,6 +115,7 @@ export function makeReplica(
       electionMs,
       preVote,
       priority,
+      followsPriorities,
       readTimeoutMs: 1000,
       priorityKinds: new Set([9]),
       limits,
@@ -136,12 +144,13 @@ export async function startReplicas(
   priorities: readonly number[],
   limits: Partial<ReplicaLimits> = {},
   preVote = true,
+  followsPriorities = false,
 ) {
   const clock = new ManualClock();
   const links = { latencyMs: 0, isCut: (_: Message) => false };
   const ids = priorities.map((_, i) => BigInt(i + 1));
   const members = priorities.map((priority, i) =>
-    makeReplica(limits, ids, { id: BigInt(i + 1), clock, checkQuorum: true, preVote, priority }),
+    makeReplica(limits, ids, { id: BigInt(i + 1), clock, checkQuorum: true, preVote, priority, followsPriorities }),
   );
   const send = (messages: readonly Message[]) => {
     for (const message of messages.filter((one) => !links.isCut(one)))
