@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { minorVersion, type ServerKind, sleep, waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
-import { reusablePorts } from '@quorate/testing/network';
+import { type ReservedPorts, reservePorts } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import { ClusterMember } from './cluster-member.ts';
@@ -60,6 +60,7 @@ export class Cluster {
   readonly members: ClusterMember[] = [];
   private readonly options: ClusterOptions;
   private token = '';
+  private readonly reserved: ReservedPorts[] = [];
   private readonly prepared: ClusterMember[] = [];
 
   private constructor(options: ClusterOptions) {
@@ -86,7 +87,10 @@ export class Cluster {
   /** Prepares the ports, the directory and the proxy of a member, but neither starts it nor adds it to the cluster. */
   async prepareMember(kind: ServerKind): Promise<ClusterMember> {
     const name = `node${this.prepared.length + 1}`;
-    const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
+    // Another test must not take the ports of a member that is down.
+    const reserved = await reservePorts(2);
+    this.reserved.push(reserved);
+    const [clientPort, peerPort] = reserved.ports as [number, number];
     const advertised = (await this.options.network?.add(name, peerPort)) ?? peerPort;
     const peerUrl = `http://127.0.0.1:${advertised}`;
     const dataDir = join(this.options.directory, `${name}-${kind}`);
@@ -313,5 +317,6 @@ export class Cluster {
       }),
     );
     await this.options.network?.close();
+    await Promise.all(this.reserved.splice(0).map(({ release }) => release()));
   }
 }
