@@ -412,6 +412,32 @@ describe('POSTs', () => {
     assert.equal(network.requests.filter((request) => request.path === '/raft').length, 1 + 4);
   });
 
+  test('a waiting message is dropped if a later one says more, but no entry, proposal or rejection is', async () => {
+    const [one, two] = [node(a, urlA), node(b, urlB)];
+    network.hangs = (request) => request.path.startsWith('/raft/stream/');
+    one.transport.setPeer(b, [urlB]);
+    const { MsgAppResp, MsgHeartbeat, MsgProp, MsgVote } = MessageType;
+    const kept = [
+      message(MsgProp),
+      message(MsgProp),
+      append(1, { entries: [createEntry(2, 1, 0, new Uint8Array(1))] }),
+      message(MsgAppResp, { index: 3, reject: true }),
+      message(MsgHeartbeat, { context: Uint8Array.of(2) }),
+      message(MsgHeartbeat),
+      message(MsgAppResp, { index: 5 }),
+      append(2, { entries: [] }),
+    ];
+    const outdated = [
+      message(MsgHeartbeat, { context: Uint8Array.of(1) }),
+      message(MsgAppResp, { index: 4 }),
+      append(1, { entries: [] }),
+    ];
+    for (const each of [message(MsgVote), ...outdated, ...kept]) one.transport.send([each]);
+    await clock.settleAsync();
+    assert.deepEqual(new Set(two.source.messages.slice(1)), new Set(kept));
+    assert.equal(two.source.messages.length, 1 + kept.length);
+  });
+
   test('one that fails after the streams have opened leaves the peer active', async () => {
     const [one, two] = [node(a, urlA), node(b, urlB)];
     let fail: (error: Error) => void = () => {};

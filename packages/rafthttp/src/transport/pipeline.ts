@@ -1,5 +1,5 @@
 import { messageOf } from '@quorate/base';
-import type { Message } from '@quorate/raft';
+import { type Message, MessageType } from '@quorate/raft';
 import { encodeMessage } from '../codec/message-codec.ts';
 import type { PeerExchange, PeerResponse } from '../peer-http.ts';
 import { raftRequestHeaders } from '../protocol/headers.ts';
@@ -31,6 +31,13 @@ export class Pipeline {
 
   /** Sends or queues a message. Returns false if the queue is full. */
   trySend(message: Message): boolean {
+    const outdated = this.waiting.findLastIndex((earlier) => supersedes(message, earlier));
+    // Appends keep their order. Any other message keeps the place in the queue, or it might never reach the front.
+    if (outdated >= 0 && message.type !== MessageType.MsgApp) {
+      this.waiting[outdated] = message;
+      return true;
+    }
+    if (outdated >= 0) this.waiting.splice(outdated, 1);
     if (this.waiting.length >= this.context.limits.pipelineQueueMax) return false;
     this.waiting.push(message);
     this.postWaiting();
@@ -82,6 +89,26 @@ export class Pipeline {
       reports.reportUnreachable(this.id);
     }
     this.postWaiting();
+  }
+}
+
+/**
+ * Tells whether a message says all that an earlier one says. Each POST costs a request, so a queue of heartbeats and
+ * acknowledgements would delay the entries.
+ */
+function supersedes(later: Message, earlier: Message): boolean {
+  if (later.type !== earlier.type || later.term !== earlier.term) return false;
+  switch (later.type) {
+    // The confirmation of a read also confirms all earlier reads.
+    case MessageType.MsgHeartbeat:
+    case MessageType.MsgHeartbeatResp:
+      return later.context.length > 0 || earlier.context.length === 0;
+    case MessageType.MsgApp:
+      return earlier.entries.length === 0;
+    case MessageType.MsgAppResp:
+      return !later.reject && !earlier.reject && later.index >= earlier.index;
+    default:
+      return false;
   }
 }
 
