@@ -9,9 +9,10 @@ export {
 export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
-export { noChecksumsText, salvageWork } from './command/plan-salvage.ts';
+export { salvageWork } from './command/plan-salvage.ts';
 export { keepFlag, type Plan, type Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
+export { checkClusterVersion } from './directory/cluster-version-check.ts';
 export { checkDatabase, checkMark, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
 export {
   type DatabaseOverview,
@@ -28,6 +29,7 @@ export {
 } from './directory/inspect-directory.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
+export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
 export {
   type Contents,
   damageShownBy,
@@ -37,7 +39,24 @@ export {
 } from './directory/read-contents.ts';
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
+export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
 export { removeStagings, type Salvaged, salvageReportPath, stagingIn } from './directory/salvage-files.ts';
 export { findCopy, layoutOfCopy, listCopies, namesIn, removeFiles, unusedTime } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
 export { TolerantDisk } from './directory/tolerant-disk.ts';
+export { healDirectory, openHealed } from './healing/heal-directory.ts';
+export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-log.ts';
+export { loadKeys } from './healing/load-keys.ts';
+export type { LogReplayDeps } from './healing/log-replay.ts';
+export { tryHealing } from './healing/try-healing.ts';
+export type { RepairConfig } from './repair-config.ts';
+export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
+export {
+  type CreateOptions,
+  type RestoreDeps,
+  type RestoreOptions,
+  restoreSnapshot,
+} from './restore/restore-snapshot.ts';
+export { hasEarlierUsers } from './salvage/earlier-users.ts';
+export type { SalvageInput } from './salvage/read-sources.ts';
+export { type SalvageResult, salvage } from './salvage/salvage.ts';

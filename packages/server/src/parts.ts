@@ -15,6 +15,14 @@ export type {
   PeerVersion,
 } from '@quorate/rafthttp';
 export { decodeMessage, encodeMessage, isMisdirected, type OutgoingSnapshot, type PeerSource } from '@quorate/rafthttp';
+export type { NewMember } from '@quorate/recovery';
+export {
+  type CreateOptions,
+  checkDatabaseVersion,
+  type RestoreDeps,
+  type RestoreOptions,
+  restoreSnapshot,
+} from '@quorate/recovery';
 export { MetricsRegistry } from '@quorate/telemetry';
 export { type PasswordHashing, Passwords } from './auth/passwords.ts';
 export { SimpleTokens } from './auth/simple-tokens.ts';
@@ -26,7 +34,6 @@ export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
-export { checkDatabaseVersion } from './membership/bootstrap/newer-data.ts';
 export {
   type DirectoryPaths,
   MemberRecovery,
@@ -34,13 +41,6 @@ export {
   type MemberRecoveryOptions,
 } from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
-export type { NewMember } from './restore/new-member.ts';
-export {
-  type CreateOptions,
-  type RestoreDeps,
-  type RestoreOptions,
-  restoreSnapshot,
-} from './restore/restore-snapshot.ts';
 export { withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 /** @internal */

@@ -1,6 +1,7 @@
 import { listed, shellWord } from '@quorate/text-formats';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import { revisionOf } from '../directory/read-contents.ts';
+import { noChecksumsText } from '../directory/salvage-files.ts';
 import {
   areMajority,
   type Copy,
@@ -17,7 +18,7 @@ import {
   urlsOf,
   withData,
 } from './findings.ts';
-import { jumpText, noChecksumsText, planSalvage, revisionGap } from './plan-salvage.ts';
+import { jumpText, planSalvage, revisionGap } from './plan-salvage.ts';
 import {
   askForChoice,
   backupText,

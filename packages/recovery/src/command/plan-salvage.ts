@@ -6,9 +6,6 @@ import { backupText, type Plan, refused, type Verdict } from './verdict.ts';
 /** Clients may have seen revisions that no copy has. etcd's manual suggests this distance. */
 export const revisionGap = 1_000_000_000;
 
-export const noChecksumsText =
-  'No checksums confirm the database, so a changed byte in a key, a value or a user cannot be found, and neither can every old page.';
-
 export const jumpText = (revision: number): string =>
   `The revision jumps to ${revision}, so that clients read all keys again.`;
 

@@ -29,3 +29,6 @@ export async function removeStagings(disk: Disk, directory: string, except?: str
     if (name.startsWith(stagingPrefix) && `${directory}/${name}` !== except)
       await disk.removeAll(`${directory}/${name}`);
 }
+
+export const noChecksumsText =
+  'No checksums confirm the database, so a changed byte in a key, a value or a user cannot be found, and neither can every old page.';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import { restoreSnapshot } from '@quorate/recovery';
 import { makeBootstrap } from '@quorate/state-machine';
 import { copyFile, layoutOf, listHealings, openBackend } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
-import { restoreSnapshot } from '../restore/restore-snapshot.ts';
 import { put, read, until } from '../testing/local-cluster.ts';
 import { memberDeps } from '../testing/member-deps.ts';
 

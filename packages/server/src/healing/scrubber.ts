@@ -12,6 +12,7 @@ import {
   messageOf,
 } from '@quorate/base';
 import type { ScrubStep } from '@quorate/bbolt';
+import { incompleteLogGauge } from '@quorate/recovery';
 import {
   type Backend,
   type DataDirectoryLayout,
@@ -21,7 +22,6 @@ import {
   type Wal,
 } from '@quorate/storage';
 import type { MemberPart } from '../member/member-part.ts';
-import { incompleteLogGauge } from './incomplete-log.ts';
 
 export interface ScrubberDeps {
   readonly clock: Clock;

@@ -1,5 +1,6 @@
 import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '@quorate/raft';
 import { entryBytesMax } from '@quorate/rafthttp';
+import { checkClusterVersion } from '@quorate/recovery';
 import {
   compactEveryBytesDefault,
   defaultLimits,
@@ -13,7 +14,6 @@ import {
 import { Applier, hasServed, type Quota } from '@quorate/state-machine';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
-import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
 import { EntryBuilder } from '../replica/entry-builder.ts';
 import { failures, type MemberProposer, type MemberReplica } from '../replica/member-replica.ts';

@@ -1,5 +1,6 @@
 import { type Clock, type Logger, latin1ToBytes, type Slice } from '@quorate/base';
 import type { ConfChange, ConfState, Entry, RawNode, Snapshot } from '@quorate/raft';
+import { simpleChangeOf } from '@quorate/recovery';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '@quorate/replica/core';
 import {
   type AppliedRequest,
@@ -13,7 +14,6 @@ import {
   memberIdText,
 } from '@quorate/state-machine';
 import { BucketId, MetaKey } from '@quorate/storage';
-import { simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
 import type { Notify } from './member-part.ts';
 import type { MemberState } from './member-state.ts';
 

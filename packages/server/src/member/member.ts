@@ -1,7 +1,7 @@
 import { CleanupStack, type Clock, findDamage, hasCode, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
-import { recoverAdvice, withAdvice } from '@quorate/recovery';
+import { openHealed, recoverAdvice, withAdvice } from '@quorate/recovery';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -10,7 +10,6 @@ import type { MemberConfig } from '../config/config.ts';
 import { type MemoryBudget, memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import { DamageReports } from '../healing/damage-reports.ts';
-import { openHealed } from '../healing/heal-directory.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
@@ -20,6 +19,7 @@ import { openInstance } from '../membership/instance/open-instance.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
 import { openContinued } from '../recovery/continue-after-damage.ts';
+import { repairConfigOf } from '../recovery/repair-config.ts';
 import type { Proposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
 import { alarmName } from '../services/maintenance.ts';
@@ -125,7 +125,9 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    * @throws CodedError, UsageError
    */
   static open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
-    return openContinued(deps, config, () => openHealed(deps, config, () => Member.openOnce(deps, config, first)));
+    return openContinued(deps, config, () =>
+      openHealed(deps, repairConfigOf(config), () => Member.openOnce(deps, config, first)),
+    );
   }
 
   private static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {

@@ -1,7 +1,7 @@
 import { type ClusterFlags, type Identity, MemberStart, restartCode } from '@quorate/autopilot';
 import { hasCode } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { hasLog, type Join } from '@quorate/recovery';
+import { checkDatabaseVersion, hasLog, type Join } from '@quorate/recovery';
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
 import type { AutopilotConfig } from '../config/autopilot-config.ts';
@@ -10,7 +10,6 @@ import { checkForceHasData, inspectMemberDirectory } from '../membership/bootstr
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import { type FirstStart, joiningStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
-import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { continueAfterDamage, finishContinuation } from '../recovery/continue-after-damage.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';

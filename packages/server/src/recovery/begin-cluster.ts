@@ -1,9 +1,9 @@
 import { nextUint64 } from '@quorate/base';
+import { type NewMemberDeps, startLog, writeMembership } from '@quorate/recovery';
 import type { DataDirectoryLayout } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import type { MemberDeps } from '../member/member-deps.ts';
 import { describeNewCluster } from '../membership/bootstrap/first-start.ts';
-import { type NewMemberDeps, startLog, writeMembership } from '../restore/new-member.ts';
 
 /**
  * Makes the database in a directory that of a new cluster of this member, and writes its log. The random token gives

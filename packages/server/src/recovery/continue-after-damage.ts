@@ -9,6 +9,8 @@ import {
   RecoveryFile,
   readRevision,
   removeStagings,
+  type SalvageResult,
+  salvage,
   salvageReportPath,
   salvageWork,
   stagingIn,
@@ -26,8 +28,8 @@ import {
 import type { MemberConfig } from '../config/config.ts';
 import type { MemberDeps } from '../member/member-deps.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
-import { type SalvageResult, salvage } from '../salvage/salvage.ts';
 import { beginCluster } from './begin-cluster.ts';
+import { repairConfigOf } from './repair-config.ts';
 
 /** It stands in place of `--keep` in the record of the recovery, so that a start knows its own interrupted work. */
 const flag = '--continue-after-damage';
@@ -103,7 +105,12 @@ async function salvageInPlace(deps: MemberDeps, config: MemberConfig, layout: Da
   await removeOldCopies(deps, layout);
   const timeMs = await unusedTime(disk, layout, clock.wallMs());
   try {
-    const result = await salvage(deps, config, [{ kind: 'directory', layout }], stagingIn(layout.member, timeMs));
+    const result = await salvage(
+      deps,
+      repairConfigOf(config),
+      [{ kind: 'directory', layout }],
+      stagingIn(layout.member, timeMs),
+    );
     const obstacle = await findObstacleInFiles(deps, layout, result);
     if (obstacle !== undefined) return obstacle;
     let earlierRevision = 0;

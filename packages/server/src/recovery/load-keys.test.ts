@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readContents } from '@quorate/recovery';
+import { loadKeys, readContents } from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { put } from '../testing/local-cluster.ts';
 import { databasePath, Machine } from '../testing/machine.ts';
 import { memberDeps } from '../testing/member-deps.ts';
-import { loadKeys } from './load-keys.ts';
+import { repairConfigOf } from './repair-config.ts';
 
 test('a recovery counts the writes after the last checkpoint, and does not change the database', async () => {
   const machine = new Machine();
@@ -23,7 +23,7 @@ test('a recovery counts the writes after the last checkpoint, and does not chang
 
   const [deps, layout] = [memberDeps(machine.disk), layoutOf('/data')];
   const config = makeConfig(parseArguments(machine.flags));
-  const { newest } = await loadKeys(deps, config, layout, await readContents(deps, layout));
+  const { newest } = await loadKeys(deps, repairConfigOf(config), layout, await readContents(deps, layout));
   await machine.read();
   const { revision, hashOfRecords } = (await readContents(deps, layout)).database ?? assert.fail();
   assert.deepEqual(newest?.committed, { revision, compactRevision: 0, hashOfRecords });

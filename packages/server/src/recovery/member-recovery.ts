@@ -1,15 +1,19 @@
 import { assert, CleanupStack, CodedError, type Damage, hasCode, messageOf, parentOf } from '@quorate/base';
+import type { LogReplayDeps, SalvageInput } from '@quorate/recovery';
 import {
   type Changed,
   type Choice,
   type Copy,
   canResume,
   carryOut,
+  checkDatabaseVersion,
   type Findings,
   findCopy,
   findFormerFiles,
+  healDirectory,
   inspectDirectory,
   listCopies,
+  loadKeys,
   namesIn,
   type Plan,
   planRecovery,
@@ -19,9 +23,11 @@ import {
   readRevision,
   readSavedSnapshot,
   removeStagings,
+  salvage,
   salvageReportPath,
   stagingIn,
   TolerantDisk,
+  tryHealing,
 } from '@quorate/recovery';
 import {
   DataDirectory,
@@ -34,17 +40,11 @@ import {
   verifySnapshotDigest,
 } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import { healDirectory } from '../healing/heal-directory.ts';
-import type { LogReplayDeps } from '../healing/log-replay.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
-import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { forceStorage, type StorageDeps } from '../membership/bootstrap/open-storage.ts';
-import type { SalvageInput } from '../salvage/read-sources.ts';
-import { salvage } from '../salvage/salvage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
 import { beginCluster } from './begin-cluster.ts';
-import { loadKeys } from './load-keys.ts';
-import { tryHealing } from './try-healing.ts';
+import { repairConfigOf } from './repair-config.ts';
 
 /** The dependencies of a `MemberRecovery`. */
 export type MemberRecoveryDeps = StorageDeps &
@@ -188,7 +188,7 @@ export class MemberRecovery {
     if (plan.heals === true) {
       const reason = await healDirectory(
         deps,
-        config,
+        repairConfigOf(config),
         layout,
         findings.own.healable?.place === 'log' ? 'log' : 'database',
       );
@@ -277,7 +277,7 @@ export class MemberRecovery {
       await backup.write(path);
       inputs.push({ kind: 'backup', path, name: backup.name });
     }
-    return salvage(deps, config, inputs, staged).finally(() => disk.removeAll(path));
+    return salvage(deps, repairConfigOf(config), inputs, staged).finally(() => disk.removeAll(path));
   }
 
   /** Returns the files as they are after a healing, if that would succeed. */
@@ -287,7 +287,7 @@ export class MemberRecovery {
     const { kind, place } = contents.damage ?? {};
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
     if (!mayHeal || this.wantsSalvage || kind !== 'unusable' || (place !== 'log' && place !== 'database')) return own;
-    const healed = await tryHealing(deps, config, { layout, place }, await this.makeStaging());
+    const healed = await tryHealing(deps, repairConfigOf(config), { layout, place }, await this.makeStaging());
     return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
   }
 
@@ -347,7 +347,7 @@ export class MemberRecovery {
   private async read(layout: DataDirectoryLayout): Promise<Copy> {
     const { deps } = this;
     const state = await this.inspect(layout);
-    const contents = await loadKeys(deps, this.config, layout, await readContents(deps, layout));
+    const contents = await loadKeys(deps, repairConfigOf(this.config), layout, await readContents(deps, layout));
     return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
   }
 

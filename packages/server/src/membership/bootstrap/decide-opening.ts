@@ -1,6 +1,7 @@
 import { CodedError } from '@quorate/base';
 import {
   bootstrapTerm,
+  checkDatabaseVersion,
   type DirectoryState,
   hasLog,
   type InspectionDeps,
@@ -12,7 +13,6 @@ import type { MemberConfig } from '../../config/config.ts';
 import { type FirstStart, joiningStart } from './first-start-contract.ts';
 import { otherPeerUrls } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
-import { checkDatabaseVersion } from './newer-data.ts';
 
 export const inspectMemberDirectory = (deps: InspectionDeps, config: MemberConfig): Promise<DirectoryState> =>
   inspectDirectory({ ...deps, checkDatabaseVersion }, layoutOf(config.dataDir, config.walDir));

@@ -10,8 +10,8 @@ import {
   encodeConfChange,
   type HardState,
 } from '@quorate/raft';
+import { changeConfState, simpleChangeOf } from '@quorate/recovery';
 import { compareIds, encodeMember, encodePromotion } from '@quorate/state-machine';
-import { changeConfState, simpleChangeOf } from './replay-membership.ts';
 
 /** The peer URL of this member when the log does not contain it. */
 const defaultPeerUrl = 'http://localhost:2380';

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { etcdserverpb, membershippb } from '@quorate/api';
 import { MemoryDisk, utf8ToBytes } from '@quorate/base';
 import { createEntry, EntryType } from '@quorate/raft';
+import { checkLogVersion } from '@quorate/recovery';
 import { BucketId, openBackend, type PlainBucketId, Wal } from '@quorate/storage';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { Member } from '../../member/member.ts';
 import { memberDeps } from '../../testing/member-deps.ts';
-import { checkLogVersion } from './newer-data.ts';
 
 const [snap, wal] = ['/data/member/snap', '/data/member/wal'];
 const flags = ['--data-dir=/data', '--heartbeat-interval=10', '--election-timeout=50'];

@@ -2,7 +2,17 @@ import { restartCode } from '@quorate/autopilot';
 import { CleanupStack, CodedError, crc32c, hasCode } from '@quorate/base';
 import { readSavedIndex } from '@quorate/bbolt';
 import { type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
-import { checkDatabase, checkMark, noDatabaseError, withAdvice } from '@quorate/recovery';
+import {
+  checkClusterVersion,
+  checkDatabase,
+  checkDatabaseVersion,
+  checkLogVersion,
+  checkMark,
+  hasEarlierUsers,
+  noDatabaseError,
+  reportIncompleteLog,
+  withAdvice,
+} from '@quorate/recovery';
 import {
   findSnapshots,
   type LogStatus,
@@ -34,18 +44,14 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
-import { hasEarlierUsers } from '../../healing/earlier-users.ts';
-import { reportIncompleteLog } from '../../healing/incomplete-log.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
-import { checkClusterVersion } from './cluster-version-check.ts';
 import { checkForceHasEntries, decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
 import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
 import { type ForceOptions, forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
-import { checkDatabaseVersion, checkLogVersion } from './newer-data.ts';
 import { type DatabaseDeps, openDatabase, removeTornDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';

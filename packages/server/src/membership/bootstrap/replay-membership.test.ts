@@ -11,9 +11,9 @@ import {
   emptyConfState,
   encodeConfChange,
 } from '@quorate/raft';
+import { changeConfState, replayMembership, simpleChangeOf } from '@quorate/recovery';
 import { encodeMember, encodePromotion, encodeV2Attributes, encodeV2Version } from '@quorate/state-machine';
 import { forceNewCluster } from './force-new-cluster.ts';
-import { changeConfState, replayMembership, simpleChangeOf } from './replay-membership.ts';
 import { listed } from './testing/peers.ts';
 
 const noMembers = { state: { members: [], removedIds: [], version: undefined }, confState: emptyConfState };

@@ -1,17 +1,15 @@
 import { equalBytes, type Logger, latin1ToBytes } from '@quorate/base';
 import { type ConfState, type Entry, EntryType, emptyConfState } from '@quorate/raft';
+import { replayMembership, storedConfState } from '@quorate/recovery';
 import type { Snapshots } from '@quorate/replica/core';
 import {
   type Cluster,
-  compareIds,
-  decodeConfStateJson,
   decodeV2Store,
   encodeV2Store,
   type MembershipState,
   mayChangeMembership,
 } from '@quorate/state-machine';
 import { type Backend, BucketId, MetaKey, type WalSnapshot, zeroSnapshot } from '@quorate/storage';
-import { replayMembership } from './replay-membership.ts';
 
 /** Returns whether the database contains the current membership. Otherwise it is in the snapshot files and the log. */
 function hasMembership(backend: Pick<Backend, 'get'>): boolean {
@@ -93,19 +91,4 @@ export function restoreMembership(
   }
   const isChanged = applied.some((entry) => entry.type !== EntryType.Normal);
   return start.index > 0 && !isChanged ? start.confState : storedConfState(backend, cluster);
-}
-
-/**
- * Returns the configuration in the database. Restoring a directory from a backup replaces the members and leaves the
- * configuration unchanged. In this case, and without a stored configuration, it is derived from the members.
- */
-export function storedConfState(backend: Pick<Backend, 'get'>, cluster: Cluster): ConfState {
-  const { members } = cluster;
-  const bytes = backend.get(BucketId.meta, latin1ToBytes(MetaKey.confState));
-  const stored = bytes === undefined ? emptyConfState : decodeConfStateJson(bytes);
-  const ids = [...stored.voters, ...stored.learners].sort(compareIds);
-  if (ids.length === members.length && ids.every((id, i) => id === members[i]?.id)) return stored;
-  const idsOf = (isLearner: boolean) =>
-    members.filter((member) => member.isLearner === isLearner).map((member) => member.id);
-  return { ...emptyConfState, voters: idsOf(false), learners: idsOf(true) };
 }

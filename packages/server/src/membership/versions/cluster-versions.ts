@@ -1,10 +1,10 @@
+import { checkClusterVersion } from '@quorate/recovery';
 import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
 import { compareVersions } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberPart } from '../../member/member-part.ts';
 import { minorVersion } from '../../version.ts';
-import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
 import type { Candidate } from '../instance/candidate.ts';
 import { Publisher, type PublisherDeps } from '../publisher.ts';
 import { versionPollTimeoutMs } from './member-versions.ts';

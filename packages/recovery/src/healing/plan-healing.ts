@@ -1,5 +1,5 @@
 import type { FoundCommit } from '@quorate/bbolt';
-import { bootstrapTerm } from '@quorate/recovery';
+import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import type { DamagedFiles } from './examine-files.ts';
 
 /** A state from which a replay of the log leads to the right database. */

@@ -1,6 +1,6 @@
+import { clusterVersion } from '@quorate/api/version';
 import { CodedError } from '@quorate/base';
 import { compareVersions } from '@quorate/state-machine';
-import { clusterVersion } from '../../version.ts';
 
 /** Returns whether a cluster version or a storage version is too high for this release. */
 export const isNewer = (version: string): boolean => compareVersions(version, clusterVersion) > 0;

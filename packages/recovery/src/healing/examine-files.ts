@@ -1,6 +1,5 @@
 import { copyBytes, findDamage } from '@quorate/base';
 import { Database, type FoundCommit, findCommits, readSavedIndex } from '@quorate/bbolt';
-import { type InspectionDeps, lastRevisionOf } from '@quorate/recovery';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import {
   brokenPathOf,
@@ -10,6 +9,8 @@ import {
   listHealings,
   outlineLog,
 } from '@quorate/storage';
+import { lastRevisionOf } from '../directory/database-overview.ts';
+import type { InspectionDeps } from '../directory/inspect-directory.ts';
 
 /** A record of a database, which any replay of its history must produce too. */
 export interface WitnessRecord {

@@ -1,9 +1,9 @@
 import { decodeStored, etcdserverpb } from '@quorate/api';
 import { attempt, crc32c, hasCode } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
-import { bootstrapTerm, type InspectionDeps } from '@quorate/recovery';
 import { readV2Request } from '@quorate/state-machine';
 import { type ScanEvent, scanWal, type WalMetadata } from '@quorate/storage';
+import { bootstrapTerm, type InspectionDeps } from '../directory/inspect-directory.ts';
 
 export type Request = etcdserverpb.InternalRaftRequest;
 

@@ -1,9 +1,9 @@
 import { DecodeError } from '@quorate/api';
+import { apiVersion, clusterVersion, minorVersion } from '@quorate/api/version';
 import { CodedError, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
 import { applyMembershipEntry } from '@quorate/state-machine';
 import { type BackendView, BucketId, MetaKey } from '@quorate/storage';
-import { apiVersion, clusterVersion, minorVersion } from '../../version.ts';
 import { isNewer, versionTooHighError } from './cluster-version-check.ts';
 
 // A newer release of etcd may store data that this release does not know, and that would look like damage. So these

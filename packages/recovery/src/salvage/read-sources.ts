@@ -1,7 +1,10 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, readSavedIndex, Slice } from '@quorate/bbolt';
-import { type InspectionDeps, keepFlag, namesIn, type TolerantDisk } from '@quorate/recovery';
 import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
+import { keepFlag } from '../command/verdict.ts';
+import type { InspectionDeps } from '../directory/inspect-directory.ts';
+import { namesIn } from '../directory/set-aside.ts';
+import type { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
 import { after, mainOf } from './positions.ts';

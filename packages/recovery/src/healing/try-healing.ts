@@ -1,11 +1,11 @@
 import { hasCode, silentLogger } from '@quorate/base';
-import { type Contents, readContents } from '@quorate/recovery';
 import { type DataDirectoryLayout, readInstanceRecord, touchDirectory } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
-import { examineFiles } from '../healing/examine-files.ts';
-import { planHealing } from '../healing/plan-healing.ts';
-import { type RebuildDeps, rebuildDatabase } from '../healing/rebuild-database.ts';
-import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
+import { checkDatabaseVersion } from '../directory/newer-data.ts';
+import { type Contents, readContents } from '../directory/read-contents.ts';
+import type { RepairConfig } from '../repair-config.ts';
+import { examineFiles } from './examine-files.ts';
+import { planHealing } from './plan-healing.ts';
+import { type RebuildDeps, rebuildDatabase } from './rebuild-database.ts';
 
 /**
  * Finds out whether a start would heal the files, and changes none of them. Only the replay shows that for a database,
@@ -14,7 +14,7 @@ import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
  */
 export async function tryHealing(
   given: RebuildDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   { layout, place }: { readonly layout: DataDirectoryLayout; readonly place: 'log' | 'database' },
   staged: DataDirectoryLayout,
 ): Promise<Contents | undefined> {

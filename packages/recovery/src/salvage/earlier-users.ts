@@ -1,6 +1,6 @@
-import type { InspectionDeps } from '@quorate/recovery';
 import { scanWal } from '@quorate/storage';
-import { requestOf } from '../salvage/salvaged-log.ts';
+import type { InspectionDeps } from '../directory/inspect-directory.ts';
+import { requestOf } from './salvaged-log.ts';
 
 /** Tells whether a log shows that its database had users before the first entry. etcd can begin such a log. */
 export async function hasEarlierUsers(deps: InspectionDeps, walDirectory: string): Promise<boolean> {

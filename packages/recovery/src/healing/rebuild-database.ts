@@ -1,15 +1,18 @@
-import { CleanupStack, CodedError, equalBytes, noMetrics, silentLogger } from '@quorate/base';
+import { CleanupStack, CodedError, type Disk, equalBytes, type Logger, noMetrics, silentLogger } from '@quorate/base';
 import { checksumPathOf, copyCommit } from '@quorate/bbolt';
 import type { Entry } from '@quorate/raft';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import { type Backend, visitLogEnd } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
-import { type DatabaseDeps, openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
+import type { RepairConfig } from '../repair-config.ts';
 import type { DamagedFiles, DatabaseState, WitnessRecord } from './examine-files.ts';
 import { LogReplay, type LogReplayDeps } from './log-replay.ts';
 import type { Base } from './plan-healing.ts';
 
-export type RebuildDeps = Omit<DatabaseDeps, 'onFatal' | 'metrics'> & LogReplayDeps;
+export type RebuildDeps = LogReplayDeps & {
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly onStartStep?: ((step: 'healing damaged files') => void) | undefined;
+};
 
 export interface Rebuild {
   readonly files: DamagedFiles;
@@ -29,7 +32,7 @@ export interface Replayed {
  * Writes a new database from a base and the committed entries after it. After a failure no new file is left.
  * @throws CodedError healing/unusable-base, and errors that show damage
  */
-export async function rebuildDatabase(deps: RebuildDeps, config: MemberConfig, rebuild: Rebuild): Promise<Replayed> {
+export async function rebuildDatabase(deps: RebuildDeps, config: RepairConfig, rebuild: Rebuild): Promise<Replayed> {
   const { files, base, path } = rebuild;
   const removeFiles = async () => {
     for (const name of [path, checksumPathOf(path)]) await deps.disk.removeAll(name);
@@ -41,9 +44,9 @@ export async function rebuildDatabase(deps: RebuildDeps, config: MemberConfig, r
     const { disk, clock, random } = deps;
     // The calls report a failed commit.
     const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
-    const backend = opened.add(await openDatabase(quiet, config, path));
+    const backend = opened.add(await config.openDatabase(quiet, path));
     const replayed = await replayLog(deps, opened.add(await LogReplay.open(deps, config, backend)), rebuild);
-    protectDatabase({}, config, backend);
+    config.protectDatabase(backend);
     await backend.commit();
     await opened.close();
     return replayed;

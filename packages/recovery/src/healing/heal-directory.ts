@@ -1,6 +1,5 @@
 import { CodedError, findDamage, hasCode, isUnreadable, messageOf, noMetrics } from '@quorate/base';
 import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
-import { damageShownBy, recoverAdvice, TolerantDisk } from '@quorate/recovery';
 import { Cluster, encodeV2Store } from '@quorate/state-machine';
 import {
   brokenPathOf,
@@ -19,9 +18,12 @@ import {
   syncWal,
   zeroSnapshot,
 } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
-import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
-import { storedConfState } from '../membership/bootstrap/start-point.ts';
+import { recoverAdvice } from '../directory/advice.ts';
+import { checkDatabaseVersion } from '../directory/newer-data.ts';
+import { damageShownBy } from '../directory/read-contents.ts';
+import { storedConfState } from '../directory/replay-membership.ts';
+import { TolerantDisk } from '../directory/tolerant-disk.ts';
+import type { RepairConfig } from '../repair-config.ts';
 import { type DamagedFiles, examineFiles } from './examine-files.ts';
 import { type IncompleteLogDeps, reportIncompleteLog } from './incomplete-log.ts';
 import { type Base, planHealing } from './plan-healing.ts';
@@ -43,7 +45,7 @@ function damagedPlaceOf(error: unknown): 'log' | 'database' | undefined {
 /** Calls `open`. If that fails on damaged files, it heals them where no write is lost, and calls `open` again. */
 export async function openHealed<Opened>(
   deps: HealingDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   open: () => Promise<Opened>,
 ): Promise<Opened> {
   const { disk, clock, logger } = deps;
@@ -88,7 +90,7 @@ function reasonOf(error: unknown): string {
  */
 export async function healDirectory(
   given: HealingDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   layout: DataDirectoryLayout,
   failedPlace: 'log' | 'database',
 ): Promise<string | undefined> {
@@ -148,7 +150,7 @@ async function hasReceivedDatabase(
 
 async function healDatabase(
   deps: HealingDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   layout: DataDirectoryLayout,
   { files, bases, timeMs }: { readonly files: DamagedFiles; readonly bases: readonly Base[]; readonly timeMs: number },
 ): Promise<void> {

@@ -2,11 +2,11 @@ import { leasepb, type MemberInfo } from '@quorate/api';
 import { CodedError, copyBytes, emptyBytes, equalBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Slice } from '@quorate/bbolt';
 import { type Entry, EntryType } from '@quorate/raft';
-import { KeySet } from '@quorate/recovery';
 import { KeyValueFields, leaseKey } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, subMax } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
+import { KeySet } from '../directory/key-set.ts';
 import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
+import type { RepairConfig } from '../repair-config.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import { Doubts } from './doubts.ts';
 import type { Rewind } from './find-rewind.ts';
@@ -58,7 +58,7 @@ export function putLease(backend: Backend, id: bigint): boolean {
  */
 export async function buildState(
   deps: SourceDeps & LogReplayDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   backend: Backend,
   sources: Sources,
   route: Route,

@@ -1,4 +1,4 @@
-import { latin1ToBytes, noMetrics, silentLogger } from '@quorate/base';
+import { type Clock, latin1ToBytes, noMetrics, type Random, silentLogger } from '@quorate/base';
 import { type ConfState, type Entry, EntryType } from '@quorate/raft';
 import {
   AlarmStore,
@@ -11,16 +11,14 @@ import {
   Quota,
 } from '@quorate/state-machine';
 import { type Backend, BucketId, MetaKey } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
-import { openAuth } from '../member/member-auth.ts';
-import type { MemberDeps } from '../member/member-deps.ts';
-import { openLessor } from '../member/member-state.ts';
-import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
-import { changeConfState, simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
-import { storedConfState } from '../membership/bootstrap/start-point.ts';
+import { checkClusterVersion } from '../directory/cluster-version-check.ts';
+import { changeConfState, simpleChangeOf, storedConfState } from '../directory/replay-membership.ts';
+import type { RepairConfig } from '../repair-config.ts';
 
-export type LogReplayDeps = Pick<MemberDeps, 'clock' | 'random'> & {
-  readonly passwords: Pick<MemberDeps['passwords'], 'hashNow'>;
+export type LogReplayDeps = {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly passwords: { hashNow(password: string): string };
 };
 
 /** Applies committed entries to the database of a member that does not run. */
@@ -51,13 +49,13 @@ export class LogReplay {
   /** Reads the whole database. The caller closes the replay before the backend. */
   static async open(
     { clock, random, passwords }: LogReplayDeps,
-    config: MemberConfig,
+    config: RepairConfig,
     backend: Backend,
   ): Promise<LogReplay> {
     // The member has logged and counted these entries before.
     const quiet = { logger: silentLogger, metrics: noMetrics };
     const cluster = new Cluster({ backend }, { learnersMax: config.learnersMax });
-    const leases = openLessor(quiet, config, cluster, backend);
+    const leases = config.openLessor(quiet, cluster, backend);
     const store = await openStore({ ...quiet, backend, clock, random, leases }, { compactionPauseMs: 0 });
     const membership = {
       setAttributes: cluster.setAttributes.bind(cluster),
@@ -75,7 +73,7 @@ export class LogReplay {
         leases,
         membership,
         alarms: new AlarmStore(backend),
-        auth: openAuth({ ...quiet, passwords }, cluster, leases, backend),
+        auth: config.openAuth({ ...quiet, passwords }, cluster, leases, backend),
         // A write above the quota is applied too, and the log has the alarms.
         quota: new Quota(() => 0, -1),
         clusterVersion: () => cluster.version,

@@ -1,11 +1,10 @@
 import { CleanupStack, noMetrics, silentLogger } from '@quorate/base';
-import { type Contents, damageShownBy } from '@quorate/recovery';
 import { hashKeys } from '@quorate/state-machine';
 import { type DataDirectoryLayout, type Entry, salvageEntries } from '@quorate/storage';
-import type { MemberConfig } from '../config/config.ts';
-import { LogReplay } from '../healing/log-replay.ts';
-import type { RebuildDeps } from '../healing/rebuild-database.ts';
-import { openDatabase } from '../membership/bootstrap/open-database.ts';
+import { type Contents, damageShownBy } from '../directory/read-contents.ts';
+import type { RepairConfig } from '../repair-config.ts';
+import { LogReplay } from './log-replay.ts';
+import type { RebuildDeps } from './rebuild-database.ts';
 
 /**
  * Loads the database as a start does, which finds invalid records in intact pages. Then it applies the entries after
@@ -14,7 +13,7 @@ import { openDatabase } from '../membership/bootstrap/open-database.ts';
  */
 export async function loadKeys(
   deps: RebuildDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   layout: DataDirectoryLayout,
   contents: Contents,
 ): Promise<Contents> {
@@ -25,7 +24,7 @@ export async function loadKeys(
   const opened = new CleanupStack();
   let isLoaded = false;
   try {
-    const backend = opened.add(await openDatabase(quiet, config, layout.database, { readOnly: true }));
+    const backend = opened.add(await config.openDatabase(quiet, layout.database, { readOnly: true }));
     const replay = opened.add(await LogReplay.open(deps, config, backend), (one) => {
       // A compaction waits for a commit, which never comes.
       backend.abandon();

@@ -1,6 +1,6 @@
-import { noChecksumsText } from '@quorate/recovery';
 import { BucketId } from '@quorate/storage';
 import { counted, listed } from '@quorate/text-formats';
+import { noChecksumsText } from '../directory/salvage-files.ts';
 import { type BuiltState, lostLeaseSeconds } from './build-state.ts';
 import type { KeyCounts } from './finish-state.ts';
 import { authBucketIds } from './plain-buckets.ts';

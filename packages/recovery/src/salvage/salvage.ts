@@ -1,16 +1,16 @@
 import { CleanupStack, CodedError, noMetrics, SequentialWriter, silentLogger } from '@quorate/base';
 import { checksumPathOf } from '@quorate/bbolt';
-import { type Salvaged, salvageReportPath, TolerantDisk } from '@quorate/recovery';
 import { type Backend, BucketId, type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
 import { counted } from '@quorate/text-formats';
-import type { MemberConfig } from '../config/config.ts';
-import { hasEarlierUsers } from '../healing/earlier-users.ts';
+import { type Salvaged, salvageReportPath } from '../directory/salvage-files.ts';
+import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
-import { openDatabase } from '../membership/bootstrap/open-database.ts';
+import type { RepairConfig } from '../repair-config.ts';
 import { type BuiltState, buildState, type Route } from './build-state.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import { describeSalvage, type SalvageFacts } from './describe-salvage.ts';
+import { hasEarlierUsers } from './earlier-users.ts';
 import { findRewind } from './find-rewind.ts';
 import { readEvidence, removeAlarms, reportLine, settleKeys } from './finish-state.ts';
 import { History } from './history.ts';
@@ -37,7 +37,7 @@ export interface SalvageResult extends Salvaged {
  */
 export async function salvage(
   given: SalvageDeps,
-  config: MemberConfig,
+  config: RepairConfig,
   inputs: readonly SalvageInput[],
   staged: DataDirectoryLayout,
 ): Promise<SalvageResult> {
@@ -107,7 +107,7 @@ async function* routesOf(deps: Deps, sources: Sources): AsyncGenerator<Route> {
 
 async function follow(
   deps: Deps & { readonly writes: SalvageDeps['disk'] },
-  config: MemberConfig,
+  config: RepairConfig,
   sources: Sources,
   route: Route,
   staged: DataDirectoryLayout,
@@ -119,7 +119,7 @@ async function follow(
   try {
     // The calls report a failed commit.
     const quiet = { disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: () => {} };
-    const backend = opened.add(await openDatabase(quiet, config, staged.database));
+    const backend = opened.add(await config.openDatabase(quiet, staged.database));
     const state = await buildState(deps, config, backend, sources, route);
     const file = opened.add(await disk.open(reportPath, { write: true, create: true }));
     const result = await SequentialWriter.run(file, 0, (report) =>
@@ -144,7 +144,7 @@ interface Built {
   readonly report: SequentialWriter;
 }
 
-async function finish(deps: Deps, config: MemberConfig, built: Built): Promise<Omit<SalvageResult, 'layout'>> {
+async function finish(deps: Deps, config: RepairConfig, built: Built): Promise<Omit<SalvageResult, 'layout'>> {
   const { sources, route, state, backend, report } = built;
   const { doubts } = state;
   const end = endOf(sources, state);

@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, latin1ToBytes } from '@quorate/base';
 import {
   type AnyConfChange,
   type ConfChange,
@@ -7,14 +7,17 @@ import {
   confChangeOfEntry,
   type Entry,
   EntryType,
+  emptyConfState,
 } from '@quorate/raft';
 import {
   applyMembershipEntry,
   Cluster,
   compareIds,
+  decodeConfStateJson,
   type MembershipBackend,
   type MembershipState,
 } from '@quorate/state-machine';
+import { type Backend, BucketId, MetaKey } from '@quorate/storage';
 
 /** The members and raft's configuration at one index of the log. */
 export interface Membership {
@@ -69,4 +72,19 @@ export function changeConfState(
   if (type === ConfChangeType.AddNode) voters.push(nodeId);
   else if (type === ConfChangeType.AddLearnerNode) learners.push(nodeId);
   return { ...confState, voters: voters.sort(compareIds), learners: learners.sort(compareIds) };
+}
+
+/**
+ * Returns the configuration in the database. Restoring a directory from a backup replaces the members and leaves the
+ * configuration unchanged. In this case, and without a stored configuration, it is derived from the members.
+ */
+export function storedConfState(backend: Pick<Backend, 'get'>, cluster: Cluster): ConfState {
+  const { members } = cluster;
+  const bytes = backend.get(BucketId.meta, latin1ToBytes(MetaKey.confState));
+  const stored = bytes === undefined ? emptyConfState : decodeConfStateJson(bytes);
+  const ids = [...stored.voters, ...stored.learners].sort(compareIds);
+  if (ids.length === members.length && ids.every((id, i) => id === members[i]?.id)) return stored;
+  const idsOf = (isLearner: boolean) =>
+    members.filter((member) => member.isLearner === isLearner).map((member) => member.id);
+  return { ...emptyConfState, voters: idsOf(false), learners: idsOf(true) };
 }

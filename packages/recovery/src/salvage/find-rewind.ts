@@ -1,5 +1,5 @@
-import type { InspectionDeps } from '@quorate/recovery';
 import { changesAuth } from '@quorate/state-machine';
+import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import type { History } from './history.ts';
 import { mainOf } from './positions.ts';

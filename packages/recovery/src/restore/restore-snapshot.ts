@@ -9,7 +9,7 @@ import {
   type SnapshotFileDeps,
   touchDirectory,
 } from '@quorate/storage';
-import { downgradeAdvice } from '../membership/bootstrap/newer-data.ts';
+import { downgradeAdvice } from '../directory/newer-data.ts';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
 
 /** The dependencies of `restoreSnapshot`. */

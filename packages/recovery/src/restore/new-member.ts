@@ -25,7 +25,7 @@ import {
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
-import { newerVersionOf } from '../membership/bootstrap/newer-data.ts';
+import { newerVersionOf } from '../directory/newer-data.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {

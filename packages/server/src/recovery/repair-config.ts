@@ -1,0 +1,16 @@
+import type { RepairConfig } from '@quorate/recovery';
+import type { MemberConfig } from '../config/config.ts';
+import { openAuth } from '../member/member-auth.ts';
+import { openLessor } from '../member/member-state.ts';
+import { openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
+
+/** Returns what a repair needs to know about this member. */
+export const repairConfigOf = (config: MemberConfig): RepairConfig => ({
+  dataDir: config.dataDir,
+  walDir: config.walDir,
+  learnersMax: config.learnersMax,
+  openDatabase: (deps, path, file) => openDatabase(deps, config, path, file),
+  protectDatabase: (backend) => protectDatabase({}, config, backend),
+  openLessor: (deps, cluster, backend) => openLessor(deps, config, cluster, backend),
+  openAuth,
+});
