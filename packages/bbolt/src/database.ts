@@ -214,8 +214,7 @@ export class Database {
    */
   image(): DatabaseImage {
     const { shrinkCount, pager } = this;
-    // Closing may truncate a replaced file, with pages of the image.
-    const hasShrunk = () => this.shrinkCount > shrinkCount && !pager.isClosed;
+    const hasShrunk = () => this.shrinkCount > shrinkCount;
     const used = pager.checksums?.used.copy();
     return new DatabaseImage(
       pager.file,
@@ -337,8 +336,7 @@ export class Database {
     this.pager.cache.clear();
     this.pager.onDamage = undefined;
     await this.checked?.stopSaving();
-    // The destroyed meta pages stay: a Go program would take an empty file for a new database.
-    if (this.isReplaced) await freeInSteps(this.pager.file);
+    // A replaced file is not truncated, because a backup program may still read it.
     await this.pager.file.close();
   }
 

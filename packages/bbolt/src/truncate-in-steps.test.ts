@@ -19,18 +19,14 @@ test('a large file is freed in steps, each with its own sync', async () => {
   assert.deepEqual(syncedSizes, [34, 18, 16]);
 });
 
-test('closing frees a replaced file, unless a hard link keeps it', async () => {
-  const directory = scratchDir('freed');
-  const path = `${directory}/db`;
-  for (const isLinked of [false, true]) {
-    const database = await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, path);
-    const other = fs.openSync(path, 'r+');
-    fs.ftruncateSync(other, 50 * mebibyte);
-    if (isLinked) fs.linkSync(path, `${directory}/backup`);
-    fs.unlinkSync(path);
-    await database.markReplaced();
-    await database.close();
-    assert.equal(fs.fstatSync(other).size / mebibyte, isLinked ? 50 : 16);
-    fs.closeSync(other);
-  }
+test('a program that has begun to copy a database gets the whole file, although another file replaces it', async () => {
+  const path = `${scratchDir('replaced')}/db`;
+  const database = await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, path);
+  fs.truncateSync(path, 50 * mebibyte);
+  const copier = fs.openSync(path, 'r');
+  fs.unlinkSync(path);
+  await database.markReplaced();
+  await database.close();
+  assert.equal(fs.fstatSync(copier).size / mebibyte, 50);
+  fs.closeSync(copier);
 });
