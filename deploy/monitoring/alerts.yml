@@ -107,6 +107,16 @@ groups:
             Unless a power cut explains the damage, replace the disk.
           runbook: docs/disks.md#the-scrubber
 
+      - alert: QuoratePagesDamaged
+        expr: quorate_damaged_pages > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A member has damaged pages that it cannot repair.
+          description: >-
+            {{ $labels.instance }} has {{ $value }} damaged page(s). It serves the other pages, but it cannot start again
+            or save a snapshot. Run `quorate ctl doctor` before you restart it.
+          runbook: docs/disks.md#a-page-that-nothing-can-repair
+
   - name: quorate-resources
     rules:
       - alert: QuorateKeyMemoryLow

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { connect } from '@quorate/client';
 import { freePort, sleep, slowDisk, waitUntil } from '@quorate/harness';
 import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files.ts';
@@ -174,6 +174,16 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
         writeFileSync(path, log.subarray(0, log.indexOf('rotting') + 1).fill('R', log.indexOf('rotting')), {
           flag: 'r+',
         });
+      });
+      await site.expectAlert('QuoratePagesDamaged', on(machine), async () => {
+        await machine.put('cold', 'cold value'.padEnd(3000));
+        for (let i = 0; i < 5; i++) await machine.put('key', 'later'.padEnd(3000));
+        // Afterwards neither the memory nor an older checkpoint has a good copy of the page.
+        await ctl(machine, 'defrag');
+        const path = `${machine.dataDir}/member/snap/db`;
+        const file = openSync(path, 'r+');
+        writeSync(file, 'rotten', readFileSync(path).indexOf('cold value'));
+        closeSync(file);
       });
       await site.expectNoOthers();
     },

@@ -136,6 +136,14 @@ const otherErrors = {
     GrpcStatus.ResourceExhausted,
     'etcdserver: the request was applied, but its response is too large for this member',
   ),
+  DamagedPage: row(
+    GrpcStatus.DataLoss,
+    'etcdserver: the request needs a damaged page of the database of this member; use another member, or run `quorate ctl doctor` for the way out',
+  ),
+  AppliedResponseDamaged: row(
+    GrpcStatus.DataLoss,
+    'etcdserver: the request was applied, but its response needs a damaged page of the database of this member; run `quorate ctl doctor` for the way out',
+  ),
   TxnReadsTooMuch: row(GrpcStatus.ResourceExhausted, 'etcdserver: the transaction reads the same keys too often'),
   DeleteTooLarge: row(
     GrpcStatus.ResourceExhausted,

@@ -1,6 +1,7 @@
 import { delay, type LogFields, PeriodicTask } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
 import type { Quota } from '@quorate/state-machine';
+import { isDamagedPage } from '@quorate/storage';
 import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
 import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
@@ -188,9 +189,10 @@ export class Autopilot {
   private guarded(step: () => Promise<void> | void): Promise<void> | void {
     const { member, onFatal } = this.deps;
     const store = member.store();
-    // A step also fails when the member stops, or when a snapshot replaces the database that it uses.
+    // A step also fails when the member stops, or when a snapshot replaces the database that it uses. The member
+    // decides by itself what follows from a damaged page.
     const fail = (error: unknown): void => {
-      if (!this.isStopped && store === member.store()) onFatal(error);
+      if (!this.isStopped && store === member.store() && !isDamagedPage(error)) onFatal(error);
     };
     try {
       const running = step();

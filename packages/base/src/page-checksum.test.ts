@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pageChecksum, plainPageChecksum } from './page-checksum.ts';
+import { flipBack, pageChecksum, plainPageChecksum } from './page-checksum.ts';
 import { SeededRandom } from './random.ts';
 
 const random = new SeededRandom(1);
@@ -32,5 +32,20 @@ test('each flipped bit and each exchange of two sectors changes the checksum', (
     const changed = page.slice().copyWithin(0, sector, sector + 512);
     changed.set(page.subarray(0, 512), sector);
     assert.notEqual(pageChecksum(changed, 0, 4096), right);
+  }
+});
+
+test('the checksum finds a flipped bit at any place, and leaves a page with two flipped bits unchanged', () => {
+  const right = bytes.slice(0, 4096);
+  const checksum = pageChecksum(right, 0, 4096);
+  const flipped = (...bits: number[]) => {
+    const page = right.slice();
+    for (const bit of bits) page[bit >>> 3] = (page[bit >>> 3] as number) ^ (1 << (bit & 7));
+    return page;
+  };
+  for (let bit = 0; bit < 8 * 4096; bit += 151) {
+    const [once, twice] = [flipped(bit), flipped(bit, bit ^ 1)];
+    assert.deepEqual([flipBack(once, checksum), flipBack(twice, checksum)], [true, false]);
+    assert.ok(Buffer.from(once).equals(right) && Buffer.from(twice).equals(flipped(bit, bit ^ 1)));
   }
 });

@@ -13,12 +13,17 @@ const columns = 32;
 const rowBytes = 4 * columns;
 const factor = 0x9e37_79b1;
 const shift = 15;
+/** Its product with `factor` is 1 in 32 bits. */
+const inverseFactor = 0x0e8b_2f51;
 
 /** Mixes a word into a sum. */
 export function mixWord(sum: number, word: number): number {
   const product = Math.imul(sum ^ word, factor);
   return product ^ (product >>> shift);
 }
+
+/** Returns `sum ^ word` for the result of {@link mixWord}. */
+const unmix = (mixed: number): number => Math.imul(mixed ^ (mixed >>> shift) ^ (mixed >>> (2 * shift)), inverseFactor);
 
 /** The instructions for vectors of four words. */
 const Vector = {
@@ -85,3 +90,45 @@ function compileChecksum(): PageChecksum | undefined {
 
 /** Computes the checksum of a database page. */
 export const pageChecksum: PageChecksum = compileChecksum() ?? plainPageChecksum;
+
+/**
+ * Flips the one bit with which a page has this checksum. The mixes are reversible, so the checksum determines each word
+ * if all other words are right. Other damage looks like a flipped bit in one of 130,000 pages of 4 KiB.
+ * @returns false if no bit or several bits fit
+ */
+export function flipBack(page: Uint8Array, checksum: number): boolean {
+  if (page.every((byte) => byte === 0)) return false;
+  const wordsOf = (column: number) =>
+    Array.from({ length: page.length / rowBytes }, (_, row) => readUint32LE(page, row * rowBytes + 4 * column));
+  const table = Array.from({ length: columns }, (_, column) => wordsOf(column));
+  const sums = table.map((words, column) => words.reduce(mixWord, column + 1));
+  const bits: number[] = [];
+  for (const [column, sum] of replacementsOf(sums, 0, checksum).entries()) {
+    const words = table[column] as number[];
+    for (const [row, word] of replacementsOf(words, column + 1, sum).entries()) {
+      const change = word ^ (words[row] as number);
+      if (change !== 0 && (change & (change - 1)) === 0)
+        bits.push(8 * (row * rowBytes + 4 * column) + 31 - Math.clz32(change));
+    }
+  }
+  const [bit] = bits;
+  if (bit === undefined || bits.length > 1) return false;
+  page[bit >>> 3] = (page[bit >>> 3] as number) ^ (1 << (bit & 7));
+  return true;
+}
+
+/** Returns for each word the value that it alone would need, so that the words mix from `first` to `last`. */
+function replacementsOf(words: readonly number[], first: number, last: number): number[] {
+  const result: number[] = [];
+  let sum = first;
+  for (const word of words) {
+    result.push(sum);
+    sum = mixWord(sum, word);
+  }
+  for (let i = words.length - 1, after = last; i >= 0; i--) {
+    const mixed = unmix(after);
+    result[i] = mixed ^ (result[i] as number);
+    after = mixed ^ (words[i] as number);
+  }
+  return result;
+}

@@ -66,6 +66,10 @@ export class CheckedCommits {
     await saving?.file.close();
   }
 
+  holdKept(isHeld: boolean): void {
+    this.kept.isHeld = isHeld;
+  }
+
   /** @param movesPages the transaction needs all free pages */
   writeBegins(movesPages: boolean): void {
     this.written = [];

@@ -82,10 +82,10 @@ async function readImage(database: Database): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-test('each way to read a page finds a flipped bit, also at the end of a long value', async () => {
+test('each way to read a page finds two flipped bits, also at the end of a long value', async () => {
   for (const offset of [0, 20_000]) {
     const store = await new Store().fill(1);
-    store.disk.rot('/db', (await store.positionOf('value-7-1')) + offset, 1);
+    store.disk.rot('/db', (await store.positionOf('value-7-1')) + offset, 3);
     let reports = 0;
     const database = await store.open({ onDamage: () => reports++ });
     for (const how of ['cached', 'scan', 'ahead'] as const) assert.throws(() => roundsIn(database, how), corrupt);
@@ -95,6 +95,45 @@ test('each way to read a page finds a flipped bit, also at the end of a long val
     assert.equal(reports, 6);
     assert.match((await database.check()).errors.join(), /does not match its checksum/);
   }
+});
+
+test('each way to read a page restores one flipped bit, also in its length, and writes the page again', async () => {
+  const ways: ((database: Database) => unknown)[] = [
+    ...(['cached', 'scan', 'ahead'] as const).map(
+      (how) => (database: Database) => assert.deepEqual(roundsIn(database, how), [1]),
+    ),
+    readImage,
+    (database) => database.compactTo('/copy'),
+    (database) => database.scrub(),
+  ];
+  for (const read of ways) {
+    for (const offset of [12, 100, 20_000]) {
+      const store = await new Store().fill(1);
+      const whole = await store.disk.readFile('/db');
+      const position = await store.positionOf('value-7-1');
+      store.disk.rot('/db', position - (position % pageSize) + offset, 1);
+      const database = await store.open({ onDamage: () => assert.fail('the page counts as lost') });
+      await read(database);
+      await database.close();
+      assert.ok(Buffer.from(whole).equals(await store.disk.readFile('/db')));
+    }
+  }
+});
+
+test('a commit removes a damaged leaf of several slots without reading it, and frees exactly its slots', async () => {
+  const store = await new Store().fill(1);
+  const position = await store.positionOf('value-7-1');
+  await store.overwrite(position - (position % pageSize), new Uint8Array(pageSize));
+  const database = await store.open();
+  const [hole, other] = await database.findHoles(bucketName);
+  assert.ok(hole !== undefined && other === undefined);
+  const transaction = database.beginWrite();
+  assert.equal(transaction.bucket(bucketName)?.dropHole(hole), true);
+  await transaction.commit();
+  assert.deepEqual([roundsIn(database), database.damagedPages, (await database.check()).errors], [[1], [], []]);
+  await database.close();
+  await store.disk.remove('/db.checksums');
+  await (await store.open()).close();
 });
 
 test('an intact page that is old counts as damaged, with and without the checksum file', async () => {

@@ -29,6 +29,8 @@ export interface DatabaseOptions extends FileOptions {
   readonly checksums?: boolean;
   /** The database calls it with the error for a damaged page, before it throws that error. */
   readonly onDamage?: (error: Error) => void;
+  /** The database calls it after it has written a damaged page again with its right content. */
+  readonly onMended?: (pageId: number) => void;
   /** While opening the file reads every page, this function receives the share that is done, from 0 to 1. */
   readonly onProgress?: (share: number) => void;
 }

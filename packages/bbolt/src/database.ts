@@ -16,6 +16,7 @@ import type { CommitTimes, DatabaseDeps, DatabaseOptions, DatabaseStats } from '
 import { bboltError } from './errors.ts';
 import type { FreePages } from './free-pages.ts';
 import { encodeFreelist, freelistBytes } from './freelist.ts';
+import { findHoles, type Hole } from './holes.ts';
 import { DatabaseImage } from './image.ts';
 import type { KeepOptions } from './kept-commits.ts';
 import { type CommitMark, encodeMeta, type Meta, noMark } from './meta.ts';
@@ -24,7 +25,7 @@ import { Page, PageFlag } from './page.ts';
 import { PageBuffers } from './page-buffers.ts';
 import type { Pager } from './pager.ts';
 import { ReadTransaction } from './read-transaction.ts';
-import { mendSlots, type ScrubStep, scrubPages } from './scrub-pages.ts';
+import { mendSlots, rewrite, type ScrubStep, scrubPages } from './scrub-pages.ts';
 import { ShrinkPass, type ShrinkSteps, shrinkSlackBytesDefault } from './shrink.ts';
 import { Slice } from './slice.ts';
 import { Spill } from './spill.ts';
@@ -68,6 +69,8 @@ export class Database {
   /** Counts the commits that have lowered the high-water mark. */
   private shrinkCount = 0;
   private onLastRead: (() => void) | undefined;
+  /** The running writes of slots in which a read has restored a bit. */
+  private readonly mendings = new Map<number, Promise<unknown>>();
 
   private constructor(deps: DatabaseDeps, options: DatabaseOptions, opened: OpenPages) {
     const { pager, meta, free, freelistSlots, checked } = opened;
@@ -82,6 +85,7 @@ export class Database {
     this.meta = meta;
     this.freePages = free;
     this.freelistSlots = freelistSlots;
+    if (!this.isReadOnly) pager.onFlippedBit = (id) => this.mend(id);
     this.owner = {
       pageSize: pager.pageSize,
       page: (id) => pager.page(id),
@@ -175,15 +179,50 @@ export class Database {
 
   /**
    * Checks about 1 MiB of the device from page `fromId` on. A damaged page is written again if the memory has a good
-   * copy. Writes may continue.
+   * copy, or if it has only one flipped bit. Writes may continue.
+   * @param skipsDamage only adds other damaged pages to {@link damagedPages}
    * @throws CodedError bbolt/corrupt, bbolt/closed, and errors of the disk
    */
-  async scrub(fromId = 0): Promise<ScrubStep> {
+  async scrub(fromId = 0, skipsDamage = false): Promise<ScrubStep> {
     assert(this.checked !== undefined && !this.isReadOnly, 'a scrub needs checksums and a writable file');
     const transaction = this.beginRead();
-    return scrubPages(this.pager, this.checked.checksums, fromId, transaction.highWaterMark).finally(() =>
+    return scrubPages(this.pager, this.checked.checksums, fromId, transaction.highWaterMark, skipsDamage).finally(() =>
       transaction.close(),
     );
+  }
+
+  private mend(id: number): void {
+    const { pager, mendings } = this;
+    if (mendings.has(id) || pager.checksums?.used.has(id) !== true) return;
+    const transaction = this.beginRead();
+    // After a failure, the next read restores the bit again.
+    const done = rewrite(pager, pager.checksums, id).catch(() => undefined);
+    mendings.set(
+      id,
+      done.then(() => {
+        mendings.delete(id);
+        transaction.close();
+      }),
+    );
+  }
+
+  /** The pages of the last commit in which reads have found damage that they could not mend. */
+  get damagedPages(): number[] {
+    const { damagedSlots, checksums } = this.pager;
+    return [...damagedSlots].filter((id) => checksums?.used.has(id) !== false);
+  }
+
+  /** Reads all pages, and returns the parts of a bucket that are damaged. Writes may continue. */
+  async findHoles(bucketName: Uint8Array): Promise<Hole[]> {
+    assert(this.checked !== undefined, 'only checksums show a hole');
+    const [transaction, used] = [this.beginRead(), this.checked.checksums.used.copy()];
+    const slice = new Slice(this.clock);
+    return findHoles(this.pager, transaction, used, bucketName, slice).finally(() => transaction.close());
+  }
+
+  /** While the kept commits are held, no newer commit takes their place. */
+  holdKeptCommits(isHeld: boolean): void {
+    this.checked?.holdKept(isHeld);
   }
 
   /** The duration of the newest commit by this process. */
@@ -329,6 +368,8 @@ export class Database {
    * @throws CodedError bbolt/transaction-open
    */
   async close(): Promise<void> {
+    this.pager.onFlippedBit = undefined;
+    if (this.mendings.size > 0) await Promise.all(this.mendings.values());
     if (this.committing !== undefined) await this.committing.catch(() => undefined);
     if (this.pager.isClosed) return;
     if (this.writer !== undefined) throw bboltError('bbolt/transaction-open', 'a write transaction is open');
@@ -426,10 +467,12 @@ export class Database {
   }
 
   private pagesWritten(spill: Spill, highWaterMark: number): void {
-    const { cache } = this.pager;
+    const { cache, damagedSlots } = this.pager;
     this.pager.highWaterMark = highWaterMark;
-    for (const { id, bytes } of spill.pages) {
+    for (const { id, bytes, value } of spill.pages) {
       cache.remove(id);
+      for (let at = 0; damagedSlots.size > 0 && at < bytes.length + (value?.length ?? 0); at += this.pageSize)
+        damagedSlots.delete(id + at / this.pageSize);
       // Every search reads the branches, so they are cached now. Leaves are cached when they are read: a bulk load
       // would evict others.
       if (readUint16LE(bytes, 8) === PageFlag.branch) cache.put(newPage(id, copyBytes(bytes)));

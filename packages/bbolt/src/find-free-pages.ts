@@ -18,7 +18,7 @@ export async function findFreePages(
   const { freelistId, highWaterMark } = meta;
   const list = freelistId === undefined ? undefined : await readFreelist(file, pageSize, freelistId, highWaterMark);
   if (freelistId !== undefined && list !== undefined) {
-    pager.verify(freelistId, list.bytes);
+    if (!pager.isIntact(freelistId, list.bytes)) throw pager.damaged(freelistId);
     // The checksums tell which pages are in use, and so also find the pages that a list has lost.
     if (checksums === undefined) {
       for (const id of list.ids) {

@@ -6,6 +6,7 @@ export { Cursor } from './cursor.ts';
 export { Database } from './database.ts';
 export type { CommitTimes, DatabaseDeps, DatabaseOptions, DatabaseStats } from './database-options.ts';
 export type { BboltErrorCode } from './errors.ts';
+export type { Hole } from './holes.ts';
 export { DatabaseImage } from './image.ts';
 export { copyCommit, type FoundCommit, findCommits } from './intact-commits.ts';
 export type { KeepOptions } from './kept-commits.ts';

@@ -25,6 +25,8 @@ export class KeptCommits {
   commits: readonly KeptCommit[] = [];
   /** Counts the bytes of the commits after the newest kept one. */
   writtenBytes = 0;
+  /** While it is true, the commits stay whatever their age. */
+  isHeld = false;
   private readonly clock: Clock;
   private readonly free: FreePages;
   private sinceMs: number;
@@ -41,7 +43,7 @@ export class KeptCommits {
     while (this.free.heldCount * last.meta.pageSize > bytesMax) this.keep(this.commits.slice(1));
     const nowMs = this.clock.nowMs();
     const isDue = this.commits.length === 0 || nowMs - this.sinceMs >= ageMs || this.writtenBytes >= writtenBytesMax;
-    if (!isDue || this.commits.at(-1)?.meta.txid === last.meta.txid) return;
+    if (!isDue || this.isHeld || this.commits.at(-1)?.meta.txid === last.meta.txid) return;
     this.keep([...this.commits.slice(-1), { meta: last.meta, used: last.used.copy() }]);
     this.sinceMs = nowMs;
     this.writtenBytes = 0;

@@ -38,6 +38,7 @@ export async function openPages(deps: DatabaseDeps, path: string, options: Datab
     const needsFreePages = options.readOnly !== true || meta.freelistId !== undefined;
     const freelistSlots = needsFreePages ? await findFreePages(pager, meta, free, slice, options.onProgress) : 0;
     pager.onDamage = options.onDamage;
+    pager.onMended = options.onMended;
     logger.debug('opened database', { path, 'page-size': meta.pageSize, pages: meta.highWaterMark, txid: meta.txid });
     return { pager, meta, free, freelistSlots, checked: loaded && new CheckedCommits(deps, loaded, free) };
   } catch (error) {

@@ -1,4 +1,4 @@
-import { mixWord, pageChecksum } from '@quorate/base';
+import { flipBack, mixWord, pageChecksum } from '@quorate/base';
 import { corruptPage } from './page.ts';
 import { PageSet, withRoom } from './page-set.ts';
 import type { NewPage } from './write-pages.ts';
@@ -67,6 +67,11 @@ export class PageChecksums {
   /** Tells whether `bytes` has the content of the slot at `start`. */
   matches(id: number, bytes: Uint8Array, start = 0): boolean {
     return start + this.pageSize <= bytes.length && pageChecksum(bytes, start, this.pageSize) === this.sums[id];
+  }
+
+  /** Restores a flipped bit in `slot`. @returns false if the slot has other damage */
+  flipBack(id: number, slot: Uint8Array): boolean {
+    return slot.length === this.pageSize && flipBack(slot, this.get(id));
   }
 
   /** Returns the error for the first slot in `bytes` that is damaged. */

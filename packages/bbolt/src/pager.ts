@@ -3,7 +3,7 @@ import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
 import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
 import { PageCache } from './page-cache.ts';
-import type { PageChecksums } from './page-checksums.ts';
+import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
 import type { Pages } from './tree.ts';
 
 /** Reads pages from the file through the cache. */
@@ -17,6 +17,12 @@ export class Pager implements Pages {
   /** With checksums, each page that is read from the file is checked. */
   checksums: PageChecksums | undefined;
   onDamage: ((error: Error) => void) | undefined;
+  /** With this callback, a read restores a flipped bit in its own bytes. The callback must mend the file. */
+  onFlippedBit: ((id: number) => void) | undefined;
+  /** The callback gets each slot that was written again with its right content. */
+  onMended: ((id: number) => void) | undefined;
+  /** The slots in which a read has found damage that it could not mend. */
+  readonly damagedSlots = new Set<number>();
 
   constructor(file: DiskFile, pageSize: number, highWaterMark: number, cacheBytesMax: number) {
     this.file = file;
@@ -55,14 +61,25 @@ export class Pager implements Pages {
     return Math.floor((this.read(target, id * this.pageSize) ?? 0) / this.pageSize);
   }
 
+  /** Tells whether whole slots that were read from the file have their checksums. */
+  isIntact(id: number, bytes: Uint8Array): boolean {
+    return this.checksums?.findDamage(id, bytes) === undefined;
+  }
+
   /** Checks whole slots that were read from the file. @throws CodedError bbolt/corrupt */
-  verify(id: number, bytes: Uint8Array): void {
-    const error = this.checksums?.findDamage(id, bytes);
-    if (error !== undefined) throw this.damaged(error);
+  private verify(id: number, bytes: Uint8Array): void {
+    const { checksums, pageSize } = this;
+    for (let at = 0, slot = id; checksums !== undefined && at < bytes.length; at += pageSize, slot++) {
+      if (checksums.matches(slot, bytes, at)) continue;
+      if (this.onFlippedBit === undefined || !checksums.flipBack(slot, bytes.subarray(at, at + pageSize)))
+        throw this.damaged(slot);
+      this.onFlippedBit(slot);
+    }
   }
 
   /** Reports damage, and returns the error. */
-  damaged(error: Error): Error {
+  damaged(id: number, error = wrongChecksum(id)): Error {
+    this.damagedSlots.add(id);
     this.onDamage?.(error);
     return error;
   }
@@ -103,8 +120,8 @@ export class Pager implements Pages {
     for (let filled = 0; filled < target.length; ) {
       const remaining = filled === 0 ? target : target.subarray(filled);
       const count = this.read(remaining, position + filled);
-      if (count === undefined) throw this.damaged(corruptPage(id, 'the device cannot read it'));
-      if (count === 0) throw this.damaged(corruptPage(id, 'the file ends before it'));
+      if (count === undefined) throw this.damaged(id, corruptPage(id, 'the device cannot read it'));
+      if (count === 0) throw this.damaged(id, corruptPage(id, 'the file ends before it'));
       filled += count;
     }
     this.verify(id, target);

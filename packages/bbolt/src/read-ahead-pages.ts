@@ -47,7 +47,8 @@ export class ReadAheadPages implements BucketPages {
     if (id + slots > this.endId) return this.single.page(id);
     const start = (id - this.firstId) * pageSize;
     const bytes = buffer.subarray(start, start + slots * pageSize);
-    pager.verify(id, bytes);
+    // The damage may be in the number of slots, so the page is read again from its first slot on.
+    if (!pager.isIntact(id, bytes)) return this.single.page(id);
     return parsePage(id, bytes, this.highWaterMark);
   }
 

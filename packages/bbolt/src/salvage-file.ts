@@ -1,4 +1,4 @@
-import { attempt, type DiskFile, pageChecksum, readUint16LE, readUint32LE, readUint64LE } from '@quorate/base';
+import { attempt, type DiskFile, flipBack, readUint16LE, readUint32LE, readUint64LE } from '@quorate/base';
 import { type ChecksumRecord, findRecord, readChecksumRecords, updaterOf, visitSlots } from './checksum-records.ts';
 import type { DatabaseDeps } from './database-options.ts';
 import { FileWindow, windowBytes } from './file-window.ts';
@@ -9,7 +9,7 @@ import { PageSet } from './page-set.ts';
 import { Slice } from './slice.ts';
 
 const pageSizes = [4096, 16_384, 65_536, 8192, 32_768, 2048, 1024];
-/** The search for a flipped bit takes some 20 ms in each slot, and finds a wrong bit in one of 130,000 slots. */
+/** The search for a flipped bit finds a wrong bit in one of 130,000 slots. */
 const repairsMax = 64;
 /** A value with this many zeros in a slot has probably lost that slot. */
 const sectorBytes = 512;
@@ -213,19 +213,6 @@ export class DamagedFile {
 const isZero = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
 /** The first key follows the last element. */
 const firstPositionOf = (page: Uint8Array): number => readUint32LE(page, pageHeaderBytes + 4);
-
-/** Flips the one bit with which the bytes have this checksum. @returns false if there is none */
-function flipBack(bytes: Uint8Array, checksum: number): boolean {
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at] as number;
-    for (let mask = 1; mask < 256; mask *= 2) {
-      bytes[at] = byte ^ mask;
-      if (pageChecksum(bytes, 0, bytes.length) === checksum) return true;
-    }
-    bytes[at] = byte;
-  }
-  return false;
-}
 
 /** Returns the valid meta pages, the newer one first. */
 function readMetas(file: DiskFile): Meta[] {

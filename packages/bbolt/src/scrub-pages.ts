@@ -1,5 +1,5 @@
-import { allocateUnsafe, isUnreadable } from '@quorate/base';
-import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
+import { allocateUnsafe, hasCode, isUnreadable } from '@quorate/base';
+import type { PageChecksums } from './page-checksums.ts';
 import type { PageSet } from './page-set.ts';
 import type { Pager } from './pager.ts';
 
@@ -12,13 +12,14 @@ export interface ScrubStep {
   /** The page at which the next step begins; undefined after the last step. */
   readonly nextId: number | undefined;
   readonly readBytes: number;
-  /** The damaged pages that were written again from a copy in memory. */
+  /** The damaged pages that were written again with their right content. */
   readonly rewrittenIds: readonly number[];
 }
 
 /**
  * Compares the device with the checksums, for the used pages from `fromId` on. The caller has a read transaction on the
  * last commit, so these pages do not change.
+ * @param skipsDamage continues after a page that cannot be mended
  * @throws CodedError bbolt/corrupt if no good copy of a damaged page exists
  */
 export async function scrubPages(
@@ -26,6 +27,7 @@ export async function scrubPages(
   checksums: PageChecksums,
   fromId: number,
   endId: number,
+  skipsDamage: boolean,
 ): Promise<ScrubStep> {
   const { pageSize } = pager;
   const stepEndId = Math.min(endId, fromId + stepBytes / pageSize);
@@ -35,11 +37,17 @@ export async function scrubPages(
   const bytes = await readDevice(pager, firstId, lastId + 1 - firstId);
   const rewrittenIds: number[] = [];
   for (const id of ids) {
-    if (checksums.matches(id, bytes, (id - firstId) * pageSize)) continue;
     // One bad sector fails the whole read.
-    if (checksums.matches(id, await readDevice(pager, id, 1))) continue;
-    await rewrite(pager, checksums, id);
-    rewrittenIds.push(id);
+    const isOnDevice =
+      checksums.matches(id, bytes, (id - firstId) * pageSize) || checksums.matches(id, await readDevice(pager, id, 1));
+    // An earlier read may have failed only for a moment, or only in the cache of the system.
+    if (isOnDevice && !pager.damagedSlots.has(id)) continue;
+    try {
+      await rewrite(pager, checksums, id);
+      rewrittenIds.push(id);
+    } catch (error) {
+      if (!skipsDamage || !hasCode(error, 'bbolt/corrupt')) throw error;
+    }
   }
   return { nextId: stepEndId < endId ? stepEndId : undefined, readBytes: bytes.length, rewrittenIds };
 }
@@ -56,15 +64,25 @@ export async function mendSlots(pager: Pager, firstId: number, slots: Uint8Array
   }
 }
 
-/** Writes a slot again from a copy in memory. @returns the copy @throws CodedError bbolt/corrupt */
-async function rewrite(pager: Pager, checksums: PageChecksums, id: number): Promise<Uint8Array> {
+/**
+ * Writes a slot again from a good copy, or from a copy with one flipped bit. The caller has a read transaction that
+ * uses the slot.
+ * @returns the right content
+ * @throws CodedError bbolt/corrupt
+ */
+export async function rewrite(pager: Pager, checksums: PageChecksums, id: number): Promise<Uint8Array> {
   const { file, pageSize } = pager;
   const inSystemCache = await readOrNothing(pageSize, (target) => file.read(target, id * pageSize));
-  const copy = [inSystemCache, cachedSlot(pager, id)].find((bytes) => bytes && checksums.matches(id, bytes));
+  const stored = [inSystemCache, await readDevice(pager, id, 1)];
+  const copy =
+    [...stored, cachedSlot(pager, id)].find((bytes) => bytes && checksums.matches(id, bytes)) ??
+    stored.find((bytes) => checksums.flipBack(id, bytes));
   // A sync here could take the error of a running commit. The direct read makes the system write the page.
   if (copy !== undefined) await file.write([copy], id * pageSize);
-  if (copy !== undefined && checksums.matches(id, await readDevice(pager, id, 1))) return copy;
-  throw pager.damaged(wrongChecksum(id));
+  if (copy === undefined || !checksums.matches(id, await readDevice(pager, id, 1))) throw pager.damaged(id);
+  pager.damagedSlots.delete(id);
+  pager.onMended?.(id);
+  return copy;
 }
 
 /** The slot may be in the middle of a long page. */

@@ -1,5 +1,6 @@
 import { latin1ToBytes } from '@quorate/base';
 import { inlinePageDivisor } from './bucket-header.ts';
+import { unlessDamaged } from './holes.ts';
 import { Node } from './node.ts';
 import { pageHeaderBytes } from './page.ts';
 import type { PageBuffers } from './page-buffers.ts';
@@ -73,7 +74,7 @@ export class Spill {
     await this.rebalance(node);
     this.rebalanceMs += this.slice.clock.nowMs() - startMs;
     let root = node;
-    while (!root.isLeaf && root.count === 1) root = childNode(this.owner, root, 0);
+    while (!root.isLeaf && root.count === 1 && this.isReadable(root, 0)) root = childNode(this.owner, root, 0);
     return root.count === 0 ? new Node(true) : root;
   }
 
@@ -96,12 +97,19 @@ export class Spill {
         branch.remove(i);
       } else if ((child.bytes > bytesMin && (child.isLeaf || child.count > 1)) || branch.count === 1) {
         i += 1;
+      } else if (child.isLeaf && !this.isReadable(branch, i > 0 ? i - 1 : 1)) {
+        i += 1;
       } else {
         const left = i > 0 ? i - 1 : 0;
         this.mergeInto(branch, left);
         i = left;
       }
     }
+  }
+
+  /** A merge only saves space, so a damaged neighbour must not fail the commit. */
+  private isReadable(branch: Node, index: number): boolean {
+    return unlessDamaged(() => childNode(this.owner, branch, index)) !== undefined;
   }
 
   /** Appends the elements of child `left + 1` to child `left`. */

@@ -4,6 +4,7 @@ import { bucketHeaderBytes, decodeBucketHeader, writeBucketHeader } from './buck
 import { viewOf } from './bytes.ts';
 import { Cursor, type CursorSource } from './cursor.ts';
 import { bboltError } from './errors.ts';
+import { type Hole, unlessDamaged } from './holes.ts';
 import { Node } from './node.ts';
 import {
   bucketElementFlag,
@@ -225,6 +226,41 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     }
     this.lastLeaf = undefined;
     this.changes += 1;
+  }
+
+  /**
+   * Removes a damaged leaf with all its keys, without reading it.
+   * @returns false if the page is not that leaf any more, or if its length is unknown
+   */
+  dropHole({ pageId, firstKey, slots }: Hole): boolean {
+    if (slots === undefined || unlessDamaged(() => this.pages.pageToChange(pageId)) !== undefined) return false;
+    for (let node: Node | undefined = this.rootNode(); node?.isLeaf === false; ) {
+      const branch: Node = node;
+      const index = childIndexOf(branch.search(firstKey, 0, firstKey.length));
+      if (branch.children[index] === undefined && branch.childId(index) === pageId) {
+        branch.remove(index);
+        this.pages.free(pageId, slots);
+        this.changes += 1;
+        return true;
+      }
+      node = unlessDamaged(() => childNode(this.pages, branch, index));
+    }
+    return false;
+  }
+
+  /**
+   * Begins a new last leaf if the last one is damaged, so that puts need not read it. The caller knows that the key is
+   * greater than all keys of the bucket, and puts it next.
+   * @throws CodedError bbolt/corrupt if no neighbour shows that the damaged page is a leaf
+   */
+  appendLeaf(key: Uint8Array): void {
+    for (let node = this.rootNode(); !node.isLeaf; ) {
+      const [branch, last] = [node, node.count - 1];
+      const child = unlessDamaged(() => childNode(this.pages, branch, last));
+      if (child === undefined && last > 0 && childOf(this.pages, branch, last - 1).isLeaf)
+        branch.pushBranch(key, 0, key.length, 0, new Node(true));
+      node = child ?? childNode(this.pages, branch, branch.count - 1);
+    }
   }
 
   /** Writes the element of a child bucket. Only the commit calls this. */

@@ -84,6 +84,9 @@ export interface MetricsDetails {
     | {
         readonly scrubbedMs: number;
         readonly findings: number;
+        /** The pages that nothing can repair, and the pages that the member has written again since its start. */
+        readonly damagedPages?: number;
+        readonly mendedPages?: number;
         readonly healedMs: number;
         readonly incompleteLogMs?: number;
       }

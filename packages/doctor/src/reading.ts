@@ -39,6 +39,8 @@ const names = {
   userExpiry: 'quorate_certificate_user_expiry_timestamp_seconds',
   scrubbedSeconds: 'quorate_scrub_last_pass_timestamp_seconds',
   scrubFindings: 'quorate_scrub_findings',
+  damagedPages: 'quorate_damaged_pages',
+  mendedPages: 'quorate_mended_pages_total',
   healedSeconds: 'quorate_healed_timestamp_seconds',
   incompleteLogSeconds: 'quorate_incomplete_log_timestamp_seconds',
   walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
@@ -140,6 +142,8 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
         damage: {
           scrubbedMs: 1000 * value('scrubbedSeconds'),
           findings: (samples.get(names.scrubFindings) ?? []).reduce((sum, sample) => sum + sample.value, 0),
+          damagedPages: value('damagedPages'),
+          mendedPages: value('mendedPages'),
           healedMs: 1000 * value('healedSeconds'),
           incompleteLogMs: 1000 * value('incompleteLogSeconds'),
         },

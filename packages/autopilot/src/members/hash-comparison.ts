@@ -125,7 +125,9 @@ export class HashComparison {
       log.warn('compares no hashes, because releases before etcd 3.6 compute them in different ways', { version });
       return { verdict: 'agrees', details: '' };
     }
-    const { currentRevision, compactRevision } = member.store();
+    const { currentRevision, compactRevision, backend } = member.store();
+    // The hash would fail at the damaged page.
+    if (backend.protection?.damagedPages.length) return { verdict: 'unknown', details: '' };
     // At the revision of a compaction a member would return a stored hash. 0 makes it read its file.
     const revision = currentRevision === compactRevision ? 0 : currentRevision;
     const own = this.hashOwn(revision);

@@ -2,8 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { codes, examine, listed, responder, withThird } from '../testing/examples.ts';
 
-const withDamage = (damage: { scrubbedMs?: number; findings?: number; healedMs?: number }) =>
-  withThird({ damage: { scrubbedMs: 0, findings: 0, healedMs: 0, ...damage } });
+const withDamage = (damage: {
+  scrubbedMs?: number;
+  findings?: number;
+  healedMs?: number;
+  damagedPages?: number;
+  mendedPages?: number;
+}) => withThird({ damage: { scrubbedMs: 0, findings: 0, healedMs: 0, ...damage } });
 const nowMs = Date.UTC(2030, 0, 10);
 
 test('damage that a scrubber has found is a warning, and a clean pass is shown with its time', () => {
@@ -24,4 +29,11 @@ test('an incomplete log is a note for a single member, and nothing in a cluster'
   const found = single.findings.find(({ code }) => code === 'disk-damaged');
   assert.match(`${found?.severity} ${found?.summary}`, /^note .*incomplete at 2030-01-10.*the last writes .* are lost/);
   assert.deepEqual(codes(examine(withThird({ damage }), { nowMs })), []);
+});
+
+test('a page that a member has written again is a warning, and a page that stays damaged is critical', () => {
+  assert.deepEqual(codes(examine(withDamage({ mendedPages: 1 }))), ['warning disk-damaged 3']);
+  const report = examine(withDamage({ scrubbedMs: nowMs, damagedPages: 1 }));
+  assert.deepEqual(codes(report), ['critical disk-damaged 3']);
+  assert.doesNotMatch(report.confirmed.map(({ summary }) => summary).join(), /found no damage/);
 });

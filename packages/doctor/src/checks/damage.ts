@@ -17,7 +17,9 @@ export function checkDamage({ view, observations }: Context): Result[] {
     const damage = metricsOf(now)?.damage;
     return damage === undefined ? [] : [{ ...damage, id: now.id, name: view.nameOf(now.id) }];
   });
-  const findings = members.flatMap(({ id, name, findings, healedMs, incompleteLogMs = 0 }): Finding[] => {
+  const findings = members.flatMap((member): Finding[] => {
+    const { id, name, findings, healedMs, incompleteLogMs = 0, damagedPages = 0, mendedPages = 0 } = member;
+    if (damagedPages > 0) return [damagedPagesFinding(id, name, damagedPages, view.voters.length === 1)];
     // In a cluster, other members have the entries.
     const mayLackWrites = incompleteLogMs > 0 && view.voters.length === 1;
     const incomplete = `${name} has found the last write to its log incomplete at ${timeText(incompleteLogMs)}.`;
@@ -25,11 +27,13 @@ export function checkDamage({ view, observations }: Context): Result[] {
     const healed = `${name} has healed damaged files at ${timeText(healedMs)}.`;
     const facts = [
       ...(findings > 0 ? [found] : []),
+      ...(mendedPages > 0 ? [`${name} has written ${counted(mendedPages, 'damaged page')} again.`] : []),
       ...(healedMs > 0 ? [healed] : []),
       ...(mayLackWrites ? [incomplete] : []),
     ];
     if (facts.length === 0) return [];
-    const isRecent = findings > 0 || (healedMs > 0 && observations.nowMs - healedMs < recentHealingMs);
+    const isRecent =
+      findings > 0 || mendedPages > 0 || (healedMs > 0 && observations.nowMs - healedMs < recentHealingMs);
     const steps = [
       step('Unless a power cut explains the damage, replace the disk. The log of the member has the details.'),
       ...(healedMs > 0
@@ -42,7 +46,9 @@ export function checkDamage({ view, observations }: Context): Result[] {
     const summary = `${facts.join(' ')} ${loss}`;
     return [{ code: 'disk-damaged', severity: isRecent ? 'warning' : 'note', summary, members: [id], steps }];
   });
-  const clean = members.filter(({ scrubbedMs, findings }) => scrubbedMs > 0 && findings === 0);
+  const clean = members.filter(
+    ({ scrubbedMs, findings, damagedPages }) => scrubbedMs > 0 && findings === 0 && !damagedPages,
+  );
   const passes = clean.map(({ name, scrubbedMs }) => `${name} at ${timeText(scrubbedMs)}`);
   const confirmation: Confirmation = {
     subject: 'scrub',
@@ -50,4 +56,18 @@ export function checkDamage({ view, observations }: Context): Result[] {
     members: clean.map(({ id }) => id),
   };
   return clean.length === 0 ? findings : [...findings, confirmation];
+}
+
+function damagedPagesFinding(id: bigint, name: string, pages: number, isAlone: boolean): Finding {
+  const summary = `${name} has ${counted(pages, 'damaged page')} that it cannot repair. It serves the other pages, but it cannot start again or save a snapshot.`;
+  const recover = `stop ${name}, and run \`quorate recover\` with its usual flags`;
+  const steps = isAlone
+    ? [
+        step('Do not restart the member. Its log names the keys whose values are in these pages.'),
+        step('Put or delete these keys, and then compact at the current revision. That removes the pages.'),
+        step(`If the pages stay, ${recover}, or restore a backup.`),
+      ]
+    : [step(`When the other members work, ${recover}. It gets the data from them.`)];
+  steps.push(step('Unless a power cut explains the damage, replace the disk.'));
+  return { code: 'disk-damaged', severity: 'critical', summary, members: [id], steps };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '@quorate/base';
 
 /** The reasons that other parts can have against this member as a leader. */
-export type Obstacle = 'incomplete-log' | 'hanging-disk' | 'stopping';
+export type Obstacle = 'incomplete-log' | 'hanging-disk' | 'stopping' | 'damaged-database';
 
 /** How well a member could lead. Its heartbeats and its acknowledgements say so. */
 export const Fitness = { fit: 0, unfit: 1, slowDisk: 2 } as const;

@@ -1,37 +1,39 @@
 import { restartCode } from '@quorate/autopilot';
 import { type Clock, CodedError } from '@quorate/base';
+import { isDamagedPage } from '@quorate/storage';
 
-/** Turns a damaged page that a running member reads into one failure, after which the member starts again and heals. */
+/** A disk that returns damaged pages this often must be replaced, and each start reads the whole database. */
+export const damagesMax = 3;
+export const damagesWithinMs = 600_000;
+
+/** Returns the error of a damaged page among the causes of an error. */
+function damagedPageIn(error: unknown): Error | undefined {
+  if (!(error instanceof Error)) return undefined;
+  return isDamagedPage(error) ? error : damagedPageIn(error.cause);
+}
+
+/** Turns the failure of a running member at a damaged page into one request to start the member again. */
 export class DamageReports {
   private readonly clock: Clock;
-  private readonly fail: (error: unknown) => void;
-  private damage: Error | undefined;
+  private readonly fail: (error: unknown, isStateWhole: boolean) => void;
   private hasFailed = false;
 
-  constructor(clock: Clock, fail: (error: unknown) => void) {
+  /** @param fail if `isStateWhole` is false, an entry may be half applied */
+  constructor(clock: Clock, fail: (error: unknown, isStateWhole: boolean) => void) {
     this.clock = clock;
     this.fail = fail;
   }
 
-  /**
-   * The read is about to throw this error, and its callers may be in any state. So the member fails in a later turn.
-   */
-  onDamage(error: Error): void {
-    this.damage ??= error;
-    this.clock.defer(() => this.onFatal(error));
+  /** After a failure at damage, all other failures are its consequences. */
+  onFatal(error: unknown, isStateWhole = false): void {
+    if (this.hasFailed) return;
+    const cause = damagedPageIn(error);
+    this.hasFailed = cause !== undefined;
+    const restart = cause && new CodedError(restartCode, `the database is damaged: ${cause.message}`, { cause });
+    this.fail(restart ?? error, isStateWhole);
   }
 
-  /** After damage, all other failures are its consequences. */
-  onFatal(error: unknown): void {
-    const { damage } = this;
-    if (damage === undefined) this.fail(error);
-    else if (!this.hasFailed) {
-      this.hasFailed = true;
-      this.fail(new CodedError(restartCode, `the database is damaged: ${damage.message}`, { cause: damage }));
-    }
-  }
-
-  /** Returns a clock for background work that reads the database. Its error would otherwise end the process. */
+  /** Returns a clock for background work. Beside a half applied entry, its error would otherwise end the process. */
   guardedClock(): Clock {
     const { clock } = this;
     const defer = (callback: () => void) =>
@@ -39,7 +41,7 @@ export class DamageReports {
         try {
           callback();
         } catch (error) {
-          if (this.damage === undefined) throw error;
+          if (!this.hasFailed) throw error;
         }
       });
     return {

@@ -74,11 +74,11 @@ class Machine {
     await this.disk.remove((await this.segments())[0] as string);
   }
 
-  /** Flips a bit in each copy of a value. */
+  /** Flips two bits in each copy of a value. A member restores a single bit in its database without a healing. */
   async flip(place: 'database' | 'log', i: number): Promise<void> {
     for (const path of place === 'log' ? await this.segments() : [layout.database]) {
       const text = Buffer.from(await this.disk.readFile(path)).toString('latin1');
-      for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) this.disk.rot(path, index + 20, 1);
+      for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) this.disk.rot(path, index + 20, 3);
     }
   }
 
@@ -108,7 +108,7 @@ class Machine {
   }
 }
 
-test('a member rebuilds a database with a flipped bit from its complete log', async () => {
+test('a member rebuilds a database with flipped bits from its complete log', async () => {
   const machine = await new Machine().write(70);
   await machine.flip('database', 1);
   await machine.expectHealing(/rebuilt it from the log/);

@@ -4,7 +4,6 @@ import {
   Deferred,
   type Disk,
   type DiskFile,
-  findDamage,
   type Gauge,
   isUnreadable,
   type Logger,
@@ -44,8 +43,8 @@ const firstPassDivisor = 24;
 class PassEnded extends Error {}
 
 /**
- * Reads the database and the needed log from the device, so that damage is found while a good copy exists. A damaged
- * page without a copy in memory makes the member start again and heal.
+ * Reads the database and the needed log from the device, so that damage is found while a good copy exists. The
+ * database reports a page that cannot be mended to the `DamageMonitor`.
  */
 export class Scrubber implements MemberPart {
   private readonly deps: ScrubberDeps;
@@ -76,7 +75,7 @@ export class Scrubber implements MemberPart {
     const findings = (place: string) =>
       metrics.gauge(
         'quorate_scrub_findings',
-        'The number of damaged places that the last pass of the scrubber has found.',
+        'The number of damaged places that the last pass of the scrubber has found, without the pages that stay damaged.',
         { place },
       );
     this.findings = { database: findings('database'), log: findings('log') };
@@ -101,8 +100,7 @@ export class Scrubber implements MemberPart {
         await this.wait(waitMs);
         await this.pass();
       } catch (error) {
-        // The database has reported its damage itself.
-        if (!(error instanceof PassEnded || this.isStopped) && findDamage(error) === undefined)
+        if (!(error instanceof PassEnded || this.isStopped))
           logger.warn('the scrubber has not finished its pass', { error: messageOf(error) });
       }
       waitMs = Math.max(this.intervalMs / 2, startMs + this.intervalMs - clock.nowMs());
@@ -123,8 +121,9 @@ export class Scrubber implements MemberPart {
     const { clock, logger, backend } = this.deps;
     const startMs = clock.nowMs();
     this.bytesPerMs = Math.max(bytesPerMsMin, backend().sizeInUse() / (this.intervalMs / 2));
-    const pages = await this.scrubDatabase();
-    this.findings.database.set(pages);
+    const mended = await this.scrubDatabase();
+    this.findings.database.set(mended);
+    const pages = mended + (backend().protection?.damagedPages.length ?? 0);
     const gaps = await this.scrubLog();
     this.findings.log.set(gaps);
     this.lastPass.set(clock.wallMs() / 1000);
@@ -136,12 +135,8 @@ export class Scrubber implements MemberPart {
   private async scrubDatabase(): Promise<number> {
     let count = 0;
     for (let id: number | undefined = 0; id !== undefined; ) {
-      const step: ScrubStep | undefined = await this.deps.backend().protection?.scrub(id);
+      const step: ScrubStep | undefined = await this.deps.backend().protection?.scrub(id, true);
       if (step === undefined) break;
-      if (step.rewrittenIds.length > 0)
-        this.deps.logger.warn('found damaged pages on the disk, and wrote them again from memory', {
-          pages: step.rewrittenIds,
-        });
       count += step.rewrittenIds.length;
       id = step.nextId;
       await this.pace(step.readBytes);

@@ -78,6 +78,8 @@ export interface PartDeps extends MemberDeps {
   readonly disk: GuardedDisk;
   /** A read has found a damaged page. */
   readonly onDamage?: (error: Error) => void;
+  /** Stops the member between two entries, so that it saves its state and starts again. */
+  readonly restartAfterDamage?: (error: Error) => void;
   /** Divides the time of the event loop among all long operations of this member. */
   readonly slices: SliceScheduler;
 }

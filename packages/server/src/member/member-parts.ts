@@ -4,6 +4,7 @@ import type { Join } from '@quorate/recovery';
 import { DirectoryMonitor } from '@quorate/replica/core';
 import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
+import type { DamageMonitor } from '../healing/damage-monitor.ts';
 import { WriteLimits } from '../limits/write-limits.ts';
 import { IndexMemory } from '../maintenance/index-memory.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
@@ -31,6 +32,7 @@ import { ProposalGate } from '../services/proposal-gate.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
 import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
+import { makeDamageMonitor } from './make-damage-monitor.ts';
 import { makeInstanceParts } from './make-instance.ts';
 import { makeLoadParts } from './make-load.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
@@ -61,6 +63,7 @@ export interface MemberParts {
   readonly versions: ClusterVersions;
   readonly autopilot: Autopilot | undefined;
   readonly instanceMonitor: InstanceMonitor;
+  readonly damage: DamageMonitor;
   readonly finishJoin: (join: Join) => Promise<void>;
   /** Handles the requests of the other members. */
   readonly peerRequestHandler: PeerRequestHandler;
@@ -127,6 +130,7 @@ export function makeParts(context: PartContext): MemberParts {
     },
     config,
   );
+  const damage = makeDamageMonitor(context, replica, moveLeader);
   const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
   const load = makeLoadParts(context, replicaParts, { access, quota, streams });
@@ -177,6 +181,7 @@ export function makeParts(context: PartContext): MemberParts {
     invalidTexts,
     { stop: () => state.close() },
     makeScrubber(context, replicaParts),
+    damage,
     oldEntries,
     snapshotter,
     replicaParts.spilled,
@@ -208,6 +213,7 @@ export function makeParts(context: PartContext): MemberParts {
     maintenance,
     versions,
     autopilot,
+    damage,
     finishJoin: (join) => finishJoin(context, { replica, changes }, join),
     peerRequestHandler,
     instanceMonitor: instanceParts.monitor,

@@ -132,8 +132,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
 
   private static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
-    const reports = new DamageReports(deps.clock, (error) => {
-      member?.halt();
+    const reports = new DamageReports(deps.clock, (error, isStateWhole) => {
+      member?.halt(isStateWhole);
       // An open that meets damage rejects.
       if (member !== undefined || findDamage(error) === undefined) deps.onFatal(error);
     });
@@ -143,7 +143,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       // Small responses and events are sent before long operations continue.
       slices: new SliceScheduler(reports.guardedClock(), { beforeWork: () => member?.server?.flush() }),
       onFatal: (error) => reports.onFatal(error),
-      onDamage: (error) => member && reports.onDamage(error),
+      onDamage: (error) => member?.parts.damage.found(error),
+      restartAfterDamage: (error) => reports.onFatal(error, true),
     };
     const storage = await openMemberStorage(partDeps, config, first);
     try {
@@ -162,11 +163,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 
   /**
-   * Stops the member after a failure, which may have left an entry half applied: nothing more may become durable or be
-   * sent.
+   * Stops the member after a failure: nothing more may be sent. Unless the state is whole, an entry may be half
+   * applied, and nothing more may become durable.
    */
-  private halt(): void {
-    this.state.backend.abandon();
+  private halt(isStateWhole: boolean): void {
+    if (!isStateWhole) this.state.backend.abandon();
     this.parts.replica.stop();
   }
 

@@ -12,6 +12,8 @@ type State = Condition | { readonly kind: 'starting' } | { readonly kind: 'stopp
 
 /** Stores whether the member serves clients, and notifies its subscribers of changes. */
 export class ServingState {
+  /** The database has a damaged page, and nothing can repair this member now. */
+  keepsDamage = false;
   private state: State = { kind: 'starting' };
   private isPaused = false;
   private readonly callbacks = new Set<() => void>();

@@ -1,8 +1,9 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
-import { estimateWrite, type MvccStore } from '@quorate/state-machine';
+import { estimateWrite, type MvccStore, readDecidingValues } from '@quorate/state-machine';
 import type { UnaryCall } from '@quorate/transport';
 import { deleteBytesMax } from '../config/memory-budget.ts';
+import { failOrThrow } from './damaged-pages.ts';
 import { responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
@@ -37,7 +38,7 @@ export function waitsForToken<Source>(
 }
 
 /**
- * Prepares a write that reads or deletes keys: refuses it if it is too expensive, lets it count by its cost when the
+ * Prepares a write that reads or deletes keys: refuses it if it is too expensive or needs a damaged value, lets it count by its cost when the
  * connections take turns, and reserves memory for its response. Call {@link waitsForToken} first.
  * @returns false if the call has failed
  */
@@ -63,6 +64,12 @@ export function admitWrite(
   else if (deleteBytes > 0 && deleteBytes > deleteBytesMax(member.memory, store.indexBytes)) refusal = 'DeleteTooLarge';
   if (refusal !== undefined) {
     failCall(call, refusal);
+    return false;
+  }
+  try {
+    readDecidingValues(store, request);
+  } catch (error) {
+    failOrThrow(call, member, error);
     return false;
   }
   // The writes that are applied before this one may add keys to its ranges, as the waiters for a lock do.

@@ -1,27 +1,20 @@
-import { hasCode } from '@quorate/base';
-import type { Call, UnaryCall } from '@quorate/transport';
+import { isDamagedPage } from '@quorate/storage';
+import type { Call } from '@quorate/transport';
+import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
 
-type Handler = (call: UnaryCall, bytes: Uint8Array) => void;
-
 /**
- * Fails a call that has read a damaged page and has proposed nothing. The member is about to heal, so the client should
- * try again or at another member.
+ * Fails a call that has read a damaged page and has proposed nothing. While the member may still be repaired, the
+ * client should try again or at another member.
  * @returns false for all other errors
  */
-export function failAtDamage(call: Call, error: unknown): boolean {
-  if (!hasCode(error, 'bbolt/corrupt')) return false;
-  failCall(call, 'MemberStalled');
+export function failAtDamage(call: Call, member: MemberContext, error: unknown): boolean {
+  if (!isDamagedPage(error)) return false;
+  failCall(call, member.serving.keepsDamage ? 'DamagedPage' : 'MemberStalled');
   return true;
 }
 
-/** Keeps a damaged page from ending the process. */
-export const readingPages =
-  (handler: Handler): Handler =>
-  (call, bytes) => {
-    try {
-      handler(call, bytes);
-    } catch (error) {
-      if (!failAtDamage(call, error)) throw error;
-    }
-  };
+/** Does the same as {@link failAtDamage}, and throws all other errors again. */
+export function failOrThrow(call: Call, member: MemberContext, error: unknown): void {
+  if (!failAtDamage(call, member, error)) throw error;
+}

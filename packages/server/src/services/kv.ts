@@ -4,7 +4,6 @@ import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, txnOf, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { readingPages } from './damaged-pages.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
@@ -28,18 +27,9 @@ const methods = services.KV.methods;
 /** Serves etcdserverpb.KV. */
 export function registerKeyValue(server: GrpcServer, member: MemberContext, source: KeyValueSource): void {
   registerRange(server, member, source);
-  server.registerUnary(
-    methods.Put.path,
-    readingPages((call, bytes) => servePut(call, bytes, member, source)),
-  );
-  server.registerUnary(
-    methods.DeleteRange.path,
-    readingPages((call, bytes) => serveDeleteRange(call, bytes, member, source)),
-  );
-  server.registerUnary(
-    methods.Txn.path,
-    readingPages((call, bytes) => serveTxn(call, bytes, member, source)),
-  );
+  server.registerUnary(methods.Put.path, (call, bytes) => servePut(call, bytes, member, source));
+  server.registerUnary(methods.DeleteRange.path, (call, bytes) => serveDeleteRange(call, bytes, member, source));
+  server.registerUnary(methods.Txn.path, (call, bytes) => serveTxn(call, bytes, member, source));
   serveMethod(server, member, methods.Compact, (call, request, bytes) => serveCompact(call, request, bytes, member));
 }
 

@@ -13,6 +13,7 @@ import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport
 import { RequestField } from '../replica/proposals.ts';
 import { etcdVersion } from '../version.ts';
 import { CallOutcome } from './call-outcome.ts';
+import { failAtDamage } from './damaged-pages.ts';
 import { type DowngradeSource, serveDowngrade } from './downgrade.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall, serveMethod } from './preconditions.ts';
@@ -114,6 +115,7 @@ function serveSnapshot(call: StreamCall, member: MemberContext, snapshots: Snaps
 }
 
 function failUnexpectedly(call: Call, member: MemberContext, error: unknown): void {
+  if (failAtDamage(call, member, error)) return;
   const text = messageOf(error);
   member.logger.error('request failed', { path: call.path, error: text });
   call.fail(GrpcStatus.Unknown, text);

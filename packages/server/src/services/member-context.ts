@@ -70,7 +70,7 @@ export interface MemberContext {
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly streams: OpenStreams;
-  readonly serving: Pick<ServingState, 'kind' | 'problem'>;
+  readonly serving: Pick<ServingState, 'kind' | 'problem' | 'keepsDamage'>;
   readonly access: Access;
   readonly gate: ProposalGate;
   readonly memory: MemoryBudget;

@@ -11,7 +11,7 @@ import {
 import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall, whenCapacity } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
-import { failAtDamage, readingPages } from './damaged-pages.ts';
+import { failAtDamage, failOrThrow } from './damaged-pages.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { finishResponse, responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
@@ -35,10 +35,7 @@ const methods = services.KV.methods;
 
 /** Serves KV.Range and KV.RangeStream. */
 export function registerRange(server: GrpcServer, member: MemberContext, source: RangeSource): void {
-  server.registerUnary(
-    methods.Range.path,
-    readingPages((call, bytes) => serveRange(call, bytes, member, source)),
-  );
+  server.registerUnary(methods.Range.path, (call, bytes) => serveRange(call, bytes, member, source));
   server.registerStream(
     methods.RangeStream.path,
     (call) => {
@@ -77,7 +74,7 @@ function serveRange(call: UnaryCall, bytes: Uint8Array, member: MemberContext, s
   const mayReadNow = request.serializable || source.reads.isReadable();
   const { access } = member;
   if (mayReadNow && !access.isAuthEnabled && isPlainGet(request)) {
-    replyGet(call, source.header, source.store.currentRevision, source.store.get(request.key));
+    readKey(call, request.key, member, source);
     return;
   }
   // A read that continues in later turns needs its own copy, because the bytes are a view on the socket's buffer.
@@ -98,6 +95,14 @@ function admitRange(
   access.admit(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd), serve);
 }
 
+function readKey(call: UnaryCall, key: Uint8Array, member: MemberContext, { header, store }: RangeSource): void {
+  try {
+    replyGet(call, header, store.currentRevision, store.get(key));
+  } catch (error) {
+    failOrThrow(call, member, error);
+  }
+}
+
 function readRange(
   call: UnaryCall,
   request: etcdserverpb.RangeRequest,
@@ -107,7 +112,7 @@ function readRange(
 ): void {
   const { store, header } = source;
   if (isPlainGet(request)) {
-    replyGet(call, header, store.currentRevision, store.get(request.key));
+    readKey(call, request.key, member, source);
     return;
   }
   const reader = store.openRange(request);
@@ -115,7 +120,14 @@ function readRange(
     failCall(call, reader);
     return;
   }
-  const isDone = reader.step(keysPerStep);
+  let isDone: boolean;
+  try {
+    isDone = reader.step(keysPerStep);
+  } catch (error) {
+    reader.close();
+    failOrThrow(call, member, error);
+    return;
+  }
   if (isDone && replyShortRange(call, header, reader.result)) return;
   const encoded = new EncodedKeyValues();
   const size = new ResponseSize(responseBytesMax(call, member));
@@ -148,7 +160,7 @@ function* readRest(reader: RangeReader, size: ResponseSize, afterStep: () => voi
 }
 
 function failRange(call: UnaryCall | StreamCall, member: MemberContext, error: unknown): void {
-  if (failAtDamage(call, error)) return;
+  if (failAtDamage(call, member, error)) return;
   const text = messageOf(error);
   member.logger.error('range failed', { error: text });
   call.fail(GrpcStatus.Unknown, text);
@@ -208,7 +220,12 @@ async function streamRange(
       call.budget?.reserve(heldBytes + call.queuedBytes + pendingBytes + reader.sortedBytes);
       await whenCapacity(call.budget);
       const keys = reader.isPreparing ? keysPerSlice : Math.min(keysPerSlice, chunkKeys + 1 - pending.length);
-      done = await member.slices.run(() => metered(call, () => reader.step(keys)));
+      done = await member.slices
+        .run(() => metered(call, () => reader.step(keys)))
+        .catch((error: unknown) => {
+          reader.close();
+          throw error;
+        });
       for (const keyValue of reader.drainKeyValues()) {
         pending.push(source.store.keepable(keyValue));
         pendingBytes += keyValue.length;

@@ -18,7 +18,7 @@ import type { UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { failAtDamage } from './damaged-pages.ts';
+import { failAtDamage, failOrThrow } from './damaged-pages.ts';
 import { enclosedResponse, enclosingTxn } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import { finishResponse, responseBytesMax } from './long-response.ts';
@@ -150,18 +150,23 @@ function startRead(
   };
   const size = new ResponseSize(responseBytesMax(call, member));
   const steps = readTxn(store, request, size);
-  const first = steps.next();
-  if (!first.done) return { steps, size, reply };
-  reply(first.value);
+  try {
+    const first = steps.next();
+    if (!first.done) return { steps, size, reply };
+    reply(first.value);
+  } catch (error) {
+    failOrThrow(call, member, error);
+  }
   return undefined;
 }
 
-function finishRead(call: UnaryCall, read: LongRead | undefined, { slices, logger }: MemberContext): void {
+function finishRead(call: UnaryCall, read: LongRead | undefined, member: MemberContext): void {
+  const { slices, logger } = member;
   if (read === undefined) return;
   finishResponse(call, slices, read.steps, read.size).then(
     (result) => read.reply(result ?? 'ErrGRPCCanceled'),
     (error: unknown) => {
-      if (failAtDamage(call, error)) return;
+      if (failAtDamage(call, member, error)) return;
       logger.error('transaction failed', { error: String(error) });
       call.fail(GrpcStatus.Unknown, String(error));
     },

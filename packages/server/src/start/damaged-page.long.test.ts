@@ -16,16 +16,16 @@ async function startFilled(t: TestContext, flags: Record<string, string | boolea
   const writer = first.client();
   await Promise.all(Array.from({ length: keys }, (_, i) => writer.put(`k/${i}`, textOf(i))));
   await first.stop();
-  const events = { healed: new Deferred(), failed: new Deferred() };
+  const events = { healed: new Deferred(), failed: new Deferred(), kept: new Deferred() };
   const warn = (message: string) => void (message.startsWith('healed the database') && events.healed.resolve());
-  const logger: Logger = { ...silentLogger, warn };
+  const logger: Logger = { ...silentLogger, warn, error: () => events.kept.resolve() };
   const member = await startQuorate({ dataDir, flags, logger, onFatal: (error) => events.failed.reject(error) });
   t.after(() => member.stop());
   const flip = async (i: number) => {
     const path = `${dataDir}/member/snap/db`;
     const text = await readFile(path, 'latin1');
     const file = await open(path, 'r+');
-    for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) await file.write('y', index + 20);
+    for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) await file.write('yy', index + 20);
     await file.close();
   };
   return { client: member.client(), events, flip };
@@ -69,7 +69,7 @@ for (const [name, read] of Object.entries(readers)) {
   });
 }
 
-test('the scrubber finds a damaged page on a real disk, and the member stops at the fourth one', async (t) => {
+test('the scrubber finds a damaged page on a real disk, and the member does not start again for the fourth one', async (t) => {
   const { client, events, flip } = await startFilled(t, { 'scrub-interval': '100ms', autopilot: true });
   for (let i = 0; i < 3; i++) {
     events.healed = new Deferred();
@@ -78,5 +78,6 @@ test('the scrubber finds a damaged page on a real disk, and the member stops at 
     assert.equal((await client.get(`k/${i}`))?.value, textOf(i));
   }
   await flip(3);
-  await assert.rejects(events.failed.promise, /does not match its checksum.*quorate recover/);
+  await Promise.race([events.kept.promise, events.failed.promise]);
+  assert.equal((await client.get('k/100'))?.value, textOf(100));
 });

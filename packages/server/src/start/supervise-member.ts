@@ -3,13 +3,10 @@ import { findDamage, hasCode } from '@quorate/base';
 import { withAdvice } from '@quorate/recovery';
 import { parseMemberUrl } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
+import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 
 type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
-
-/** A disk that returns damaged pages this often must be replaced, and each start reads the whole database. */
-const damagesMax = 3;
-const damagesWithinMs = 600_000;
 
 const afterFailure = (config: MemberConfig): MemberConfig => ({
   ...config,

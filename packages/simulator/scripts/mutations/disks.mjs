@@ -20,7 +20,7 @@ export const disks = [
     name: 'page of a scan is not checked',
     why: 'A start or a defragmentation takes over a damaged value.',
     detectedAt: 2,
-    edits: [edit('dist/read-ahead-pages.js', 'pager.verify(id, bytes);', '')],
+    edits: [edit('dist/read-ahead-pages.js', '!pager.isIntact(id, bytes)', 'false')],
   },
   {
     name: 'page of a snapshot is not checked',
@@ -59,7 +59,7 @@ export const disks = [
     name: 'damaged read ends the process',
     why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
     detectedAt: 150,
-    edits: [edit('services/damaged-pages.js', "!hasCode(error, 'bbolt/corrupt')", 'true')],
+    edits: [edit('services/damaged-pages.js', '!isDamagedPage(error)', 'true')],
   },
   {
     name: 'writes have no sync marks',

@@ -66,7 +66,7 @@ class SingleMember {
 
   damageRootPage(): void {
     const [id = 0] = usedPages(databaseIn(filesOf(this.node)).stored);
-    this.node.disk.disk.rot(databaseOf(this.node), id * pageBytes + 100, 1);
+    this.node.disk.disk.rot(databaseOf(this.node), id * pageBytes + 100, 3);
   }
 
   get value(): string {

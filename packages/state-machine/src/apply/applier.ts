@@ -233,6 +233,7 @@ export class Applier {
     store.begin();
     const prevKv = store.put(call);
     store.end();
+    if (store.isResponseDamaged && isWithinQuota) return this.error('AppliedResponseDamaged');
     return isWithinQuota ? { kind: 'put', revision: store.currentRevision, prevKv } : this.overQuota();
   }
 
@@ -243,6 +244,7 @@ export class Applier {
     const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
     const remainingSteps = store.end();
     if (remainingSteps !== undefined) yield* remainingSteps;
+    if (store.isResponseDamaged) return this.error('AppliedResponseDamaged');
     if (previous?.isDiscarded === true) return this.error('AppliedResponseTooLarge');
     return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs: previous?.finish() ?? [] };
   }
@@ -259,6 +261,7 @@ export class Applier {
     const result = yield* writeTxn(store, request, size);
     if (typeof result === 'string') return result;
     if (!isWithinQuota) return this.overQuota();
+    if (store.isResponseDamaged) return this.error('AppliedResponseDamaged');
     if (isAwaited && size.isDiscarded) return this.error('AppliedResponseTooLarge');
     return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
   }

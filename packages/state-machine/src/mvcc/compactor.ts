@@ -1,8 +1,9 @@
 import { delay, latin1ToBytes, nextTurn } from '@quorate/base';
-import { BucketId, encodeRevisionKey, MetaKey } from '@quorate/storage';
+import { BucketId, encodeRevisionKey, isDamagedPage, MetaKey, type RevisionHole } from '@quorate/storage';
 import type { CompactionHash } from './compaction-hashes.ts';
-import { DroppedList } from './dropped-list.ts';
+import { DroppedList, type RevisionVisitor } from './dropped-list.ts';
 import { hashForCompaction } from './hash.ts';
+import { findKeysInHoles } from './keys-in-holes.ts';
 import { Pins } from './pins.ts';
 import type { StoreState } from './store-state.ts';
 
@@ -49,6 +50,8 @@ const blocksPerClockCheck = 64;
  *
  * Apart from the hash it does not read the remaining records. Its cost depends on the deleted revisions and the number
  * of keys.
+ *
+ * If the hash meets a damaged page, {@link deleteAroundHoles} comes before step 5.
  */
 export class Compactor {
   private readonly store: StoreState;
@@ -57,6 +60,8 @@ export class Compactor {
   private readonly queue: Job[] = [];
   private running: Promise<void> | undefined;
   private stopped = false;
+  /** The revisions that the index has dropped, and that a compaction could not delete because of a damaged page. */
+  private postponed: DroppedList | undefined;
 
   constructor(store: StoreState, options: CompactorOptions) {
     this.store = store;
@@ -103,14 +108,17 @@ export class Compactor {
     const { backend, clock, logger, metrics } = this.store;
     const startedMs = clock.nowMs();
     await backend.commit();
-    const hashes = await this.hashJobs(jobs);
+    const { hashes, holes } = await this.readRecords(revision, jobs);
     await this.waitForReaders(revision);
-    const dropped = new DroppedList();
+    const dropped = this.postponed ?? new DroppedList();
+    this.postponed = undefined;
     const indexStartedMs = clock.nowMs();
     await this.compactIndex(revision, dropped);
     const deleteStartedMs = clock.nowMs();
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
-    if (!(await this.deleteAll(revision, dropped))) return;
+    const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
+    const remove: RevisionVisitor = (main, sub, isTombstone) => backend.deleteRevision(main, sub, isTombstone);
+    if (remaining === undefined || !(await this.deleteAll(remaining, remove, revision))) return;
     for (const hash of hashes) this.store.compactionHashes.add(hash);
     metrics.compactedRevisions.add(dropped.count);
     metrics.compactionMs.observe(clock.nowMs() - deleteStartedMs);
@@ -121,6 +129,61 @@ export class Compactor {
       'deleted-revisions': dropped.count,
       took: `${(clock.nowMs() - startedMs).toFixed(1)}ms`,
     });
+  }
+
+  /** A commit fails if it deletes a record of a damaged page. So the compaction reads all its records first. */
+  private async readRecords(revision: number, jobs: readonly Job[]) {
+    try {
+      const hashes = await this.hashJobs(jobs);
+      if (hashes.at(-1)?.hashRevision !== revision && this.store.backend.protection !== undefined)
+        await hashForCompaction(this.store, revision, 0, () => this.stopped);
+      return { hashes, holes: [] };
+    } catch (error) {
+      const { protection } = this.store.backend;
+      if (!isDamagedPage(error) || protection === undefined) throw error;
+      return { hashes: [], holes: (await protection.findHoles()).filter(({ firstMain }) => firstMain <= revision) };
+    }
+  }
+
+  /**
+   * Deletes the puts outside the holes, and then each hole that has only compacted records. A hole may have a put
+   * whose tombstone is elsewhere, and it may become readable again. So the tombstones stay as long as any hole does.
+   * @returns the revisions that are left to delete, or undefined if the compaction cannot finish
+   */
+  private async deleteAroundHoles(
+    revision: number,
+    dropped: DroppedList,
+    holes: readonly RevisionHole[],
+  ): Promise<DroppedList | undefined> {
+    const { backend, logger } = this.store;
+    const [all, outside] = [new DroppedList(), new DroppedList()];
+    let next = 0;
+    await this.deleteAll(dropped, (main, sub, isTombstone) => {
+      while ((holes[next]?.lastMain ?? main) < main) next++;
+      let isInHole = false;
+      for (let i = next; !isInHole && (holes[i]?.firstMain ?? Infinity) <= main; i++)
+        isInHole = holes[i]?.has(main, sub) === true;
+      if (isInHole || isTombstone) all.drop(main, sub, isTombstone);
+      else backend.deleteRevision(main, sub, false);
+      if (!isInHole && isTombstone) outside.drop(main, sub, true);
+    });
+    this.postponed = all;
+    const keys = await findKeysInHoles(this.store, holes, revision);
+    // The index keeps a tombstone at the revision itself.
+    const isCompacted = keys.length === 0 && holes.every(({ lastMain }) => lastMain < revision);
+    const left = [...holes];
+    // The order is ascending, so that no put is left without its tombstone.
+    while (isCompacted && !this.stopped && (await left[0]?.drop()) === true)
+      logger.warn('removed a damaged page that had only compacted revisions', { page: left.shift()?.pageId });
+    if (left.length === 0) {
+      this.postponed = undefined;
+      return outside;
+    }
+    if (this.stopped) return undefined;
+    await backend.commit();
+    const fields = { 'compact-revision': revision, pages: left.map(({ pageId }) => pageId), keys };
+    logger.warn('the compaction leaves damaged pages, which have revisions that are still needed', fields);
+    return undefined;
   }
 
   private async hashJobs(jobs: readonly Job[]): Promise<CompactionHash[]> {
@@ -160,17 +223,18 @@ export class Compactor {
     });
   }
 
-  /** @returns false when {@link stop} ended the compaction early */
-  private async deleteAll(revision: number, dropped: DroppedList): Promise<boolean> {
+  /**
+   * @param finished the revision that is written as `finishedCompactRev` with the last batch
+   * @returns false when {@link stop} ended the compaction early
+   */
+  private async deleteAll(dropped: DroppedList, remove: RevisionVisitor, finished?: number): Promise<boolean> {
     const { backend, clock, metrics } = this.store;
     const { batch, pauseMs } = this.options;
     let committed: Promise<void> | undefined;
     for (let uncommitted = 0; ; ) {
       if (this.stopped) return false;
       const startedMs = clock.nowMs();
-      const deleted = dropped.removeNext(batch, (main, sub, isTombstone) =>
-        backend.deleteRevision(main, sub, isTombstone),
-      );
+      const deleted = dropped.removeNext(batch, remove);
       metrics.compactionBatchMs.observe(clock.nowMs() - startedMs);
       if (deleted < batch) break;
       await delay(clock, pauseMs);
@@ -184,7 +248,7 @@ export class Compactor {
       committed.catch(() => {});
     }
     const key = latin1ToBytes(MetaKey.finishedCompactRevision);
-    backend.put(BucketId.meta, key, encodeRevisionKey(revision, 0, false));
+    if (finished !== undefined) backend.put(BucketId.meta, key, encodeRevisionKey(finished, 0, false));
     return true;
   }
 }

@@ -1,9 +1,11 @@
 export type { CompactionHash, KeyHashResult } from './compaction-hashes.ts';
 export * from './contract.ts';
+export { readDecidingValues } from './deciding-values.ts';
 export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
 export { KeyValueEncoder, KeyValueFields, recordLengthOf } from './key-value.ts';
+export { findKeysInHoles } from './keys-in-holes.ts';
 export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';

@@ -14,7 +14,7 @@ import {
   type Steps,
   writeLatin1,
 } from '@quorate/base';
-import { type Backend, BucketId, encodeRevisionKey, MetaKey } from '@quorate/storage';
+import { type Backend, BucketId, encodeRevisionKey, isDamagedPage, MetaKey } from '@quorate/storage';
 import { CompactionHashes } from './compaction-hashes.ts';
 import { Compactor } from './compactor.ts';
 import {
@@ -132,6 +132,8 @@ export class MvccStore implements History, StoreState {
   private isLong = false;
   /** It is true while the open transaction waits for its next slice. Readers must not see its changes then. */
   isSuspended = false;
+  /** The response of the last transaction lacks a record that lies in a damaged page. Its changes are complete. */
+  isResponseDamaged = false;
   currentRevision = 1;
   compactRevision = -1;
   /**
@@ -195,6 +197,7 @@ export class MvccStore implements History, StoreState {
     assert(!this.inTransaction, 'a write transaction is open already');
     this.inTransaction = true;
     this.changeCount = 0;
+    this.isResponseDamaged = false;
     this.supersededAtBegin = this.superseded.totalBytes;
     if (this.observer !== undefined && this.observer.hasWatchers !== false) this.events = [];
   }
@@ -254,15 +257,13 @@ export class MvccStore implements History, StoreState {
     const exists = id !== 0 && index.isLive(id);
     let { value, valueStart, valueEnd, lease } = call;
     let prevKv: Uint8Array | undefined;
-    if (exists && (call.prevKv || call.ignoreValue)) {
+    if (exists && call.ignoreValue) {
       prevKv = this.record(index.main(id), index.sub(id));
-      if (call.ignoreValue) {
-        this.fields.read(prevKv);
-        value = prevKv;
-        valueStart = this.fields.valueStart;
-        valueEnd = this.fields.valueEnd;
-      }
-    }
+      this.fields.read(prevKv);
+      value = prevKv;
+      valueStart = this.fields.valueStart;
+      valueEnd = this.fields.valueEnd;
+    } else if (exists && call.prevKv) prevKv = this.recordForResponse(id);
     const oldLease = exists && this.leaseOfKey.size > 0 ? (this.leaseOfKey.get(id) ?? 0n) : 0n;
     if (call.ignoreLease) lease = oldLease;
     let create = main;
@@ -311,10 +312,10 @@ export class MvccStore implements History, StoreState {
     let bytes = 0;
     const remove = (id: number) => {
       bytes += index.keyLength(id);
-      if (previous !== undefined && previous.isDiscarded !== true) {
-        const record = this.record(index.main(id), index.sub(id));
+      const record = previous === undefined || previous.isDiscarded === true ? undefined : this.recordForResponse(id);
+      if (record !== undefined) {
         bytes += record.length;
-        previous.push(record);
+        previous?.push(record);
       }
       this.deleteId(id);
       deleted += 1;
@@ -466,6 +467,22 @@ export class MvccStore implements History, StoreState {
     const record = this.backend.getRevision(main, sub);
     if (record === undefined) assert(false, `record of revision ${main}_${sub} is missing`);
     return record;
+  }
+
+  /** Returns the newest record of a live key. Only the response needs it, so damage must not stop the write. */
+  private recordForResponse(id: number): Uint8Array | undefined {
+    try {
+      return this.record(this.index.main(id), this.index.sub(id));
+    } catch (error) {
+      return this.skipDamagedResponse(error);
+    }
+  }
+
+  /** Handles the error of a read that only the response of the open transaction needs. It throws other errors again. */
+  skipDamagedResponse(error: unknown): undefined {
+    if (!isDamagedPage(error)) throw error;
+    this.isResponseDamaged = true;
+    return undefined;
   }
 
   /** Returns bytes of a record for a caller that keeps them. The record itself keeps its whole page in memory. */

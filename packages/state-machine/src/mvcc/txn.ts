@@ -221,9 +221,14 @@ function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult>
     if (isStepDone(run)) yield;
     current.operationsLeft -= 1;
     if (requestPut !== undefined) response = executePut(run, requestPut);
-    else if (requestRange !== undefined)
-      response = run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);
-    else if (requestDeleteRange !== undefined) response = yield* executeDeleteRange(run, requestDeleteRange);
+    else if (requestRange !== undefined) {
+      try {
+        response = run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);
+      } catch (error) {
+        if (run.isReadOnly) throw error;
+        run.store.skipDamagedResponse(error);
+      }
+    } else if (requestDeleteRange !== undefined) response = yield* executeDeleteRange(run, requestDeleteRange);
     else if (requestTxn !== undefined) {
       outer.push(current);
       current = openBranch(branches[branchCount++] as Branch);

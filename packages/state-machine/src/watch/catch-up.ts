@@ -1,4 +1,5 @@
 import type { Slice, SliceScheduler } from '@quorate/base';
+import { isDamagedPage } from '@quorate/storage';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
 import type { BatchPart, CatchUpGroup } from './catch-up-group.ts';
 import { EventBatch, WatchFlags } from './event-batch.ts';
@@ -19,6 +20,8 @@ export interface CatchUpHost {
   becomeCompacted(watcher: Watcher): void;
   /** The events of the revision are too large. The host cancels the watcher, and so removes it from catch-up. */
   becomeTooLarge(watcher: Watcher, revision: number): void;
+  /** The events or their previous key-values lie in a damaged page. The host cancels the watcher. */
+  becomeDamaged(watcher: Watcher): void;
 }
 
 export interface CatchUpOptions {
@@ -158,8 +161,29 @@ export class CatchUp {
     this.assignWaiting();
     while (this.scans.length > 0 && !this.isSliceOver) {
       this.scanIndex = (this.scanIndex + 1) % this.scans.length;
-      this.advance(this.scans[this.scanIndex] as SharedScan);
+      const scan = this.scans[this.scanIndex] as SharedScan;
+      try {
+        this.advance(scan);
+      } catch (error) {
+        if (!isDamagedPage(error)) throw error;
+        this.abort(scan);
+      }
     }
+  }
+
+  /** Ends a scan at a damaged page. Watchers that it has not reached may begin after that page, so they try again. */
+  private abort(scan: SharedScan): void {
+    this.fullGroups.clear();
+    for (const group of [...scan.groups]) {
+      for (const watcher of [...group.watchers]) {
+        if (group.fromRevision <= scan.cursor) this.host.becomeDamaged(watcher);
+        else {
+          scan.remove(watcher, group);
+          this.add(watcher);
+        }
+      }
+    }
+    this.removeScan(scan);
   }
 
   /**

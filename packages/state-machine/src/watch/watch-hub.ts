@@ -8,6 +8,7 @@ import {
   SliceScheduler,
   type Steps,
 } from '@quorate/base';
+import { isDamagedPage } from '@quorate/storage';
 import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
 import { EventBatch } from './event-batch.ts';
@@ -262,6 +263,10 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     watcher.stream.cancel(watcher.id, watchCancelReason.tooLarge, revision + 1);
   }
 
+  becomeDamaged(watcher: Watcher): void {
+    watcher.stream.cancel(watcher.id, watchCancelReason.damaged, this.currentHistory.currentRevision + 1);
+  }
+
   private startCatchUp(watcher: Watcher): void {
     if (watcher.nextRevision < this.currentHistory.compactRevision) this.becomeCompacted(watcher);
     else this.catchUp.add(watcher);
@@ -306,7 +311,15 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     for (let i = watchers.length - 1; i >= 0; i--) {
       const watcher = watchers[i] as Watcher;
       if (watcher.nextRevision > revision) continue;
-      if (batch.body(watcher.flags).length > 0) {
+      let body: Uint8Array;
+      try {
+        body = batch.body(watcher.flags);
+      } catch (error) {
+        if (!isDamagedPage(error)) throw error;
+        this.becomeDamaged(watcher);
+        continue;
+      }
+      if (body.length > 0) {
         if (watcher.stream.isFull) {
           this.leaveSynced(watcher);
           this.becomeBlocked(watcher, revision);

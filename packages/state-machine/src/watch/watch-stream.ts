@@ -54,6 +54,7 @@ export const watchCancelReason = {
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
   noMemory: 'etcdserver: the member has no memory for more watches',
   tooLarge: 'etcdserver: the events of one revision are too large for this member',
+  damaged: 'etcdserver: the events need a damaged page of the database of this member',
 } as const;
 
 /**

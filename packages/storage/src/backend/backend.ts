@@ -221,7 +221,24 @@ export interface Protection {
   /** The last request that the file contains. */
   readonly mark: CommitMark;
   /** @see Database.scrub */
-  scrub(fromId?: number): Promise<ScrubStep>;
+  scrub(fromId?: number, skipsDamage?: boolean): Promise<ScrubStep>;
+  /** @see Database.damagedPages */
+  readonly damagedPages: readonly number[];
+  /** @see Database.holdKeptCommits */
+  holdKeptCommits(isHeld: boolean): void;
+  /** Reads the whole file, and returns the committed revisions that are damaged, in ascending order. */
+  findHoles(): Promise<RevisionHole[]>;
+}
+
+/** The records of bucket `key` that lie in a damaged page. */
+export interface RevisionHole {
+  readonly pageId: number;
+  readonly firstMain: number;
+  /** No record of the hole has a later main revision. It is infinite at the end of the bucket. */
+  readonly lastMain: number;
+  has(main: number, sub: number): boolean;
+  /** Commits the waiting writes, and then deletes all records of the hole durably. @returns false if it cannot */
+  drop(): Promise<boolean>;
 }
 
 /** Sets when the backend commits a batch by itself, and how many bytes may be pending. */

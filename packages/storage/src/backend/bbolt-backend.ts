@@ -50,7 +50,14 @@ export interface BackendOptions
   extends BatchOptions,
     Pick<
       DatabaseOptions,
-      'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist' | 'onProgress' | 'checksums' | 'onDamage'
+      | 'cacheBytesMax'
+      | 'pageSize'
+      | 'lockTimeoutMs'
+      | 'mustExist'
+      | 'onProgress'
+      | 'checksums'
+      | 'onDamage'
+      | 'onMended'
     > {
   /**
    * Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has
@@ -163,7 +170,12 @@ class BboltBackend implements Backend {
     const host = this.host();
     const { logger, metrics } = this;
     this.defragmenter = new Defragmenter({ database: deps, logger, metrics, host }, path, options);
-    const mustEnd = () => this.isClosing || this.defragmenter.running !== undefined || this.defragmenter.isRetired;
+    // Shrinking would meet a damaged page again and again, and gives up the older commits that a healing needs.
+    const mustEnd = () =>
+      this.isClosing ||
+      this.defragmenter.running !== undefined ||
+      this.defragmenter.isRetired ||
+      this.database.damagedPages.length > 0;
     this.shrinker = new Shrinker({ host, mustEnd }, options.shrinkSlackBytes);
     this.batchIntervalMs = options.batchIntervalMs ?? batchIntervalMsDefault;
     this.batchLimit = options.batchLimit ?? batchLimitDefault;

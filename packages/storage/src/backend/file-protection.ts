@@ -1,13 +1,18 @@
-import { crc32c, emptyBytes } from '@quorate/base';
-import type { CommitMark, Database, KeepOptions, ScrubStep, Slice } from '@quorate/bbolt';
-import type { Protection } from './backend.ts';
+import { crc32c, emptyBytes, hasCode, readUint64BE } from '@quorate/base';
+import type { CommitMark, Database, Hole, KeepOptions, ScrubStep, Slice } from '@quorate/bbolt';
+import type { Protection, RevisionHole } from './backend.ts';
+import type { BackendHost } from './backend-host.ts';
 import { BucketId, bucketNameBytes } from './bucket-id.ts';
 
-interface FileProtectionDeps {
-  readonly database: () => Database;
+interface FileProtectionDeps extends BackendHost {
   /** Begins a commit, even if nothing has changed. */
   readonly forceCommit: () => void;
 }
+
+const keyBucketName = bucketNameBytes[BucketId.key] as Uint8Array;
+
+/** Tells whether a read has failed at a damaged page. The read has changed nothing, and other pages stay readable. */
+export const isDamagedPage = (error: unknown): boolean => hasCode(error, 'bbolt/corrupt');
 
 /** Marks each commit of a backend with its last request, and saves the checksums of the backend's current file. */
 export class FileProtection implements Protection {
@@ -46,8 +51,50 @@ export class FileProtection implements Protection {
     if (this.keep !== undefined && !this.deps.database().saveChecksums(this.path, this.keep)) this.deps.forceCommit();
   }
 
-  scrub(fromId?: number): Promise<ScrubStep> {
-    return this.deps.database().scrub(fromId);
+  scrub(fromId?: number, skipsDamage?: boolean): Promise<ScrubStep> {
+    return this.deps.database().scrub(fromId, skipsDamage);
+  }
+
+  get damagedPages(): readonly number[] {
+    return this.deps.database().damagedPages;
+  }
+
+  holdKeptCommits(isHeld: boolean): void {
+    this.deps.database().holdKeptCommits(isHeld);
+  }
+
+  async findHoles(): Promise<RevisionHole[]> {
+    const database = this.deps.database();
+    return (await database.findHoles(keyBucketName)).map((hole) => {
+      const [firstMain, firstSub] = revisionOf(hole.firstKey);
+      const [nextMain, nextSub] = revisionOf(hole.nextKey);
+      return {
+        pageId: hole.pageId,
+        firstMain,
+        lastMain: nextSub === 0 ? nextMain - 1 : nextMain,
+        has: (main, sub) => (main - firstMain || sub - firstSub) >= 0 && (main - nextMain || sub - nextSub) < 0,
+        drop: () => this.drop(database, hole),
+      };
+    });
+  }
+
+  private async drop(database: Database, hole: Hole): Promise<boolean> {
+    const { deps } = this;
+    await deps.commit();
+    return deps.withCommitsPaused(async () => {
+      if (database !== deps.database()) return false;
+      const transaction = database.beginWrite();
+      try {
+        if (transaction.bucket(keyBucketName)?.dropHole(hole) !== true) return false;
+        await transaction.commit();
+      } catch (error) {
+        throw hasCode(error, 'bbolt/failed') ? deps.fail(error) : error;
+      } finally {
+        transaction.rollback();
+      }
+      deps.switchTo(database);
+      return true;
+    });
   }
 
   requestApplied(index: number, request: Uint8Array): void {
@@ -61,6 +108,12 @@ export class FileProtection implements Protection {
     this.request = emptyBytes;
     return this.lastMark;
   }
+}
+
+/** A hole at the root begins with the empty key, and the last hole has no end. */
+function revisionOf(key: Uint8Array | undefined): [main: number, sub: number] {
+  if (key === undefined) return [Number.POSITIVE_INFINITY, 0];
+  return key.length === 0 ? [0, 0] : [readUint64BE(key, 0), readUint64BE(key, 9)];
 }
 
 /**

@@ -2,6 +2,7 @@ import { allocateUnsafe, latin1ToBytes, writeUint64BE } from '@quorate/base';
 import { nodeElementBytes, type Slice, type WriteBucket, type WriteTransaction } from '@quorate/bbolt';
 import type { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
+import { isDamagedPage } from './file-protection.ts';
 import { compareLatin1 } from './plain-bucket.ts';
 import { tombstoneKeyBytes, writeRevisionKey } from './revision-key.ts';
 
@@ -71,7 +72,14 @@ async function writeRevisions(
     }
     const code = revisions.codes[i] as number;
     const length = writeRevisionKey(keys, position, revisions.mains[i] as number, code >>> 1, (code & 1) === 1);
-    bucket.putSpan(keys, position, length, value);
+    try {
+      bucket.putSpan(keys, position, length, value);
+    } catch (error) {
+      if (!isDamagedPage(error)) throw error;
+      // Revisions only grow, so a new one belongs after the damaged leaf.
+      bucket.appendLeaf(keys.subarray(position, position + length));
+      bucket.putSpan(keys, position, length, value);
+    }
     position += length;
     putBytes += value.length + putExtraBytes;
     if (slice.spent()) await slice.rest();

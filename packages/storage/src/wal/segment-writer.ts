@@ -30,6 +30,8 @@ export class SegmentWriter {
   readonly segments: OpenSegment[];
   /** The total time that finished syncs have waited for the event loop. */
   loopWaitMs = 0;
+  /** The end of the last finished write. */
+  writtenEnd: { readonly name: string; readonly position: number };
   private readonly disk: Disk;
   private readonly clock: Clock;
   private readonly logger: Logger;
@@ -59,6 +61,7 @@ export class SegmentWriter {
     this.segments = segments;
     this.position = position;
     this.file = (segments.at(-1) as OpenSegment).file;
+    this.writtenEnd = this.end();
     this.pipeline = new SegmentPipeline(deps.disk, options);
     this.onFailure = onFailure;
     const help = 'The latency distributions of fsync called by WAL.';
@@ -83,6 +86,11 @@ export class SegmentWriter {
     }
     this.filler?.fillAhead();
     this.pipeline.advance(this.position);
+    this.writtenEnd = this.end();
+  }
+
+  private end(): SegmentWriter['writtenEnd'] {
+    return { name: (this.segments.at(-1) as OpenSegment).name, position: this.position };
   }
 
   private async writeRecords(records: readonly Uint8Array[], sync: boolean): Promise<void> {

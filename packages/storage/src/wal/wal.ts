@@ -277,6 +277,11 @@ export class Wal {
     return this.writer.segments;
   }
 
+  /** The segment and the position at which the last finished write ends. Later bytes may be incomplete. */
+  get writtenEnd(): { readonly name: string; readonly position: number } {
+    return this.writer.writtenEnd;
+  }
+
   /** Returns the path of a segment that a restart needs and that was deleted or replaced, if there is one. */
   async findLostSegment(): Promise<string | undefined> {
     const { segments } = this.writer;

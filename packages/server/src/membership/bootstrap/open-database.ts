@@ -1,4 +1,4 @@
-import { hasCode, type Metrics } from '@quorate/base';
+import { type Counter, hasCode, type Metrics } from '@quorate/base';
 import { findCommits } from '@quorate/bbolt';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
@@ -21,6 +21,12 @@ const batchBytesMax = 8 * 1024 * 1024;
 /** Limits a batch, and the pages of older checkpoints. Neither may take a notable part of a small quota. */
 const withinQuota = ({ quotaBytes }: MemberConfig, bytesMax: number): number =>
   Math.min(bytesMax, quotaBytes > 0 ? quotaBytes / 32 : Number.POSITIVE_INFINITY);
+
+export const mendedPagesCounter = (metrics: Metrics): Counter =>
+  metrics.counter(
+    'quorate_mended_pages_total',
+    'The number of damaged pages that this member has written again with their right content.',
+  );
 
 /** Makes a database save its checksums, and keep older checkpoints. */
 export function protectDatabase(
@@ -89,6 +95,10 @@ export async function openDatabase(
     batchBytesMax: withinQuota(config, batchBytesMax),
     checksums: true,
     ...(deps.onDamage && { onDamage: deps.onDamage }),
+    onMended: (page) => {
+      mendedPagesCounter(deps.metrics).add(1);
+      deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', { path, page });
+    },
     shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,
     onProgress: (share) => deps.onStartStep?.('opening the database', share),

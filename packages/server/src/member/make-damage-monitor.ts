@@ -1,0 +1,80 @@
+import { removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
+import { listHealings } from '@quorate/storage';
+import { DamageMonitor } from '../healing/damage-monitor.ts';
+import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
+import { RunningFiles } from '../healing/running-files.ts';
+import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { mendedPagesCounter } from '../membership/bootstrap/open-database.ts';
+import { repairConfigOf } from '../recovery/repair-config.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
+import type { PartContext } from './part-context.ts';
+
+export function makeDamageMonitor(
+  context: PartContext,
+  replica: MemberReplica,
+  moveLeader: (to: bigint) => Promise<boolean>,
+): DamageMonitor {
+  const { deps, config, storage, state, serving } = context;
+  const { clock, disk, logger, metrics } = deps;
+  const { memberId, directory } = storage;
+  const others = () => replica.configuration.voters.filter((id) => id !== memberId);
+  let isMoving = false;
+  const avoidLeadership = (avoids: boolean) => {
+    replica.candidacy.setObstacle('damaged-database', avoids && others().length > 0);
+    const to = avoids && replica.isLeader ? replica.successorsAmong().find((id) => replica.isFit(id)) : undefined;
+    if (to === undefined || isMoving) return;
+    isMoving = true;
+    void moveLeader(to).then(() => {
+      isMoving = false;
+    });
+  };
+  const replacementDelayMs = () => {
+    const { voters } = replica.configuration;
+    const hasMajority = others().filter((id) => replica.isWorking(id)).length > voters.length / 2;
+    if (config.autopilot === undefined || !hasMajority) return undefined;
+    // A leader first hands over.
+    if (replica.isLeader || replica.leader === 0n) return Number.POSITIVE_INFINITY;
+    // A damaged leader does not count as working, and cannot send the data.
+    if (!replica.isWorking(replica.leader)) return undefined;
+    // One comparison of the hashes can find damage on several members. They must not leave at the same moment.
+    return 2 * config.electionMs * voters.filter((id) => id < memberId).length;
+  };
+  const mayRestart = async () => {
+    const timesMs = await listHealings(disk, directory.layout);
+    return timesMs.filter((timeMs) => clock.wallMs() - timeMs < damagesWithinMs).length < damagesMax;
+  };
+  mendedPagesCounter(metrics).add(0);
+  return new DamageMonitor(
+    {
+      clock,
+      logger,
+      metrics,
+      serving,
+      store: () => state.store,
+      mayRestart,
+      canRepair: (isStopped) => canRepair(context, isStopped),
+      replacementDelayMs,
+      avoidLeadership,
+      restart: deps.restartAfterDamage ?? deps.onFatal,
+    },
+    config.electionMs,
+  );
+}
+
+async function canRepair({ deps, config, storage, state }: PartContext, isStopped: () => boolean): Promise<boolean> {
+  const isAlone = state.cluster.members.length === 1 && otherPeerUrls(config).length === 0;
+  // The operator has allowed the losses of a salvage.
+  if (config.continuesAfterDamage === true && isAlone && !config.autopilot?.joinUrls.length) return true;
+  const { clock, random, passwords, logger } = deps;
+  const { wal, directory } = storage;
+  const { layout } = directory;
+  const disk = new RunningFiles({ disk: deps.disk, layout, wal, isStopped });
+  await removeStagings(disk, layout.member);
+  const staged = stagingIn(layout.member, clock.wallMs());
+  const trial = { disk, clock, random, passwords, logger };
+  const segments = () => disk.list(layout.wal).then((names) => names.filter((name) => name.endsWith('.wal')));
+  const [first] = await segments();
+  const healed = await tryHealing(trial, repairConfigOf(config), { layout, place: 'database' }, staged);
+  // The member may have purged a segment that the trial has read.
+  return healed !== undefined && (await segments())[0] === first;
+}
