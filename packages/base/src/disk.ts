@@ -117,6 +117,8 @@ export interface Disk {
   /** Returns the names in the directory in ascending byte order. @throws CodedError disk/not-found */
   list(path: string): Promise<string[]>;
   exists(path: string): Promise<boolean>;
+  /** Tells whether the path is a symbolic link. A disk without links lacks this method. */
+  isLink?(path: string): Promise<boolean>;
   /** Creates the directory and its missing parents with `mode` (0o700 by default). The directory may exist already. */
   makeDirectory(path: string, mode?: number): Promise<void>;
   /**

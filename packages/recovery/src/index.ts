@@ -20,6 +20,7 @@ export {
   lastRevisionOf,
   readRevision,
 } from './directory/database-overview.ts';
+export { automaticMarkPath, listHealings, namesIn, salvageReportPath, stagingIn } from './directory/file-names.ts';
 export {
   bootstrapTerm,
   type DirectoryState,
@@ -27,6 +28,7 @@ export {
   type InspectionDeps,
   inspectDirectory,
 } from './directory/inspect-directory.ts';
+export { replaceFiles } from './directory/journaled-move.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
 export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
@@ -38,12 +40,14 @@ export {
   readSavedSnapshot,
 } from './directory/read-contents.ts';
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
-export { RepairJournal, type Repairs } from './directory/repair-journal.ts';
+export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-history.ts';
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
-export { removeStagings, type Salvaged, salvageReportPath, stagingIn } from './directory/salvage-files.ts';
-export { findCopy, layoutOfCopy, listCopies, namesIn, removeFiles, unusedTime } from './directory/set-aside.ts';
+export { purgeCopies } from './directory/retention.ts';
+export { removeStagings, type Salvaged } from './directory/salvage-files.ts';
+export { checkSetAside, findCopy, listCopies, removeFiles, unusedTime } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
 export { TolerantDisk } from './directory/tolerant-disk.ts';
+export { withLock } from './directory/with-lock.ts';
 export { healDirectory, openHealed } from './healing/heal-directory.ts';
 export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-log.ts';
 export { loadKeys } from './healing/load-keys.ts';

@@ -210,3 +210,15 @@ test('a damaged member that keeps its id moves its files only while a majority o
     assert.equal(await fixture.start(), lacksWorkingVoters ? 'waits' : 'other id');
   }
 });
+
+test('a damaged member asks for no replacement while the directory of its log is read-only', async () => {
+  const fixture = await Fixture.create();
+  await fixture.fail();
+  fixture.disk.onOperation = (operation, path) =>
+    ['make-directory', 'rename'].includes(operation) && path.startsWith(layout.wal) ? 'fail' : undefined;
+  let isRemoved = false;
+  fixture.onAdmitted = () => {
+    isRemoved = true;
+  };
+  assert.deepEqual([await fixture.start(), isRemoved], ['waits', false]);
+});

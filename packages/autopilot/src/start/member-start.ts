@@ -1,17 +1,10 @@
 import { CodedError, type Damage, hasCode, messageOf } from '@quorate/base';
-import {
-  type DirectoryState,
-  hasLog,
-  inspectDirectory,
-  RepairJournal,
-  recoverAdvice,
-  removeFiles,
-  withAdvice,
-} from '@quorate/recovery';
+import { type DirectoryState, hasLog, inspectDirectory, recoverAdvice, withAdvice } from '@quorate/recovery';
 import { checkLogPair, readInstanceRecord } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
 import { AutopilotClient } from '../protocol.ts';
 import { Diagnosis, type FailedMember } from './diagnosis.ts';
+import { OwnFiles } from './own-files.ts';
 import {
   type Identity,
   PlaceSearch,
@@ -37,7 +30,7 @@ export class MemberStart {
   private readonly options: MemberStartOptions;
   private readonly client: AutopilotClient;
   private readonly diagnosis: Diagnosis;
-  private readonly journal: RepairJournal;
+  private readonly files: OwnFiles;
   private readonly log: ActionLog;
 
   constructor(deps: PlaceSearchDeps, options: MemberStartOptions) {
@@ -45,7 +38,7 @@ export class MemberStart {
     this.options = options;
     this.client = new AutopilotClient(deps.peerClient, deps.joinToken);
     this.diagnosis = new Diagnosis(deps, options, this.client);
-    this.journal = new RepairJournal(deps, options.layout);
+    this.files = new OwnFiles(deps, options.layout);
     this.log = new ActionLog(deps);
   }
 
@@ -54,18 +47,18 @@ export class MemberStart {
    * @param openMember gets an identity only if the directory has no files of a member
    */
   async open<Member>(found: DirectoryState, openMember: OpenMember<Member>): Promise<Member> {
-    const { journal, deps, options, client, diagnosis, log } = this;
+    const { files, deps, options, client, diagnosis, log } = this;
     const state = await this.finishRepair(found);
     await this.showLastRepair();
     const outcome = await this.useFiles(state, openMember);
     if ('member' in outcome) return outcome.member;
-    const search = new PlaceSearch({ ...deps, client, diagnosis, journal, log }, options, outcome.damage);
+    const search = new PlaceSearch({ ...deps, client, diagnosis, files, log }, options, outcome.damage);
     return openMember(await search.run(outcome.failure));
   }
 
-  /** A time in the future comes from a wrong clock or an unreadable journal, and would count as recent for ever. */
+  /** A time in the future comes from a wrong clock or an unreadable history, and would count as recent for ever. */
   private async showLastRepair(): Promise<void> {
-    const timesMs = await this.journal.load().then(
+    const timesMs = await this.files.history.load().then(
       (repairs) => repairs.timesMs,
       () => [],
     );
@@ -74,17 +67,17 @@ export class MemberStart {
 
   private async finishRepair(state: DirectoryState): Promise<DirectoryState> {
     if (state.kind !== 'incomplete' || state.program !== 'autopilot') return state;
-    await this.journal.withLock(() => this.journal.moveAside());
+    await this.files.finish();
     return inspectDirectory(this.deps, this.options.layout);
   }
 
   private async useFiles<Member>(state: DirectoryState, openMember: OpenMember<Member>): Promise<Outcome<Member>> {
-    const { journal, deps, options } = this;
+    const { files, deps, options } = this;
     // A repair would move both directories aside.
     if (state.kind === 'damaged' && state.hasLog) await checkLogPair(deps.disk, options.layout);
     if (options.forceNewCluster && hasLog(state)) {
       await this.checkForce();
-      if (state.kind === 'damaged') await journal.withLock(() => journal.update({ damage: undefined }));
+      if (state.kind === 'damaged') await files.remember({ damage: undefined });
       return { member: await openMember() };
     }
     switch (state.kind) {
@@ -111,7 +104,7 @@ export class MemberStart {
     if (!hasCode(failure, 'member/unfinished-bootstrap'))
       return { damage: await this.diagnosis.damageOf(failure), failure };
     // Such a log has no entry and no vote.
-    await this.journal.withLock(() => removeFiles(this.deps.disk, this.options.layout.wal));
+    await this.files.removeLog();
     return {};
   }
 
@@ -125,7 +118,7 @@ export class MemberStart {
       // The paths may name the files of another member now.
       if (!hasCode(error, 'member/directory-lost')) {
         const damage = await this.prove(await this.diagnosis.damageOf(error, failed), failed, error);
-        await this.journal.update({ damage, peerUrls: failed.knownUrls });
+        await this.files.history.update({ damage, peerUrls: failed.knownUrls });
         text = damage.text;
       }
       this.log.record('stop', text);

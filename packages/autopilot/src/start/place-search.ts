@@ -1,6 +1,6 @@
 import { CodedError, type Damage, delay, nextUint64, type Random } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { inspectDirectory, memberAt, type RepairJournal, type Repairs } from '@quorate/recovery';
+import { inspectDirectory, memberAt, type Repairs } from '@quorate/recovery';
 import { readInstanceRecord } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
@@ -8,6 +8,7 @@ import { missingCredentials } from '../members/credentials.ts';
 import type { AutopilotClient } from '../protocol.ts';
 import { decideStart, newestOf, type StartDecision, type StartView } from './decide-start.ts';
 import type { Diagnosis, DiagnosisDeps, DiagnosisOptions } from './diagnosis.ts';
+import type { OwnFiles } from './own-files.ts';
 import { findOwnUrls } from './own-urls.ts';
 import { membersOfOwnHistory, type Provenance } from './prove-history.ts';
 import type { ClusterFlags } from './recognize-cluster.ts';
@@ -25,7 +26,7 @@ export interface PlaceSearchDeps extends DiagnosisDeps {
 interface Parts {
   readonly client: AutopilotClient;
   readonly diagnosis: Diagnosis;
-  readonly journal: RepairJournal;
+  readonly files: OwnFiles;
   readonly log: ActionLog;
 }
 
@@ -66,7 +67,7 @@ export class PlaceSearch {
   /** @param failure has the advice for the case that no other member has the data */
   async run(failure: unknown): Promise<Identity> {
     const { deps, options, damage, id } = this;
-    const { clock, journal, log } = deps;
+    const { clock, files, log } = deps;
     await this.checkStillEmpty();
     const waiting = new WaitingPeer(clock, { kind: damage === undefined ? 'empty' : 'damaged', id });
     deps.serveWaiting(waiting);
@@ -75,7 +76,7 @@ export class PlaceSearch {
       deps.checkWanted();
       await this.checkStillEmpty();
       const contacts = waiting.contacts();
-      const repairs = await journal.load();
+      const repairs = await files.history.load();
       const view = await this.look(repairs, contacts);
       // Members that the flags do not name need this time to connect.
       const hasListened = !options.hasPeerPort || clock.nowMs() - startMs >= options.electionMs;
@@ -86,7 +87,7 @@ export class PlaceSearch {
       if (decision.kind === 'wait') {
         const { clusterUrls: peerUrls } = decision;
         // The requests end when the others stop or remove this member, and its flags would then found a second cluster.
-        if (peerUrls !== undefined) await journal.withLock(() => journal.update({ peerUrls }));
+        if (peerUrls !== undefined) await files.remember({ peerUrls });
         const fields = { reason: decision.reason, ...(damage === undefined ? {} : { damage: damage.text }) };
         if (hasListened) log.warn('waits, and changes nothing', fields);
         continue;
@@ -96,8 +97,8 @@ export class PlaceSearch {
       deps.checkWanted();
       waiting.kind = 'starting';
       if (damage !== undefined) {
-        const ending = await journal.withLock(() => journal.moveAside());
-        log.record('repair', damage.text, { database: options.layout.snap + ending, log: options.layout.wal + ending });
+        const { snap, wal } = await files.setAside();
+        log.record('repair', damage.text, { database: snap, log: wal });
       }
       if (decision.kind === 'form') log.record('form', decision.reason);
       else log.record('join', decision.reason, { 'local-member-id': decision.id });
@@ -162,12 +163,12 @@ export class PlaceSearch {
   /** Carries out the requests that a decision needs. */
   private async decide(view: StartView, repairs: Repairs): Promise<Exclude<StartDecision, { kind: 'ask' }>> {
     const { deps, options, damage, id } = this;
-    const { journal, diagnosis } = deps;
+    const { files, diagnosis } = deps;
     const decision = decideStart(view);
     if (decision.kind === 'wait' || decision.kind === 'form') return decision;
-    const pauseMs = damage === undefined ? 0 : journal.pauseMs(repairs);
+    const pauseMs = damage === undefined ? 0 : files.pauseMs(repairs);
     if (pauseMs > 0) {
-      const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${journal.path} is deleted`;
+      const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${files.history.path} is deleted`;
       return {
         kind: 'wait',
         reason: `this member has needed too many repairs, or their record is unreadable, so its disk may be failing; ${next}`,
@@ -178,6 +179,10 @@ export class PlaceSearch {
       return { kind: 'wait', reason: 'no member confirms that the cluster has a majority' };
     if (damage !== undefined && running.some(({ status }) => status?.lacksWorkingVoters === true))
       return { kind: 'wait', reason: 'the leader reports that no majority of the voters works' };
+    // A request may remove the voter, which nothing undoes.
+    const replacesVoter = decision.kind === 'ask' && decision.replaces > 0n;
+    const obstacle = damage !== undefined || replacesVoter ? await files.findObstacle() : undefined;
+    if (obstacle !== undefined) return { kind: 'wait', reason: obstacle };
     if (decision.kind === 'resume') return decision;
     const { leader, replaces } = decision;
     const { clusterId, instance } = leader;
@@ -186,7 +191,7 @@ export class PlaceSearch {
     const isRecorded = repairs.damage?.text === damage?.text && String(repairs.ownUrls) === String(ownUrls);
     if ((damage !== undefined || replaces !== 0n) && !isRecorded) {
       const peerUrls = leader.members.flatMap((member) => member.peerUrls);
-      await journal.withLock(() => journal.update({ damage, peerUrls, ownUrls }));
+      await files.remember({ damage, peerUrls, ownUrls });
     }
     const reason = damage?.text ?? 'its directory is empty';
     const request = {

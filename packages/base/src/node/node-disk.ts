@@ -87,6 +87,13 @@ export class NodeDisk implements Disk {
     return (await statIfExists(name)) !== undefined;
   }
 
+  isLink(name: string): Promise<boolean> {
+    return fsPromises.lstat(name).then(
+      (found) => found.isSymbolicLink(),
+      () => false,
+    );
+  }
+
   /**
    * Creates one level after the other. Node's own recursive mkdir never returns when a parent directory reports ENOENT
    * for a new child, as /proc does.

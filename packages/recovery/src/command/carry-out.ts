@@ -1,11 +1,20 @@
 import type { MemberInfo } from '@quorate/api';
 import { assert, type Disk } from '@quorate/base';
 import { copyFile, type DataDirectoryLayout, instanceFileName, touchDirectory } from '@quorate/storage';
+import { salvageReportPath, unfinishedCopyIn } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
+import { finishMove } from '../directory/journaled-move.ts';
 import { type Progress, RecoveryFile, type Seat, type Work } from '../directory/recovery-file.ts';
-import { RepairJournal } from '../directory/repair-journal.ts';
-import { removeStagings, salvageReportPath } from '../directory/salvage-files.ts';
-import { hasFiles, layoutAfterMove, layoutOfCopy, setAside, unusedTime } from '../directory/set-aside.ts';
+import { RepairHistory } from '../directory/repair-history.ts';
+import { removeStagings } from '../directory/salvage-files.ts';
+import {
+  checkSetAside,
+  hasFiles,
+  layoutAfterMove,
+  layoutOfCopy,
+  setAside,
+  unusedTime,
+} from '../directory/set-aside.ts';
 import type { Findings } from './findings.ts';
 import type { Plan, Replacement } from './verdict.ts';
 
@@ -43,6 +52,7 @@ type FileSteps = InspectionDeps & Pick<RecoverySteps, 'beginCluster'> & Partial<
  */
 export async function carryOut(deps: InspectionDeps & RecoverySteps, findings: Findings, plan: Plan): Promise<Changed> {
   const { layout } = findings.own;
+  if (plan.replacement !== undefined) await checkSetAside(deps.disk, layout);
   // A cluster that refuses the change leaves the directory as it was.
   const seat = plan.replacement && (await takeSeat(deps, plan.replacement, findings.advertisedUrls));
   const work: Work =
@@ -63,8 +73,7 @@ export async function changeFiles(deps: FileSteps, layout: DataDirectoryLayout, 
   const report = work.kind === 'restore' && work.isSalvage ? salvageReportPath(layout, progress.timeMs) : undefined;
   await file.save({ ...progress, kind: 'working' });
   if (work.kind === 'rejoin' || work.source !== undefined) {
-    if (!progress.isSetAside) await setAside(disk, layout, progress.timeMs);
-    await file.save({ ...progress, kind: 'working', isSetAside: true });
+    await finishMove(disk, layout, progress);
     // These files are usually an unfinished copy, but somebody may have put others there since.
     if (await hasFiles(disk, layout)) await setAside(disk, layout, await unusedTime(disk, layout, clock.wallMs()));
   }
@@ -93,15 +102,11 @@ export async function findFormerFiles(
   layout: DataDirectoryLayout,
   mayChange: boolean,
 ): Promise<DataDirectoryLayout | undefined> {
-  const file = new RecoveryFile(disk, layout);
-  const record = await file.load();
+  const record = await new RecoveryFile(disk, layout).load();
   if (record?.kind !== 'working') return undefined;
   const { snap, wal } = await layoutOfCopy(disk, layout, record.timeMs);
   if (!(await disk.exists(snap)) && !(await disk.exists(wal))) return undefined;
-  if (mayChange && !record.isSetAside) {
-    await setAside(disk, layout, record.timeMs);
-    await file.save({ ...record, isSetAside: true });
-  }
+  if (mayChange) await finishMove(disk, layout, record);
   return layoutOfCopy(disk, layout, record.timeMs);
 }
 
@@ -151,9 +156,9 @@ async function install(
   }
   if (source !== undefined) await copyMember(disk, source, layout, work.rebuilds);
   // The operator has chosen these files, so earlier findings against them no longer count.
-  const journal = new RepairJournal(deps, layout);
-  const { damage, isMoving } = await journal.load();
-  if (damage !== undefined || isMoving === true) await journal.update({ damage: undefined, isMoving: undefined });
+  const history = new RepairHistory(deps, layout);
+  const { damage, isMoving } = await history.load();
+  if (damage !== undefined || isMoving === true) await history.update({ damage: undefined, isMoving: undefined });
   if (work.forces) await deps.force?.(work.peerUrls);
 }
 
@@ -178,7 +183,7 @@ async function copyMember(
 
 /** The copy gets its name when it is complete. */
 async function copyWhole(disk: Disk, path: string, directory: string, name: string): Promise<void> {
-  await copyFile(disk, path, `${directory}/copy.tmp`, { isDatabase: name === 'db' });
-  await disk.rename(`${directory}/copy.tmp`, `${directory}/${name}`);
+  await copyFile(disk, path, unfinishedCopyIn(directory), { isDatabase: name === 'db' });
+  await disk.rename(unfinishedCopyIn(directory), `${directory}/${name}`);
   await disk.syncDirectory(directory);
 }

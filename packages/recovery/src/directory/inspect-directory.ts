@@ -12,8 +12,8 @@ import {
   segmentName,
 } from '@quorate/storage';
 import { checkDatabase, lostFilesError, staleLogError } from './damage-errors.ts';
-import { type Join, type Progress, RecoveryFile } from './recovery-file.ts';
-import { RepairJournal } from './repair-journal.ts';
+import { type Join, type Progress, RecoveryFile, type RecoveryRecord } from './recovery-file.ts';
+import { RepairHistory } from './repair-history.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
 
 export interface InspectionDeps {
@@ -58,24 +58,10 @@ export const bootstrapTerm = 1;
 export async function inspectDirectory(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<DirectoryState> {
   const { disk } = deps;
   const recovery = await new RecoveryFile(disk, layout).load();
-  if (recovery !== undefined && recovery.kind !== 'joining') {
-    const error = unfinished(
-      `a recovery of ${layout.root} is running or was interrupted: run \`quorate recover\` again`,
-    );
-    return {
-      kind: 'incomplete',
-      program: 'recover',
-      error,
-      ...(recovery.kind === 'working' && { progress: recovery }),
-    };
-  }
+  if (recovery !== undefined && recovery.kind !== 'joining') return interruptedState(layout, recovery);
   const restoreError = await findUnfinishedRestore(deps, layout);
   if (restoreError !== undefined) return { kind: 'incomplete', program: 'restore', error: restoreError };
-  const repairs = await new RepairJournal(deps, layout).load();
-  if (repairs.isMoving === true) {
-    const error = unfinished(`a repair of ${layout.root} was interrupted: add --autopilot, or run \`quorate recover\``);
-    return { kind: 'incomplete', program: 'autopilot', error };
-  }
+  const repairs = await new RepairHistory(deps, layout).load();
   const hasLog = await hasMemberData(deps, layout);
   const error = hasLog
     ? await findStaleLog(disk, layout)
@@ -91,7 +77,21 @@ export async function inspectDirectory(deps: InspectionDeps, layout: DataDirecto
   return isForced ? { kind: 'forced' } : { kind: 'complete', join: recovery };
 }
 
-const unfinished = (text: string): CodedError => new CodedError('datadir/unfinished-recovery', text);
+function interruptedState(
+  { root }: DataDirectoryLayout,
+  record: Exclude<RecoveryRecord, { kind: 'joining' }>,
+): DirectoryState {
+  const incomplete = (program: 'autopilot' | 'recover', text: string) =>
+    ({ kind: 'incomplete', program, error: new CodedError('datadir/unfinished-recovery', text) }) as const;
+  const state = incomplete(
+    'recover',
+    `a recovery of ${root} is running or was interrupted: run \`quorate recover\` again`,
+  );
+  if (record.kind === 'unreadable') return state;
+  const { work } = record;
+  if (work.kind !== 'replace') return { ...state, progress: { ...record, work } };
+  return incomplete('autopilot', `a repair of ${root} was interrupted: add --autopilot, or run \`quorate recover\``);
+}
 
 async function findStaleLog(disk: Disk, layout: DataDirectoryLayout): Promise<CodedError | undefined> {
   const { kind } = await new LogStatusFile(disk, layout).load();

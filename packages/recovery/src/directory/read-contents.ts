@@ -19,10 +19,10 @@ import {
 } from '@quorate/storage';
 import { checkDatabase, checkMark, noDatabaseError } from './damage-errors.ts';
 import { type DatabaseOverview, describeDatabase } from './database-overview.ts';
+import { namesIn } from './file-names.ts';
 import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
-import { RepairJournal } from './repair-journal.ts';
-import { namesIn } from './set-aside.ts';
+import { RepairHistory } from './repair-history.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
 
 /** The keys after the entries that the database lacks. */
@@ -108,7 +108,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const later = (log?.confChanges ?? []).filter(({ index }) => index > appliedIndex);
   const members = later.reduce((list, entry) => membersAfter(list, entry, committedIndex), database?.members ?? []);
   const { kind: status } = await new LogStatusFile(disk, layout).load();
-  const repairs = await new RepairJournal(deps, layout).load();
+  const repairs = await new RepairHistory(deps, layout).load();
   return {
     ids,
     // The record may be left from the log of another member.

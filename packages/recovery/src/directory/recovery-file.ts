@@ -2,6 +2,8 @@ import { decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
 import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { memberIdText } from '@quorate/state-machine';
 import { type DataDirectoryLayout, type Instance, writeFileDurably } from '@quorate/storage';
+import { journalPath } from './file-names.ts';
+import { RepairHistory } from './repair-history.ts';
 
 /** The place that a cluster has given to a member without data. */
 export interface Seat {
@@ -43,9 +45,15 @@ export type Work =
       readonly isSalvage?: boolean;
     };
 
-/** A recovery that has begun to change the directory. */
-export interface Progress {
-  readonly work: Work;
+/** The autopilot sets the files aside, so that the leader can send new ones. `join` was in the journal before. */
+export interface ReplaceWork {
+  readonly kind: 'replace';
+  readonly join?: Join | undefined;
+}
+
+/** A repair that has begun to change the directory. */
+export interface Progress<Kind = Work> {
+  readonly work: Kind;
   /** The value of `--keep`. */
   readonly keep?: string | undefined;
   /** What the plan has said it loses. */
@@ -57,25 +65,34 @@ export interface Progress {
 
 /** `unreadable` stands for a recovery of which nothing is known. */
 export type RecoveryRecord =
-  | ({ readonly kind: 'working' } & Progress)
+  | ({ readonly kind: 'working' } & Progress<Work | ReplaceWork>)
   | ({ readonly kind: 'joining' } & Join)
   | { readonly kind: 'unreadable' };
 
 const idKeys = ['clusterId', 'memberId'];
 
-/** Stores `member/quorate.recovery`: one line of JSON, with hexadecimal ids and etcd's member list in a text. */
+/** Stores the journal of all repairs that move directories: one line of JSON, with hexadecimal ids and etcd's member list in a text. */
 export class RecoveryFile {
   private readonly disk: Disk;
-  private readonly directory: string;
+  private readonly layout: DataDirectoryLayout;
   private readonly path: string;
 
-  constructor(disk: Disk, { member }: DataDirectoryLayout) {
+  constructor(disk: Disk, layout: DataDirectoryLayout) {
     this.disk = disk;
-    this.directory = member;
-    this.path = `${member}/quorate.recovery`;
+    this.layout = layout;
+    this.path = journalPath(layout);
   }
 
   async load(): Promise<RecoveryRecord | undefined> {
+    const record = await this.read();
+    if (record !== undefined && record.kind !== 'joining') return record;
+    // In released builds, the autopilot has its journal in its history.
+    const { isMoving, timesMs } = await new RepairHistory({ disk: this.disk }, this.layout).load();
+    if (isMoving !== true) return record;
+    return { kind: 'working', work: { kind: 'replace', join: record }, timeMs: timesMs.at(-1) ?? 0, isSetAside: false };
+  }
+
+  private async read(): Promise<RecoveryRecord | undefined> {
     if (!(await this.disk.exists(this.path))) return undefined;
     const text = utf8FromBytes(await this.disk.readFile(this.path));
     try {
@@ -84,7 +101,8 @@ export class RecoveryFile {
         return idKeys.includes(key) ? BigInt(`0x${value}`) : value;
       });
       const isJoining = record.kind === 'joining' && Array.isArray(record.peerUrls);
-      const isWorking = record.kind === 'working' && ['rejoin', 'continue', 'restore'].includes(record.work.kind);
+      const isWorking =
+        record.kind === 'working' && ['rejoin', 'continue', 'restore', 'replace'].includes(record.work.kind);
       return isJoining || isWorking ? record : { kind: 'unreadable' };
     } catch {
       return { kind: 'unreadable' };
@@ -101,6 +119,6 @@ export class RecoveryFile {
 
   async remove(): Promise<void> {
     await this.disk.removeAll(this.path);
-    await this.disk.syncDirectory(this.directory);
+    await this.disk.syncDirectory(this.layout.member);
   }
 }

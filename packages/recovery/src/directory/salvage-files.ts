@@ -1,6 +1,6 @@
 import type { Disk } from '@quorate/base';
-import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
-import { namesIn } from './set-aside.ts';
+import type { DataDirectoryLayout } from '@quorate/storage';
+import { listFiles } from './file-names.ts';
 
 /** A database that a salvage has written, and that no member uses yet. */
 export interface Salvaged {
@@ -13,21 +13,9 @@ export interface Salvaged {
   readonly highestRevision: number;
 }
 
-const stagingPrefix = 'salvage.tmp-';
-
-/** Returns the place in a directory at which a salvage writes its result. */
-export const stagingIn = (directory: string, timeMs: number): DataDirectoryLayout =>
-  layoutOf(`${directory}/${stagingPrefix}${Math.floor(timeMs)}`);
-
-/** Returns the path of a report. In a member's directory it has the time of the files that were set aside. */
-export const salvageReportPath = ({ member }: DataDirectoryLayout, timeMs?: number): string =>
-  `${member}/salvage${timeMs === undefined ? '' : `-${timeMs}`}.jsonl`;
-
 /** Deletes the results of salvages in a directory. They are copies, which a salvage can make again. */
 export async function removeStagings(disk: Disk, directory: string, except?: string): Promise<void> {
-  for (const name of await namesIn(disk, directory))
-    if (name.startsWith(stagingPrefix) && `${directory}/${name}` !== except)
-      await disk.removeAll(`${directory}/${name}`);
+  for (const { path } of await listFiles(disk, 'staging', directory)) if (path !== except) await disk.removeAll(path);
 }
 
 export const noChecksumsText =

@@ -7,31 +7,44 @@ import {
   layoutOf,
   restoreDirectoryName,
 } from '@quorate/storage';
+import { asideBeside, asideWithin, listFiles, namesIn, parseAsidePath, probeIn, recordNames } from './file-names.ts';
 
-/** These files in `member` describe the database and the log, so they go wherever those go. */
-const recordNames = ['quorate.instance', 'quorate.log-status', 'quorate.repairs'] as const;
-
-export const endingOf = (timeMs: number): string => `.aside-${timeMs}`;
-const insideOf = (path: string, timeMs: number): string => `${path}/aside-${timeMs}`;
-export const namesIn = async (disk: Disk, path: string): Promise<string[]> =>
-  (await disk.exists(path)) ? disk.list(path) : [];
 const isMovable = (name: string): boolean => !isInnerCopy(name) && name !== 'lost+found';
 
 /** Returns the time, or the next one that no copy has in its name. */
 export async function unusedTime(disk: Disk, { snap, wal }: DataDirectoryLayout, nowMs: number): Promise<number> {
   for (let timeMs = Math.floor(nowMs); ; timeMs++) {
-    const paths = [snap, wal].flatMap((path) => [path + endingOf(timeMs), insideOf(path, timeMs)]);
+    const paths = [snap, wal].flatMap((path) => [asideBeside(path, timeMs), asideWithin(path, timeMs)]);
     if (!(await Promise.all(paths.map((path) => disk.exists(path)))).includes(true)) return timeMs;
   }
 }
 
 /**
- * Renames the files of a member, so that the directory counts as empty. A repeated call finishes an interrupted one.
- * A WAL directory of its own may be a mount point or a link, so it stays, and its files move into a subdirectory.
+ * Makes sure that {@link setAside} can change the directories. Call it before a step that cannot be undone, such as the
+ * removal of a voter. A failing disk is often mounted read-only.
+ * @throws CodedError of the disk
  */
-export async function setAside(disk: Disk, layout: DataDirectoryLayout, timeMs: number): Promise<void> {
-  await (hasSeparateLog(layout) ? moveInside : moveBeside)(disk, layout.wal, timeMs);
-  await moveBeside(disk, layout.snap, timeMs);
+export async function checkSetAside(disk: Disk, { member, snap, wal }: DataDirectoryLayout): Promise<void> {
+  for (const directory of [member, snap, wal]) {
+    if (!(await disk.exists(directory))) continue;
+    await disk.makeDirectory(probeIn(directory));
+    await disk.removeAll(probeIn(directory));
+  }
+}
+
+/**
+ * Renames the files of a member, so that the directory counts as empty. A repeated call finishes an interrupted one.
+ * @param keepsRecords the member stays in its cluster, so it still needs its instance id and its history of repairs
+ */
+export async function setAside(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  timeMs: number,
+  { keepsRecords = false } = {},
+): Promise<void> {
+  await moveDirectory(disk, layout.wal, timeMs, hasSeparateLog(layout));
+  await moveDirectory(disk, layout.snap, timeMs, false);
+  if (keepsRecords) return;
   const { snap } = await layoutOfCopy(disk, layout, timeMs);
   const moves = recordNames.map((name) => [layout.member, name]).concat([[layout.root, restoreDirectoryName]]);
   for (const [directory, name] of moves as [string, string][]) {
@@ -43,23 +56,25 @@ export async function setAside(disk: Disk, layout: DataDirectoryLayout, timeMs: 
   }
 }
 
-async function moveBeside(disk: Disk, path: string, timeMs: number): Promise<void> {
-  if (await disk.exists(insideOf(path, timeMs))) return moveInside(disk, path, timeMs);
-  try {
-    // A member that was refused after an interrupted call may have created an empty directory under the old name.
-    if ((await disk.exists(path)) && !(await disk.exists(path + endingOf(timeMs))))
-      await disk.rename(path, path + endingOf(timeMs));
-  } catch (error) {
-    // The directory is a mount point.
-    if (hasCode(error, 'io/EBUSY')) return moveInside(disk, path, timeMs);
-    throw error;
+/** A mount point or a link must stay, or the next files would lie on another volume. Its files move into a subdirectory. */
+async function moveDirectory(disk: Disk, path: string, timeMs: number, mayBeVolume: boolean): Promise<void> {
+  // After an interrupted call, a start may have created an empty directory under the old name.
+  if ((await disk.exists(path)) && !(await disk.exists(asideBeside(path, timeMs)))) {
+    if (mayBeVolume || (await disk.isLink?.(path)) || (await disk.exists(asideWithin(path, timeMs))))
+      return moveInside(disk, path, timeMs);
+    try {
+      await disk.rename(path, asideBeside(path, timeMs));
+    } catch (error) {
+      // The directory is a mount point, or lies in a lower layer of an overlay.
+      if (hasCode(error, 'io/EBUSY') || hasCode(error, 'io/EXDEV')) return moveInside(disk, path, timeMs);
+      throw error;
+    }
   }
-  await disk.syncDirectory(parentOf(disk, path));
+  if (await disk.exists(parentOf(disk, path))) await disk.syncDirectory(parentOf(disk, path));
 }
 
 async function moveInside(disk: Disk, path: string, timeMs: number): Promise<void> {
-  if (!(await disk.exists(path))) return;
-  const copy = insideOf(path, timeMs);
+  const copy = asideWithin(path, timeMs);
   await disk.makeDirectory(copy);
   await disk.syncDirectory(path);
   for (const name of await disk.list(path))
@@ -74,7 +89,7 @@ export async function layoutOfCopy(
   timeMs: number,
 ): Promise<DataDirectoryLayout> {
   const find = async (path: string) =>
-    (await disk.exists(insideOf(path, timeMs))) ? insideOf(path, timeMs) : path + endingOf(timeMs);
+    (await disk.exists(asideWithin(path, timeMs))) ? asideWithin(path, timeMs) : asideBeside(path, timeMs);
   const [snap, wal] = [await find(layout.snap), await find(layout.wal)];
   // The autopilot leaves the instance file behind, but a separate log has a copy of it.
   const isInLog =
@@ -110,17 +125,14 @@ export async function layoutAfterMove(
 
 /** Tells whether {@link setAside} would move anything. */
 export async function hasFiles(disk: Disk, { member, snap, wal }: DataDirectoryLayout): Promise<boolean> {
-  const records: readonly string[] = recordNames;
   const files = [...(await namesIn(disk, snap)), ...(await namesIn(disk, wal))];
-  return files.some(isMovable) || (await namesIn(disk, member)).some((name) => records.includes(name));
+  return files.some(isMovable) || (await namesIn(disk, member)).some((name) => recordNames.includes(name));
 }
 
 /** Returns the copies of a directory that have a database, the oldest first. */
 export async function listCopies(disk: Disk, layout: DataDirectoryLayout): Promise<DataDirectoryLayout[]> {
-  const names = [...(await namesIn(disk, layout.member)), ...(await namesIn(disk, layout.snap))];
-  const times = names.flatMap((name) => /^(?:snap\.)?aside-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
   const copies: DataDirectoryLayout[] = [];
-  for (const timeMs of times.sort((a, b) => a - b)) {
+  for (const { timeMs } of await listFiles(disk, 'aside', layout.member, layout.snap)) {
     const copy = await layoutOfCopy(disk, layout, timeMs);
     if (await disk.exists(copy.database)) copies.push(copy);
   }
@@ -138,9 +150,9 @@ export async function findCopy(
   walPath?: string,
 ): Promise<DataDirectoryLayout> {
   const layout = layoutOf(path, walPath);
-  const [, root, time] = /^(.*)\/member\/snap[./]aside-(\d+)$/.exec(layout.root) ?? [];
-  if (root !== undefined) {
-    const copy = await layoutOfCopy(disk, root === own.root ? own : layoutOf(root), Number(time));
+  const aside = parseAsidePath(layout.root);
+  if (aside !== undefined) {
+    const copy = await layoutOfCopy(disk, aside.root === own.root ? own : layoutOf(aside.root), aside.timeMs);
     return { ...copy, wal: walPath ?? copy.wal };
   }
   const isSnap = layout.root.endsWith('/snap') && (await disk.exists(`${layout.root}/db`));

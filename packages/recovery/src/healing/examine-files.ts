@@ -1,15 +1,9 @@
 import { copyBytes, findDamage } from '@quorate/base';
 import { Database, type FoundCommit, findCommits, readSavedIndex } from '@quorate/bbolt';
 import { isAuthEnabledIn } from '@quorate/state-machine';
-import {
-  brokenPathOf,
-  CommittedReader,
-  type DataDirectoryLayout,
-  type LogOutline,
-  listHealings,
-  outlineLog,
-} from '@quorate/storage';
+import { CommittedReader, type DataDirectoryLayout, type LogOutline, outlineLog } from '@quorate/storage';
 import { lastRevisionOf } from '../directory/database-overview.ts';
+import { brokenPathOf, listHealings } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 
 /** A record of a database, which any replay of its history must produce too. */

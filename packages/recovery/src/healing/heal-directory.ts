@@ -1,16 +1,13 @@
-import { CodedError, findDamage, hasCode, isUnreadable, messageOf, noMetrics } from '@quorate/base';
+import { CodedError, findDamage, isUnreadable, messageOf, noMetrics } from '@quorate/base';
 import { checksumPathOf, Database, findCommits } from '@quorate/bbolt';
 import { Cluster, encodeV2Store } from '@quorate/state-machine';
 import {
-  brokenPathOf,
   copyFile,
   DataDirectory,
   type DataDirectoryLayout,
   databaseName,
   hasMemberData,
   layoutOf,
-  listHealings,
-  purgeBrokenFiles,
   readCommitted,
   readInstanceRecord,
   rewriteWal,
@@ -19,9 +16,11 @@ import {
   zeroSnapshot,
 } from '@quorate/storage';
 import { recoverAdvice } from '../directory/advice.ts';
+import { brokenPathOf, healedPath, listHealings } from '../directory/file-names.ts';
 import { checkDatabaseVersion } from '../directory/newer-data.ts';
 import { damageShownBy } from '../directory/read-contents.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
+import { isNoSpace, purgeCopies, withRoom } from '../directory/retention.ts';
 import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import type { RepairConfig } from '../repair-config.ts';
 import { type DamagedFiles, examineFiles } from './examine-files.ts';
@@ -76,11 +75,10 @@ export async function openHealed<Opened>(
 
 /** A full disk says nothing about the files, so neither a repair nor a recovery is the way out. */
 function reasonOf(error: unknown): string {
-  const full = [error, (error as Error | undefined)?.cause].find((one) => hasCode(one, 'disk/no-space'));
-  if (full === undefined) return messageOf(error);
+  if (!isNoSpace(error)) return messageOf(error);
   const text =
     'the disk has no room for healing the damaged files. Free space for a copy of the database, and start again';
-  throw new CodedError('disk/no-space', text, { cause: full });
+  throw new CodedError('disk/no-space', text, { cause: error });
 }
 
 /**
@@ -117,17 +115,23 @@ export async function healDirectory(
   if (plan.bases.length > 0) await healDatabase(deps, config, layout, { files, bases: plan.bases, timeMs });
   if (plan.rewritesLog) {
     if (await disk.exists(checksumPathOf(layout.database))) await forgetCheckpoints(deps, layout);
-    const snapshot = await saveSnapshot(deps, layout, files);
+    const snapshot = await withRoom(deps, layout, timeMs, () => saveSnapshot(deps, layout, files));
     // The new log has a complete end, so the start cannot report this.
     if (files.log.isTorn) reportIncompleteLog(deps, files.log.end.lastIndex);
-    await rewriteWal(deps, layout.wal, { outline: files.log, metadata, snapshot, timeMs });
+    const options = {
+      outline: files.log,
+      metadata,
+      snapshot,
+      brokenPathOf: (path: string) => brokenPathOf(path, timeMs),
+    };
+    await withRoom(deps, layout, timeMs, () => rewriteWal(deps, layout.wal, options));
     deps.logger.warn('healed the log: dropped a damaged part that the database contains', {
       damage: files.log.end.errors.map(messageOf),
       'first-index': snapshot.index + 1,
       'damaged-files': brokenPathOf(`${layout.wal}/*.wal`, timeMs),
     });
   }
-  await purgeBrokenFiles(deps, layout);
+  await purgeCopies(deps, layout, 'healing', timeMs);
   return undefined;
 }
 
@@ -155,16 +159,17 @@ async function healDatabase(
   { files, bases, timeMs }: { readonly files: DamagedFiles; readonly bases: readonly Base[]; readonly timeMs: number },
 ): Promise<void> {
   const { disk, logger } = deps;
-  // A start removes the files with this prefix, in etcd too.
-  const path = `${layout.database}.tmp.healed`;
+  const path = healedPath(layout);
+  // After a crash between two renames, the newest damaged file is the only database.
+  const beforeMs = files.databasePath === layout.database ? timeMs : ((await listHealings(disk, layout)).at(-1) ?? 0);
   for (const base of bases) {
-    const replayed = await rebuildDatabase(deps, config, { files, base, path, walDirectory: layout.wal }).catch(
-      (error: unknown) => {
-        if (base === bases.at(-1) || damagedPlaceOf(error) === undefined) throw error;
-      },
-    );
+    const replayed = await withRoom(deps, layout, beforeMs, () =>
+      rebuildDatabase(deps, config, { files, base, path, walDirectory: layout.wal }),
+    ).catch((error: unknown) => {
+      if (base === bases.at(-1) || damagedPlaceOf(error) === undefined) throw error;
+    });
     if (replayed === undefined) continue;
-    await setDatabaseAside(deps, layout, timeMs);
+    await withRoom(deps, layout, beforeMs, () => setDatabaseAside(deps, layout, timeMs));
     await disk.rename(path, layout.database);
     if (await disk.exists(checksumPathOf(path)))
       await disk.rename(checksumPathOf(path), checksumPathOf(layout.database));

@@ -2,8 +2,8 @@ import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, readSavedIndex, Slice } from '@quorate/bbolt';
 import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
 import { keepFlag } from '../command/verdict.ts';
+import { listFiles, namesIn } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
-import { namesIn } from '../directory/set-aside.ts';
 import type { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
@@ -92,8 +92,9 @@ function join(all: Part, part: Part, lastRevision: number | undefined): Part {
 
 /** Returns the databases that the leader has sent, and those that a healing has left. */
 async function spareDatabases({ disk }: SourceDeps, { snap }: DataDirectoryLayout): Promise<string[]> {
-  const names = (await namesIn(disk, snap)).filter((name) => /^(\w{16}\.snap\.db|db\.\d+\.broken)$/.test(name));
-  return names.reverse().map((name) => `${snap}/${name}`);
+  const received = (await namesIn(disk, snap)).filter((name) => /^\w{16}\.snap\.db$/.test(name));
+  const broken = await listFiles(disk, 'brokenDatabase', snap);
+  return [...received.map((name) => `${snap}/${name}`), ...broken.map(({ path }) => path)].reverse();
 }
 
 async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupStack, notes: string[]): Promise<Part> {

@@ -2,7 +2,8 @@ import { CleanupStack, CodedError, noMetrics, SequentialWriter, silentLogger } f
 import { checksumPathOf } from '@quorate/bbolt';
 import { type Backend, BucketId, type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
 import { counted } from '@quorate/text-formats';
-import { type Salvaged, salvageReportPath } from '../directory/salvage-files.ts';
+import { salvageReportPath } from '../directory/file-names.ts';
+import type { Salvaged } from '../directory/salvage-files.ts';
 import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
-import { restoreSnapshot } from '@quorate/recovery';
+import { listHealings, restoreSnapshot } from '@quorate/recovery';
 import { makeBootstrap } from '@quorate/state-machine';
-import { copyFile, layoutOf, listHealings, openBackend } from '@quorate/storage';
+import { copyFile, layoutOf, openBackend } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
@@ -243,6 +243,36 @@ test('a member keeps the damaged files of its last three healings', async () => 
     await machine.expectKeys();
   }
   assert.equal((await listHealings(machine.disk, layout)).length, 3);
+});
+
+test('a healing that lacks room deletes the oldest damaged files, and no more than it must', async () => {
+  const machine = await new Machine().write(30);
+  for (let i = 0; i < 2; i++) {
+    await machine.flip('database', i);
+    await machine.expectKeys();
+  }
+  const [oldest, newer] = await listHealings(machine.disk, layout);
+  let isFull = true;
+  machine.disk.onOperation = (operation, path) => {
+    if (operation === 'remove' && path === `${layout.database}.${oldest}.broken`) isFull = false;
+    return isFull && operation === 'write' && path.includes('healed') ? 'no-space' : undefined;
+  };
+  await machine.flip('database', 2);
+  await machine.expectKeys();
+  const left = await listHealings(machine.disk, layout);
+  assert.deepEqual([left.length, left[0]], [2, newer]);
+});
+
+test('a healing that lacks room keeps the damaged database if it is the only one', async () => {
+  const machine = await new Machine().write(130);
+  await machine.purgeFirstSegment();
+  for (const ending of ['', '.checksums'])
+    await machine.disk.rename(layout.database + ending, `${layout.database}.1.broken${ending}`);
+  machine.disk.onOperation = (operation, path) =>
+    operation === 'write' && path.includes('healed') ? 'no-space' : undefined;
+  await machine.expectFailure(/no room for healing/);
+  machine.disk.onOperation = undefined;
+  await machine.expectKeys();
 });
 
 test('a running member fails at a damaged page instead of serving it, and heals at its next start', async () => {

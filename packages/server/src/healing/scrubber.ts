@@ -11,15 +11,8 @@ import {
   messageOf,
 } from '@quorate/base';
 import type { ScrubStep } from '@quorate/bbolt';
-import { incompleteLogGauge } from '@quorate/recovery';
-import {
-  type Backend,
-  type DataDirectoryLayout,
-  listHealings,
-  type ScanEvent,
-  scanWal,
-  type Wal,
-} from '@quorate/storage';
+import { incompleteLogGauge, listHealings } from '@quorate/recovery';
+import { type Backend, type DataDirectoryLayout, type ScanEvent, scanWal, type Wal } from '@quorate/storage';
 import type { MemberPart } from '../member/member-part.ts';
 
 export interface ScrubberDeps {

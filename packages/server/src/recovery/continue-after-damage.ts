@@ -1,24 +1,23 @@
 import { isUnreadable, messageOf, noMetrics, silentLogger } from '@quorate/base';
 import {
+  automaticMarkPath,
   changeFiles,
   damageShownBy,
-  layoutOfCopy,
   listCopies,
-  namesIn,
   type Progress,
+  purgeCopies,
   RecoveryFile,
   readRevision,
   removeStagings,
   type SalvageResult,
   salvage,
-  salvageReportPath,
   salvageWork,
   stagingIn,
   TolerantDisk,
   unusedTime,
+  withLock,
 } from '@quorate/recovery';
 import {
-  DataDirectory,
   type DataDirectoryLayout,
   hasMemberData,
   hasSeparateLog,
@@ -33,10 +32,6 @@ import { repairConfigOf } from './repair-config.ts';
 
 /** It stands in place of `--keep` in the record of the recovery, so that a start knows its own interrupted work. */
 const flag = '--continue-after-damage';
-/** The member keeps the damaged files of this many of its own salvages. */
-const copiesMax = 3;
-/** This empty file marks the files that the member has set aside by itself, and that it may therefore delete. */
-const markPath = ({ member }: DataDirectoryLayout, timeMs: number): string => `${member}/salvage-${timeMs}.automatic`;
 
 /**
  * Calls `open`. With `--continue-after-damage`, the only member of a cluster salvages files that `open` cannot heal,
@@ -62,13 +57,19 @@ export async function finishContinuation(deps: MemberDeps, config: MemberConfig)
   const layout = layoutOf(config.dataDir, config.walDir);
   const load = async () => {
     const record = await new RecoveryFile(deps.disk, layout).load();
-    return record?.kind === 'working' && record.keep === flag ? record : undefined;
+    if (record?.kind !== 'working' || record.keep !== flag || record.work.kind === 'replace') return undefined;
+    return { ...record, work: record.work };
   };
   if (config.continuesAfterDamage !== true || (await load()) === undefined) return;
-  await withLock(deps, layout, async () => {
-    const progress = await load();
-    if (progress !== undefined) await install(deps, config, layout, progress);
-  });
+  await withLock(
+    deps,
+    layout,
+    async () => {
+      const progress = await load();
+      if (progress !== undefined) await install(deps, config, layout, progress);
+    },
+    'change',
+  );
 }
 
 /** Salvages the files if the error shows damage and the flag allows that. @returns whether it has */
@@ -78,15 +79,9 @@ export async function continueAfterDamage(deps: MemberDeps, config: MemberConfig
   const layout = layoutOf(config.dataDir, config.walDir);
   const reason =
     (await findObstacleInFlags(deps, config, layout)) ??
-    (await withLock(deps, layout, () => salvageInPlace(deps, config, layout)).catch(messageOf));
+    (await withLock(deps, layout, () => salvageInPlace(deps, config, layout), 'change').catch(messageOf));
   if (reason !== undefined) deps.logger.warn('cannot continue after the damage', { reason });
   return reason === undefined;
-}
-
-async function withLock<Result>(deps: MemberDeps, layout: DataDirectoryLayout, work: () => Promise<Result>) {
-  const wait = { clock: deps.clock, timeoutMs: Number.POSITIVE_INFINITY };
-  const directory = await DataDirectory.open(deps, layout, { use: 'change', wait });
-  return work().finally(() => directory.close());
 }
 
 async function findObstacleInFlags(deps: MemberDeps, config: MemberConfig, layout: DataDirectoryLayout) {
@@ -102,8 +97,8 @@ async function salvageInPlace(deps: MemberDeps, config: MemberConfig, layout: Da
   const { disk, clock } = deps;
   deps.onStartStep?.('healing damaged files');
   await removeStagings(disk, layout.member);
-  await removeOldCopies(deps, layout);
   const timeMs = await unusedTime(disk, layout, clock.wallMs());
+  await purgeCopies(deps, layout, 'salvage', timeMs);
   try {
     const result = await salvage(
       deps,
@@ -117,7 +112,7 @@ async function salvageInPlace(deps: MemberDeps, config: MemberConfig, layout: Da
     const reading = { ...deps, disk: new TolerantDisk(disk) };
     for (const { database } of await listCopies(disk, layout))
       earlierRevision = Math.max(earlierRevision, await readRevision(reading, database));
-    await (await disk.open(markPath(layout, timeMs), { write: true, create: true })).close();
+    await (await disk.open(automaticMarkPath(layout, timeMs), { write: true, create: true })).close();
     await install(deps, config, layout, {
       ...salvageWork(result, earlierRevision),
       keep: flag,
@@ -150,16 +145,4 @@ async function install(deps: MemberDeps, config: MemberConfig, layout: DataDirec
   const { aside, report } = await changeFiles(steps, layout, progress);
   const fields = { losses: progress.losses ?? [], report: report ?? '', 'damaged-files': aside ?? '' };
   deps.logger.error('continuing after damage with the newest intact state', fields);
-}
-
-/** Makes room for one more copy. */
-async function removeOldCopies({ disk, logger }: MemberDeps, layout: DataDirectoryLayout): Promise<void> {
-  const names = await namesIn(disk, layout.member);
-  const times = names.flatMap((name) => /^salvage-(\d+)\.automatic$/.exec(name)?.[1] ?? []).map(Number);
-  for (const timeMs of times.sort((a, b) => b - a).slice(copiesMax - 1)) {
-    const { snap, wal } = await layoutOfCopy(disk, layout, timeMs);
-    for (const path of [snap, wal, salvageReportPath(layout, timeMs), markPath(layout, timeMs)])
-      await disk.removeAll(path);
-    logger.info('purged', { path: snap });
-  }
 }

@@ -55,9 +55,9 @@ export const autopilotModel = [
     detectedAt: 3,
     edits: [
       edit(
-        'directory/repair-journal.js',
-        'const copy =',
-        'await disk.removeAll(this.layout.snap + ending);\n        const copy =',
+        'directory/journaled-move.js',
+        'const instanceId =',
+        'await disk.removeAll(layout.snap + ".aside-" + timeMs);\n    const instanceId =',
       ),
     ],
   },

@@ -209,13 +209,7 @@ export const disks = [
     name: 'damaged database is not kept',
     why: 'The healed database replaces the only copy of the damaged one.',
     detectedAt: 2,
-    edits: [
-      edit(
-        healing,
-        'await setDatabaseAside(deps, layout, timeMs);\n        await disk.rename(path',
-        'await disk.rename(path',
-      ),
-    ],
+    edits: [edit(healing, '() => setDatabaseAside(deps, layout, timeMs)', 'async () => {}')],
   },
   {
     name: 'checksums do not follow the damaged database',
@@ -231,7 +225,7 @@ export const disks = [
       edit(
         'wal/rewrite-wal.js',
         'await disk.rename(file.path,',
-        'for (const { name } of old) await disk.rename(directory + "/" + name, brokenPathOf(directory + "/" + name, options.timeMs));\n    await disk.syncDirectory(directory);\n    await disk.rename(file.path,',
+        'for (const { name } of old) await disk.rename(directory + "/" + name, options.brokenPathOf(directory + "/" + name));\n    await disk.syncDirectory(directory);\n    await disk.rename(file.path,',
       ),
       edit('wal/rewrite-wal.js', 'for (const { name } of old) {', 'for (const { name } of []) {'),
     ],

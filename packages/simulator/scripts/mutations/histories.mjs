@@ -5,9 +5,9 @@ import { edit } from './edit.mjs';
 const judge = 'instance/judge-instance.js';
 const recognize = 'start/recognize-cluster.js';
 const prove = 'start/prove-history.js';
-const journal = 'directory/repair-journal.js';
+const journal = 'directory/repair-history.js';
 const startTest = 'autopilot/dist/start/member-start.test.js';
-const journalTest = 'recovery/dist/directory/repair-journal.test.js';
+const journalTest = 'recovery/dist/directory/repair-history.test.js';
 
 /** @type {import('./edit.mjs').Mutation[]} */
 export const histories = [
@@ -129,7 +129,7 @@ export const histories = [
     name: 'copy of another instance is deleted',
     why: 'A repair deletes files that an earlier repair has moved aside. These files were the only copy of another history.',
     test: journalTest,
-    edits: [edit(journal, 'before.copy?.instanceId === instanceId', 'true')],
+    edits: [edit('directory/retention.js', 'copy.instanceId === (await readInstanceId(disk, layout))', 'true')],
   },
   {
     name: 'future repairs do not count',

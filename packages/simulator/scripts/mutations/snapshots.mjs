@@ -165,7 +165,7 @@ export const snapshots = [
         'return stored',
       ),
       edit(
-        'bootstrap/start-point.js',
+        'directory/replay-membership.js',
         'if (ids.length === members.length && ids.every',
         'if (ids.length > 0 || ids.every',
       ),

@@ -1,4 +1,3 @@
-export * from './broken-files.ts';
 export * from './data-directory.ts';
 export type { DirectoryUse, LockWait } from './directory-lock.ts';
 export * from './instance.ts';

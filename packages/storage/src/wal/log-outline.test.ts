@@ -114,7 +114,7 @@ test('a rewritten log opens with the entries after its snapshot, and the old seg
     outline: await outlineLog(deps, directory, { durableIndex: 80 }),
     metadata,
     snapshot,
-    timeMs: 7,
+    brokenPathOf: (path) => `${path}.7.broken`,
   });
   const { content } = await Wal.open(deps, options, snapshot);
   assert.deepEqual(

@@ -1,5 +1,4 @@
 import { SequentialWriter } from '@quorate/base';
-import { brokenPathOf } from '../datadir/broken-files.ts';
 import { type LogOutline, visitLogEnd } from './log-outline.ts';
 import { encodeWalMetadata, encodeWalSnapshot } from './raft-codec.ts';
 import { isBlockEnd, RecordEncoder, RecordType, slabChunks, slabSize } from './record-encoder.ts';
@@ -12,8 +11,8 @@ export interface RewriteOptions {
   readonly metadata: WalMetadata;
   /** The new log begins here. The end of the old log must continue it. */
   readonly snapshot: WalSnapshot;
-  /** The old segments get this time in their names. */
-  readonly timeMs: number;
+  /** Returns the new path of an old segment. */
+  readonly brokenPathOf: (path: string) => string;
 }
 
 /**
@@ -38,7 +37,7 @@ export async function rewriteWal(
   await disk.rename(file.path, `${directory}/${segmentName((old.at(-1)?.sequence ?? 0) + 1, options.snapshot.index)}`);
   await disk.syncDirectory(directory);
   for (const { name } of old) {
-    await disk.rename(`${directory}/${name}`, brokenPathOf(`${directory}/${name}`, options.timeMs));
+    await disk.rename(`${directory}/${name}`, options.brokenPathOf(`${directory}/${name}`));
     // A log must not have a hole between its segments.
     await disk.syncDirectory(directory);
   }

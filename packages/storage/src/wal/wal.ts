@@ -164,8 +164,11 @@ export class Wal {
         `${directory} contains ${foreign}: the log needs an empty directory of its own`,
       );
     }
-    // A directory with files that were set aside must stay, and may be a mount point.
-    const stays = names.some(isInnerCopy);
+    // An existing directory may be a mount point or a link, so it stays, and with it the files that were set aside.
+    const stays = await disk.exists(directory);
+    for (const name of names)
+      if (!isInnerCopy(name) && name !== 'lost+found') await disk.removeAll(`${directory}/${name}`);
+    if (names.length > 0) await disk.syncDirectory(directory);
     const temporary = stays ? `${directory}/new.tmp` : `${directory}.tmp`;
     await disk.removeAll(temporary);
     await disk.makeDirectory(temporary, 0o700);
@@ -189,9 +192,9 @@ export class Wal {
     }
     await disk.syncDirectory(temporary);
     if (stays) await disk.rename(file.path, `${directory}/${segmentName(0, 0)}`);
-    await disk.removeAll(stays ? temporary : directory);
-    if (!stays) await disk.rename(temporary, directory);
-    await disk.syncDirectory(stays ? directory : parentOf(disk, directory));
+    await (stays ? disk.removeAll(temporary) : disk.rename(temporary, directory));
+    if (stays) await disk.syncDirectory(directory);
+    await disk.syncDirectory(parentOf(disk, directory));
     const { wal } = await Wal.open(deps, options);
     return wal;
   }
