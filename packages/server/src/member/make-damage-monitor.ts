@@ -1,5 +1,4 @@
-import { removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
-import { listHealings } from '@quorate/storage';
+import { listHealings, removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
 import { DamageMonitor } from '../healing/damage-monitor.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
 import { RunningFiles } from '../healing/running-files.ts';
