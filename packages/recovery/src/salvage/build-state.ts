@@ -1,5 +1,5 @@
 import { leasepb, type MemberInfo } from '@quorate/api';
-import { CodedError, copyBytes, emptyBytes, equalBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { copyBytes, emptyBytes, equalBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Slice } from '@quorate/bbolt';
 import { type Entry, EntryType } from '@quorate/raft';
 import { KeyValueFields, leaseKey } from '@quorate/state-machine';
@@ -15,7 +15,8 @@ import { pairsOf, plainBucketIds } from './plain-buckets.ts';
 import { appendRevisions, mainOf, subOf } from './positions.ts';
 import type { SourceDeps, Sources } from './read-sources.ts';
 import type { StoredRecord } from './record-leaves.ts';
-import { EntryChain, requestOf } from './salvaged-log.ts';
+import { findFilling, writeRestored } from './restore-records.ts';
+import { EntryChain, requestOf, wrongRoute } from './salvaged-log.ts';
 
 /** One way to the newest state. */
 export interface Route {
@@ -45,6 +46,13 @@ export interface BuiltState {
 /** A lease whose record is lost gets this time, in which its client can keep it alive again. */
 export const lostLeaseSeconds = 3600;
 
+/**
+ * A rewind without checksums needs more than this many equal records for each different one. After a wrong guess, only
+ * the records before the first wrong revision are equal, and those can be a majority. After a right guess, only damaged
+ * records differ. The number is a margin between the two: five equal records outweigh one damaged record.
+ */
+const matchesPerMismatch = 4;
+
 export function putLease(backend: Backend, id: bigint): boolean {
   if (backend.get(BucketId.lease, leaseKey(id)) !== undefined) return false;
   const lease = leasepb.Lease.encode(leasepb.Lease.create({ id, ttl: lostLeaseSeconds }));
@@ -67,13 +75,19 @@ export async function buildState(
   const isEmpty = checkpoint === undefined && route.index === 0;
   const doubts = new Doubts(checkpoint?.damagedBuckets ?? new Set(isEmpty ? [] : plainBucketIds));
   const knownRevision = isEmpty ? 1 : (rewind ?? checkpoint)?.revision;
-  const firstRevision = knownRevision ?? history.lastSeen;
   const firstIndex = rewind?.index ?? route.index;
   const writer = new RecordWriter(deps, backend, doubts, new Set(sources.conflicts));
   if (checkpoint !== undefined) await copyPlainBuckets(backend, checkpoint, history);
+  // The puts of a repeated entry would fail without their lease.
   for (const id of rewind?.revokedLeases ?? []) putLease(backend, id);
+  const filling = await findFilling(deps, config, backend, sources, route);
+  if (filling !== undefined) doubts.addFilling(filling);
+  const firstRevision = knownRevision ?? filling?.end.first ?? history.lastSeen;
   await writer.write(history, 0, firstRevision);
-  if (knownRevision === undefined) doubts.addLostEnd(firstRevision);
+  if (filling !== undefined) await writeRestored(deps, backend, sources.logs, filling.records);
+  // The log replaces the last records if it reaches back to the first lost one.
+  const isEndCovered = (filling?.firstCovered ?? Infinity) <= history.lastComplete + 1;
+  if (knownRevision === undefined && !isEndCovered) doubts.addLostEnd(firstRevision);
   backend.setConsistentIndex(firstIndex ?? 1, checkpoint?.term ?? 0);
   await backend.commit();
   const chain = firstIndex === undefined ? undefined : new EntryChain(sources.logs, firstIndex);
@@ -91,6 +105,7 @@ export async function buildState(
     ({ isNewest, index = Infinity }) => isNewest && index <= (chain?.lastIndex ?? 0),
   );
   if (isEmpty && isCovered && check.matches === 0 && history.lastSeen > replayedRevision) throw wrongRoute();
+  // Later leaves continue the replay only if its revisions are the original ones.
   const revision = Math.max(replayedRevision, doubts.driftsAfter === undefined ? history.lastComplete : 0);
   await writer.append(history, replayedRevision, revision);
   const { members, removedIds } = replay.cluster.state;
@@ -106,6 +121,7 @@ export async function buildState(
 }
 
 async function copyPlainBuckets(backend: Backend, { tree }: Checkpoint, { scheduled }: History): Promise<void> {
+  // The route has its own index, and its records may lack the compaction of the checkpoint.
   const skipped: readonly string[] = [
     MetaKey.consistentIndex,
     MetaKey.term,
@@ -148,7 +164,9 @@ class RecordWriter {
       lastRevision,
     )) {
       const main = mainOf(position);
+      // An empty record only marks the revision of a restore.
       if (value.length === 0 || !this.track(key, isTombstone)) continue;
+      // Of two different copies, the one with a checksum is right.
       if (isSuspect || (!isVerified && this.conflicts.has(main)))
         appendRevisions(doubts.unchecked, { first: main, last: main });
       backend.putRevision(main, subOf(position), isTombstone, copyBytes(value));
@@ -215,9 +233,10 @@ class ReplayCheck {
     // An old etcd may have accepted a request that this replay has refused.
     const divergent = replay.divergentIndexes.at(-1) === entry.index ? requestOf(entry) : undefined;
     if (divergent !== undefined) doubts.noteLost(divergent, replay);
+    // A state with doubts may give other versions and revisions, although the route is right.
     if (!doubts.hasAny) this.compare();
     if (rewind === undefined || entry.index !== index) return;
-    // Without checksums, the last leaf of the checkpoint may be an old one.
+    // A rewind must arrive at the revision of the checkpoint. Without checksums, its last leaf may be an old one.
     const { revision = 0, isVerified = false } = checkpoint ?? {};
     if (revision > 0 && (isVerified ? store.currentRevision !== revision : store.currentRevision < revision))
       throw wrongRoute();
@@ -226,12 +245,13 @@ class ReplayCheck {
   finish(): void {
     const { matches, mismatches } = this;
     const { rewind } = this.route;
-    // Without a checksum, a single record of a leaf may be the wrong one.
-    const isConfirmed =
-      rewind === undefined
-        ? mismatches <= Math.max(1, matches)
-        : matches + Number(rewind.isFirstWrite) > 4 * mismatches && !this.doubts.hasAny;
-    if (!isConfirmed) throw wrongRoute();
+    // The index of a checkpoint is no guess. So the route holds unless several records differ, and most of them.
+    if (rewind === undefined && mismatches > Math.max(1, matches)) throw wrongRoute();
+    if (rewind === undefined) return;
+    // A rewind is a guess, so it needs a confirmation. A guess that skips no write counts as one.
+    if (matches + Number(rewind.isFirstWrite) <= matchesPerMismatch * mismatches) throw wrongRoute();
+    // With a doubt, the replay has skipped requests or comparisons, and the checkpoint itself is the better start.
+    if (this.doubts.hasAny) throw wrongRoute();
   }
 
   private compare(): void {
@@ -240,10 +260,9 @@ class ReplayCheck {
       const { position, isTombstone, value, isVerified } = this.next;
       const made = backend.getRevision(mainOf(position), subOf(position), isTombstone);
       if (made !== undefined && equalBytes(made, value)) this.matches++;
+      // A record with a checksum is right, so the replay is wrong.
       else if (isVerified) throw wrongRoute();
       else this.mismatches++;
     }
   }
 }
-
-const wrongRoute = (): CodedError => new CodedError('salvage/wrong-route', 'the log does not match the database');

@@ -58,6 +58,8 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     counts.outdated > 0 && `${keys(counts.outdated)} may have an old value, or may have been deleted.`,
     counts.unchecked > 0 &&
       `${keys(counts.unchecked)} may have a damaged value or name: a checksum or another copy shows damage, but not its place. If a name is damaged, the true key lacks that write.`,
+    counts.unconfirmed > 0 &&
+      `${keys(counts.unconfirmed)} got a value from a creation at the beginning of the log. Nothing proves that the creation has succeeded.`,
     skippedRequests > 0 &&
       `The salvage skips ${counted(skippedRequests, 'request')} of the log, whose effect depends on lost data.`,
     counts['lost-write'] > 0 && `${keys(counts['lost-write'])} may lack a write that the log has.`,

@@ -35,11 +35,14 @@ export async function findRewind(
   const candidates = new Map<number, { readonly revision: number; readonly indexes: Set<number> }>();
   // The state before a compaction is gone.
   for (const record of history.records(Math.max(0, history.scheduled - 1, complete - revisionsMax), complete)) {
-    if (record.isTombstone || record.value.length === 0) continue;
+    // A tombstone looks like a put of an empty value.
+    if (record.isTombstone) continue;
     const fingerprint = fingerprintOfRecord(record);
+    // A put with two records may have made either of them.
     const revision = candidates.has(fingerprint) ? 0 : mainOf(record.position);
     candidates.set(fingerprint, { revision, indexes: new Set() });
   }
+  // This saves a pass over the logs.
   if (candidates.size === 0) return undefined;
   const revocations: { readonly index: number; readonly id: bigint }[] = [];
   let [lastRuleChange, firstWrite] = [0, Infinity];
@@ -50,6 +53,7 @@ export async function findRewind(
       const { puts, deletes } = writesOf(request);
       if (puts.length + deletes.length > 0) firstWrite = Math.min(firstWrite, index);
       for (const put of puts) candidates.get(fingerprintOf(put))?.indexes.add(index);
+      // Later changes are not in the checkpoint, and the replay makes them at their time.
       if (index > lastIndex) return;
       if (request.leaseRevoke !== undefined) revocations.push({ index, id: request.leaseRevoke.id });
       if (changesAuth(request) || request.alarm?.action) lastRuleChange = Math.max(lastRuleChange, index);
@@ -57,9 +61,14 @@ export async function findRewind(
   }
   for (const { revision, indexes } of candidates.values()) {
     const [index = 0] = indexes;
+    if (revision === 0) continue;
+    // Of two entries with the same put, either may have made the record.
+    if (indexes.size !== 1) continue;
     // The replay has the users and the alarms of the checkpoint, which decide whether a request fails.
-    if (revision === 0 || indexes.size !== 1 || index < lastRuleChange) continue;
+    if (index < lastRuleChange) continue;
+    // The leases and the users are those of the checkpoint, so the replay must not end before the checkpoint.
     if (new EntryChain(logs, index).lastIndex < lastIndex) continue;
+    // A lease that was revoked before the put must stay away, so that later puts with it fail again.
     const revokedLeases = revocations.filter((one) => one.index > index).map(({ id }) => id);
     return { index, revision, isFirstWrite: index === firstWrite, revokedLeases };
   }

@@ -130,6 +130,7 @@ export async function settleKeys(
     live: 0,
     outdated: 0,
     unchecked: 0,
+    unconfirmed: 0,
     'lost-write': 0,
     missing: 0,
     newLeases: 0,

@@ -48,7 +48,7 @@ export function appendRevisions(list: Revisions[], { first, last }: Revisions): 
 }
 
 /** Returns the index of the first element that passes a test which all later elements pass too. */
-export function firstPassing<Element>(list: readonly Element[], passes: (element: Element) => boolean): number {
+export function firstPassing<Element>(list: ArrayLike<Element>, passes: (element: Element) => boolean): number {
   let [low, high] = [0, list.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -58,5 +58,9 @@ export function firstPassing<Element>(list: readonly Element[], passes: (element
   return low;
 }
 
+/** Tells whether a list has a revision from `first` to `last`. */
+export const overlaps = (ascending: readonly Revisions[], first: number, last: number): boolean =>
+  first <= last && (ascending[firstPassing(ascending, (one) => one.last >= first)]?.first ?? Number.NaN) <= last;
+
 export const hasRevision = (ascending: readonly Revisions[], revision: number): boolean =>
-  (ascending[firstPassing(ascending, ({ last }) => last >= revision)]?.first ?? Infinity) <= revision;
+  overlaps(ascending, revision, revision);

@@ -6,7 +6,7 @@ import type { StoredRecord } from './record-leaves.ts';
 import type { Request } from './salvaged-log.ts';
 
 /** Returns the puts and deletes that a request may make, in all branches of a transaction. */
-export function writesOf({ put, deleteRange, txn }: Request) {
+export function writesOf({ put, deleteRange, txn }: Partial<Request>) {
   const operations = (txn === undefined ? [] : withNestedTxns(txn)).flatMap((one) => [...one.success, ...one.failure]);
   const puts: etcdserverpb.PutRequest[] = [put ?? [], operations.flatMap(({ requestPut }) => requestPut ?? [])].flat();
   const deletes: etcdserverpb.DeleteRangeRequest[] = [
@@ -15,6 +15,11 @@ export function writesOf({ put, deleteRange, txn }: Request) {
   ].flat();
   return { puts, deletes };
 }
+
+/** A read at a revision can make a whole transaction fail. */
+export const readsPast = ({ txn }: Request): boolean =>
+  txn !== undefined &&
+  withNestedTxns(txn).some((one) => [...one.success, ...one.failure].some((op) => op.requestRange?.revision));
 
 /** Two puts with the same key and value have the same fingerprint, in a request and in a record. */
 export const fingerprintOf = ({ key, value }: { readonly key: Uint8Array; readonly value: Uint8Array }): number =>

@@ -1,11 +1,15 @@
 import { decodeStored, etcdserverpb } from '@quorate/api';
-import { attempt, crc32c, hasCode } from '@quorate/base';
+import { attempt, CodedError, crc32c, hasCode } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
 import { readV2Request } from '@quorate/state-machine';
 import { type ScanEvent, scanWal, type WalMetadata } from '@quorate/storage';
 import { bootstrapTerm, type InspectionDeps } from '../directory/inspect-directory.ts';
 
 export type Request = etcdserverpb.InternalRaftRequest;
+
+/** The error for entries that cannot have produced the records. */
+export const wrongRoute = (): CodedError =>
+  new CodedError('salvage/wrong-route', 'the log does not match the database');
 
 /** Entries of one term that a log has written in a row. */
 interface EntryRun {

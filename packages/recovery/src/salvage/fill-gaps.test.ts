@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { checkRandomStory } from './testing/random-story.ts';
+import { type Damage, revisions, Story } from './testing/story.ts';
+
+/** Begins a story whose log lacks the puts of the keys `old0` to `old2`, at the revisions 2 to 4. */
+async function purged(): Promise<Story> {
+  const story = await Story.begin();
+  for (let i = 0; i < 3; i++) story.put(`old${i}`, 'old');
+  story.purgeLog();
+  return story;
+}
+
+async function expectAll(story: Story, damage: Damage): Promise<void> {
+  const { values, doubts, lost } = await story.salvage(damage);
+  assert.deepEqual({ values, doubts, lost }, { values: story.values, doubts: {}, lost: [] });
+}
+
+for (const lost of [revisions(5, 7), revisions(9, 11), revisions(12, Infinity)]) {
+  test(`the log gives back the compacted puts from revision ${lost.first} on, with all their fields`, async () => {
+    const story = await purged();
+    for (let i = 0; i < 10; i++) story.put(`new${i}`, `value ${i}`);
+    await story.compact();
+    await expectAll(story, { lost: [lost] });
+    assert.deepEqual((await story.salvage({ lost: [lost] })).keys, story.keys);
+  });
+}
+
+for (const hasAuth of [false, true]) {
+  test(`the log gives back the transactions of Kubernetes, ${hasAuth ? 'before a change of users' : 'without users'}`, async () => {
+    const story = await Story.begin();
+    if (hasAuth) story.enableAuth();
+    story.swap('node', 'old');
+    story.purgeLog();
+    for (const key of ['node', 'node', 'a']) story.swap(key, `${story.revision}`);
+    const first = story.swap('pod', 'created');
+    story.swap('pod', 'exists', 0);
+    story.swap('pod', 'winner');
+    story.swap('pod', 'conflict', first);
+    story.swap('gone', 'created');
+    const last = story.swap('gone', undefined);
+    story.swap('b', 'created');
+    story.addUser('ann');
+    await story.compact();
+    await expectAll(story, { lost: [revisions(first, last)] });
+  });
+}
+
+test('a key stays away if a deletion of a range or a revocation has followed its lost put', async () => {
+  const story = await purged();
+  story.grant(1n);
+  story.grant(2n);
+  for (const key of ['first', 'dir/a']) story.put(key, 'value');
+  story.put('expired', 'value', 1n);
+  const last = story.put('leased', 'value', 2n);
+  story.delete('dir/', 'dir0');
+  story.revoke(1n);
+  story.put('last', 'value');
+  await story.compact();
+  await expectAll(story, { lost: [revisions(5, last)] });
+});
+
+test('a lost deletion after the compaction removes keys that no entry names', async () => {
+  const story = await Story.begin();
+  story.grant(1n);
+  story.put('leased', 'value', 1n);
+  for (const key of ['dir/a', 'other']) story.put(key, 'value');
+  story.purgeLog();
+  story.put('intact', 'value');
+  const first = story.put('first', 'value');
+  story.delete('dir/', 'dir0');
+  const last = story.revoke(1n);
+  story.put('last', 'value');
+  await expectAll(story, { lost: [revisions(first, last)] });
+});
+
+test('a put that an alarm or a missing lease has refused gives no value', async () => {
+  const story = await purged();
+  for (const key of ['a', 'b', 'c']) story.put(key, 'value');
+  story.put('b', 'no lease', 7n);
+  story.setNoSpace(true);
+  story.put('c', 'no space');
+  story.setNoSpace(false);
+  const last = story.put('d', 'value');
+  story.put('e', 'value');
+  await story.compact();
+  const { values, doubts } = await story.salvage({ lost: [revisions(last)] });
+  assert.deepEqual([values.b, values.c, doubts.b, doubts.c], ['value', 'value', undefined, undefined]);
+});
+
+test('of two creations that can both have made the only lost revision, none is applied, and both are named', async () => {
+  const story = await purged();
+  story.put('first', 'value');
+  story.swap('old1', 'fails', 0);
+  const lost = story.swap('new', 'succeeds');
+  story.put('last', 'value');
+  await story.compact();
+  const { values, doubts } = await story.salvage({ lost: [revisions(3), revisions(lost)] });
+  assert.deepEqual(
+    [values.old1, values.new, doubts],
+    [undefined, undefined, { old1: 'lost-write', new: 'lost-write' }],
+  );
+});
+
+test('a value is named if the log may only repeat the creations from before its beginning', async () => {
+  const story = await Story.begin();
+  for (const key of ['a', 'b', 'c']) story.swap(key, 'default');
+  story.purgeLog();
+  for (const key of ['a', 'b', 'c']) story.swap(key, key === 'b' ? 'new default' : 'default', 0);
+  await story.compact();
+  assert.deepEqual((await story.salvage({ lost: [revisions(3)] })).doubts, { b: 'unconfirmed' });
+});
+
+test('the transactions after the checkpoint are applied if the log has closed all gaps', async () => {
+  const story = await purged();
+  for (const key of ['old0', 'old1', 'old2', 'last']) story.swap(key, 'updated');
+  await story.compact();
+  story.commit();
+  for (const key of ['created', 'old1', 'created', 'old1']) story.swap(key, `${story.revision}`);
+  await expectAll(story, { lost: [revisions(6)] });
+});
+
+test('a gap before the log stays in the report, and a gap within the log is closed', async () => {
+  const story = await purged();
+  for (const key of ['a', 'b', 'c']) story.put(key, 'value');
+  await story.compact();
+  const { values, lost } = await story.salvage({ lost: [revisions(4, 6)] });
+  assert.deepEqual([Object.keys(values), lost], [['a', 'b', 'c', 'old0', 'old1'], [revisions(4)]]);
+});
+
+test('a log that cannot have made the records gives nothing back', async () => {
+  const story = await purged();
+  for (const key of ['a', 'b', 'c']) story.put(key, 'value');
+  await story.compact();
+  const { values, lost } = await story.salvage({ lost: [revisions(6)], changed: [7], lacksChecksums: true });
+  assert.deepEqual([values.b, lost], [undefined, [revisions(6)]]);
+});
+
+test('in random stories, each key is right or reported', async () => {
+  for (let seed = 1; seed <= 12; seed++) await checkRandomStory(seed);
+});
