@@ -6,6 +6,15 @@ const blockBytes = 4096;
 export interface Damaged {
   readonly files: Files;
   readonly text: string;
+  /** The text without its numbers. */
+  readonly kind: string;
+}
+
+/** Other bytes within a file. */
+export interface Patch {
+  readonly path: string;
+  readonly position: number;
+  readonly bytes: Buffer;
 }
 
 function choosePath(random: RandomChoices, files: Files): string {
@@ -31,7 +40,26 @@ export function damage(random: RandomChoices, fixture: Fixture): Damaged {
     else files.set(path, bytes);
     texts.push(`${path}: ${text}`);
   }
-  return { files, text: texts.join('; ') };
+  const kinds = texts.map((text) => text.replace(/^[^:]*[/.]| (at|of byte|to)? ?\d+( bytes)?/g, ''));
+  return { files, text: texts.join('; '), kind: [...new Set(kinds)].sort().join('; ') };
+}
+
+/** Returns a damage that only changes bytes of the database or the log, as it can happen to open files. */
+export function damageInPlace(random: RandomChoices, fixture: Fixture): Damaged & { readonly patches: Patch[] } {
+  for (;;) {
+    const damaged = damage(random, fixture);
+    const changed = [...fixture.files].filter(([path, old]) => damaged.files.get(path)?.equals(old) !== true);
+    const isInPlace = ([path, old]: [string, Buffer]) =>
+      /\/db$|\.wal$/.test(path) && damaged.files.get(path)?.length === old.length;
+    if (changed.length !== 1 || !changed.every(isInPlace) || damaged.text.includes(';')) continue;
+    const patches = changed.map(([path, old]) => {
+      const bytes = damaged.files.get(path) as Buffer;
+      const differs = (byte: number, i: number) => byte !== old[i];
+      const position = bytes.findIndex(differs);
+      return { path, position, bytes: bytes.subarray(position, bytes.findLastIndex(differs) + 1) };
+    });
+    return { ...damaged, patches };
+  }
 }
 
 function damageFile(random: RandomChoices, bytes: Buffer, old: Buffer = Buffer.alloc(0)): [Buffer | undefined, string] {

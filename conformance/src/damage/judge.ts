@@ -34,7 +34,9 @@ export function unreportedDifferences(fixture: Fixture, served: Served, report: 
   const differences = [...new Set([...versions.keys(), ...served.keys.keys()])].flatMap((key) => {
     const [all, value] = [versions.get(key) ?? [], served.keys.get(key)];
     if (value !== undefined && !all.some((one) => one.value === value))
-      return doubts.get(key) === 'unchecked' ? [] : [`${key} has a value that it never had`];
+      return ['unchecked', 'unconfirmed'].includes(doubts.get(key) ?? '')
+        ? []
+        : [`${key} has a value that it never had`];
     // After a lost end, each later version is as right as the one at that revision.
     const known = all.findLastIndex(({ revision }) => revision <= knownUpTo);
     const allowed = [all[known] ?? { revision: 0, value: undefined }, ...all.slice(known + 1)];

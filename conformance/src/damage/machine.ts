@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { CodedError, latin1FromBytes, MemoryDisk, SeededRandom, silentLogger, utf8FromBytes } from '@quorate/base';
+import { CodedError, latin1FromBytes, SeededRandom, silentLogger, utf8FromBytes } from '@quorate/base';
 import { NodeClock, sha1, sha256 } from '@quorate/base/node';
 import { planRecovery } from '@quorate/recovery';
 import { noPeers } from '@quorate/replica/core';
@@ -16,7 +16,8 @@ import {
   parseArguments,
   SimpleTokens,
 } from 'quorate/parts';
-import type { Files, Fixture } from './fixtures.ts';
+import { type Files, type Fixture, placeOf, segmentBytes } from './fixtures.ts';
+import { LimitedDisk } from './limited-disk.ts';
 import type { Keys } from './workload.ts';
 
 /** What a server serves. */
@@ -39,12 +40,11 @@ export type ReportLine =
       readonly rootPassword?: string;
     };
 
-export type Recovered =
-  | { readonly kind: 'refused' | 'needless'; readonly text: string }
-  | { readonly kind: 'done'; readonly text: string; readonly report: readonly ReportLine[] };
+export type Recovered = { readonly kind: 'refused' | 'needless' | 'failed' | 'done'; readonly text: string };
 
 const root = '/data';
 const startTimeoutMs = 10_000;
+const operatorMs = 500;
 const unreachable = () => Promise.reject(new CodedError('peer/unreachable', 'this member has no peers'));
 const peerClient = new Proxy({}, { get: () => unreachable }) as PeerClient;
 /** No client logs in. */
@@ -56,21 +56,38 @@ export class Machine {
   repaired: Files | undefined;
   /** A start, which may have failed later, has reported that the last writes may be lost. */
   hasReportedLogEnd = false;
-  private readonly disk = new MemoryDisk();
+  /** The report of the last recovery. */
+  report: readonly ReportLine[] | undefined;
+  readonly disk = new LimitedDisk();
+  readonly flags: Readonly<Record<string, string>>;
+  private readonly fixture: Fixture;
   private readonly config: MemberConfig;
 
-  constructor({ options }: Fixture) {
-    const peer = `http://127.0.0.1:${options.peerPort}`;
-    const flags = ['--name=node1', `--initial-advertise-peer-urls=${peer}`, `--initial-cluster=node1=${peer}`];
-    const timing = ['--heartbeat-interval=1', '--election-timeout=5'];
-    this.config = makeConfig(parseArguments([...flags, ...timing, `--data-dir=${root}`]), { sharesProcess: true });
+  constructor(fixture: Fixture) {
+    const peer = `http://127.0.0.1:${fixture.options.peerPort}`;
+    this.fixture = fixture;
+    this.flags = {
+      name: 'node1',
+      'initial-advertise-peer-urls': peer,
+      'initial-cluster': `node1=${peer}`,
+      'heartbeat-interval': '1',
+      'election-timeout': '5',
+      'data-dir': root,
+      ...(fixture.hasWalDir && { 'wal-dir': this.placeOf('member/wal') }),
+    };
+    const args = Object.entries(this.flags).map(([name, value]) => `--${name}=${value}`);
+    this.config = makeConfig(parseArguments(args), { sharesProcess: true });
+  }
+
+  placeOf(path: string): string {
+    return placeOf(this.fixture, root, path);
   }
 
   async load(files: Files): Promise<void> {
-    for (const directory of ['snap', 'wal']) await this.disk.makeDirectory(`${root}/member/${directory}`);
+    for (const directory of ['snap', 'wal']) await this.disk.makeDirectory(this.placeOf(`member/${directory}`));
     for (const [path, bytes] of files) {
-      await this.disk.makeDirectory(dirname(`${root}/${path}`));
-      const file = await this.disk.open(`${root}/${path}`, { write: true, create: true });
+      await this.disk.makeDirectory(dirname(this.placeOf(path)));
+      const file = await this.disk.open(this.placeOf(path), { write: true, create: true });
       await file.write([bytes], 0).finally(() => file.close());
     }
   }
@@ -79,8 +96,13 @@ export class Machine {
   private async files(): Promise<Files> {
     const files = new Map<string, Buffer>();
     for (const directory of ['member/snap', 'member/wal']) {
-      for (const name of await this.disk.list(`${root}/${directory}`))
-        files.set(`${directory}/${name}`, Buffer.from(await this.disk.readFile(`${root}/${directory}/${name}`)));
+      for (const name of await this.disk.list(this.placeOf(directory))) {
+        if (!/^db$|\.(snap|snap\.db|wal)$/.test(name)) continue;
+        const file = await this.disk.open(this.placeOf(`${directory}/${name}`));
+        const bytes = Buffer.alloc(Math.min(file.size(), name.endsWith('.wal') ? segmentBytes : Infinity));
+        await file.read(bytes, 0).finally(() => file.close());
+        files.set(`${directory}/${name}`, bytes);
+      }
     }
     return files;
   }
@@ -92,6 +114,10 @@ export class Machine {
       fail = reject;
     });
     const timer = setTimeout(() => fail(new Error('the member does not serve')), startTimeoutMs);
+    // A member waits for space, so the suite frees it as an operator would.
+    const { disk } = this;
+    const { refusals } = disk;
+    const operator = setInterval(() => disk.refusals > refusals && disk.leaveFree(Infinity), operatorMs);
     // An assertion in a timer of the member would end its process.
     process.on('uncaughtException', fail);
     let member: Member | undefined;
@@ -106,6 +132,7 @@ export class Machine {
       return error as Error;
     } finally {
       clearTimeout(timer);
+      clearInterval(operator);
       this.hasReportedLogEnd ||= new RegExp(`^${incompleteLogMetric} [1-9]`, 'm').test(metrics.expose());
       await member?.stop().catch(() => {});
       process.off('uncaughtException', fail);
@@ -131,8 +158,10 @@ export class Machine {
       // A plan without a salvage has only its sentences.
       const lostAfter = /Writes after revision (\d+) are lost/.exec(losses.join())?.[1];
       const plain = lostAfter ? [{ kind: 'summary', revision: Number(lostAfter), end: 'lost', losses } as const] : [];
-      const report = path === undefined ? plain : lines.map((line) => JSON.parse(line));
-      return { kind: 'done', text: [summary, ...losses].join('\n'), report };
+      this.report = path === undefined ? plain : lines.map((line) => JSON.parse(line));
+      return { kind: 'done', text: [summary, ...losses].join('\n') };
+    } catch (error) {
+      return { kind: 'failed', text: (error as Error).stack ?? String(error) };
     } finally {
       await recovery.close();
     }

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { bboltProgram, commandOf, launch, run, type ServerKind } from '@quorate/harness';
-import { type Files, type Fixture, fastFlags } from './fixtures.ts';
+import { bboltProgram, commandOf, launch, type RunningServer, run, type ServerKind } from '@quorate/harness';
+import { type Files, type Fixture, fastFlags, placeOf, walFlags } from './fixtures.ts';
 import type { Served } from './machine.ts';
 import { clientOf, readKeys, rootPassword } from './workload.ts';
 
@@ -10,30 +10,33 @@ const clearedPagesMax = 4;
 
 export const etcdFor = ({ options: { kind } }: Fixture): ServerKind => (kind === 'quorate' ? 'etcd37' : kind);
 
-function writeFiles({ options: { dataDir } }: Fixture, files: Files): void {
-  rmSync(dataDir, { recursive: true, force: true });
+function writeFiles(fixture: Fixture, files: Files): void {
+  const place = (path: string) => placeOf(fixture, fixture.options.dataDir, path);
+  for (const directory of ['member/wal', 'member']) rmSync(place(directory), { recursive: true, force: true });
   for (const [path, bytes] of files) {
-    mkdirSync(dirname(join(dataDir, path)), { recursive: true, mode: 0o700 });
-    writeFileSync(join(dataDir, path), bytes);
+    mkdirSync(dirname(place(path)), { recursive: true, mode: 0o700 });
+    writeFileSync(place(path), bytes);
   }
 }
 
+/** Without files, etcd starts on those of its last run. */
+export function startEtcd(fixture: Fixture, files: Files | undefined): Promise<RunningServer> {
+  const { options } = fixture;
+  if (files !== undefined) writeFiles(fixture, files);
+  const extraArgs = [...fastFlags, ...walFlags(fixture, options.dataDir)];
+  return launch({ ...options, kind: etcdFor(fixture), extraArgs, startTimeoutMs: 5000 });
+}
+
 /** Starts etcd on the files, and reads its keys. @returns the error if it does not serve */
-export async function serveWithEtcd(fixture: Fixture, files: Files): Promise<Served | Error> {
-  writeFiles(fixture, files);
+export async function serveWithEtcd(fixture: Fixture, files: Files | undefined): Promise<Served | Error> {
   try {
-    const server = await launch({
-      ...fixture.options,
-      kind: etcdFor(fixture),
-      extraArgs: fastFlags,
-      startTimeoutMs: 5000,
-    });
+    const server = await startEtcd(fixture, files);
     try {
       const hasAuth = await server.get('key').then(
         () => false,
         (error: Error) => /user name is empty/.test(error.message) || Promise.reject(error),
       );
-      return { hasAuth, keys: await readKeys(await clientOf(server, hasAuth ? rootPassword : undefined)) };
+      return { hasAuth, keys: await readKeys(await clientOf(server.clientUrl, hasAuth ? rootPassword : undefined)) };
     } finally {
       await server.kill();
     }

@@ -1,123 +1,122 @@
-import { isDeepStrictEqual } from 'node:util';
 import { SeededRandom } from '@quorate/base';
 import { bboltProgram, type ServerKind, serverProgram, toolProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { RandomChoices } from '../support/random-choices.ts';
 import type { Report } from '../support/report.ts';
 import { indent } from '../support/text.ts';
-import { type Damaged, damage } from './damages.ts';
-import { type Files, type Fixture, makeFixture, type Shape } from './fixtures.ts';
-import { isEarlierState, isRight, unreportedDifferences } from './judge.ts';
-import { Machine, type Served } from './machine.ts';
-import { etcdFor, serveAfterSurgery, serveWithEtcd } from './real-etcd.ts';
+import { type Fixture, makeFixture, type Shape } from './fixtures.ts';
+import {
+  checkWithEtcd,
+  chooseRound,
+  countEtcdOnly,
+  type Outcome,
+  outcomes,
+  type Round,
+  runEtcdTrial,
+  runTrial,
+  type Trial,
+} from './trials.ts';
 
-const outcomes = [
-  'right by itself',
-  'right after a repair',
-  'reported loss',
-  'reported end of the log',
-  'unreported loss or wrong value',
-  'refused',
-] as const;
-type Outcome = (typeof outcomes)[number];
+const young = { isMature: false, hasWalDir: false };
+const youngShapes: readonly Shape[] = [
+  { ...young, isRestored: true, hasAuth: true },
+  { ...young, isRestored: false, hasAuth: false },
+  { ...young, isRestored: true, hasAuth: false },
+  { ...young, isRestored: false, hasAuth: true },
+];
+const matureShapes: readonly Shape[] = [
+  { isMature: true, isRestored: false, hasAuth: true, hasWalDir: true },
+  { isMature: true, isRestored: false, hasAuth: false, hasWalDir: false },
+];
 
-interface Trial {
-  readonly outcome: Outcome;
-  readonly detail?: string;
-  /** The product has a fault, whatever the files are. */
-  readonly isFault?: boolean;
-  readonly served?: Served;
+interface Group {
+  readonly name: string;
+  readonly kind: ServerKind;
+  readonly shapes: readonly Shape[];
+  readonly quickRounds: number;
 }
 
-const kinds: readonly ServerKind[] = ['quorate', 'etcd35', 'etcd37'];
-const shapes: readonly Shape[] = [
-  { isRestored: true, hasAuth: true },
-  { isRestored: false, hasAuth: false },
-  { isRestored: true, hasAuth: false },
-  { isRestored: false, hasAuth: true },
+const groups: readonly Group[] = [
+  { name: 'young quorate', kind: 'quorate', shapes: youngShapes, quickRounds: 12 },
+  { name: 'young etcd35', kind: 'etcd35', shapes: youngShapes, quickRounds: 12 },
+  { name: 'young etcd37', kind: 'etcd37', shapes: youngShapes, quickRounds: 12 },
+  { name: 'mature quorate', kind: 'quorate', shapes: matureShapes, quickRounds: 12 },
+  { name: 'mature etcd37', kind: 'etcd37', shapes: matureShapes, quickRounds: 0 },
 ];
 
 /** Damages real data directories at random, and counts what a start and `quorate recover` make of them. */
 export async function runDamageSuite(options: Options, report: Report): Promise<void> {
-  const { quick, seed, filter } = options;
-  const [rounds, sampleEvery, writes] = quick ? [12, 12, 25] : [options.rounds, options.etcdEvery, 100];
-  const rows = new Map<string, Outcome[]>();
-  const count = (row: string, outcome: Outcome) => rows.set(row, [...(rows.get(row) ?? []), outcome]);
-  for (const kind of kinds.filter((one) => one.includes(filter))) {
+  const { quick, seed } = options;
+  const [filter = '', onlyRound] = options.filter.split(/ *#/);
+  const [sampleEvery, writes] = quick ? [12, 25] : [options.etcdEvery, 100];
+  const tables = new Tables();
+  for (const { name: group, kind, shapes, quickRounds } of groups) {
+    const rounds = onlyRound === undefined ? (quick ? quickRounds : options.rounds) : Number(onlyRound) + 1;
     const needs = [serverProgram(kind), serverProgram('etcd37'), toolProgram('etcdutl', '3.7'), bboltProgram()];
-    if (report.lacks(`damage ${kind}`, ...needs)) continue;
+    if (!group.includes(filter) || rounds === 0 || report.lacks(`damage ${group}`, ...needs)) continue;
     const fixtures: Fixture[] = [];
     for (const [i, shape] of shapes.slice(0, quick ? 1 : undefined).entries())
       fixtures.push(await makeFixture(kind, shape, new RandomChoices(new SeededRandom(4 * seed + i)), writes));
-    for (let round = 0; round < rounds; round++) {
-      const random = new RandomChoices(new SeededRandom(seed * 2 ** 32 + round));
-      const fixture = random.pick(fixtures);
-      const damaged = damage(random, fixture);
-      const name = `damage ${round} of seed ${seed} (${fixture.name}; ${damaged.text})`;
-      const isSampled = sampleEvery > 0 && round % sampleEvery === 0;
+    for (let number = Number(onlyRound ?? 0); number < rounds; number++) {
+      const random = new RandomChoices(new SeededRandom(seed * 2 ** 32 + number));
+      const round = chooseRound(random, random.pick(fixtures));
+      const name = `damage '${group} #${number}' of seed ${seed} (${round.fixture.name}; ${round.text})`;
+      const isSampled = sampleEvery > 0 && number % sampleEvery === 0;
       await report.guard(name, async () => {
-        const { outcome, detail = '', isFault } = await runTrial(fixture, damaged, isSampled);
-        count(`files of ${kind}: Quorate`, outcome);
+        const [ours, theirs] = await runRound(round, isSampled);
+        const { outcome, detail = '', isFault } = ours;
+        tables.count(`${group}: Quorate`, outcome);
         // Nothing can show a changed byte in a database of etcd.
         if (isFault || (kind === 'quorate' && outcome === 'unreported loss or wrong value')) report.fail(name, detail);
         else report.pass(`${name}: ${outcome}${detail && `\n${indent(detail)}`}`);
-        if (!isSampled) return;
-        count(`sample of ${kind}: Quorate`, outcome);
-        count(`sample of ${kind}: etcd and bbolt surgery`, await runEtcdTrial(fixture, damaged));
+        if (theirs !== undefined) tables.compare(group, number, round, ours, theirs);
       });
     }
   }
-  report.note(`| | damages | ${outcomes.join(' | ')} |\n|${' --- |'.repeat(outcomes.length + 2)}`);
-  for (const [row, all] of rows) {
-    const counts = outcomes.map((outcome) => all.filter((one) => one === outcome).length);
-    report.note(`| ${row} | ${all.length} | ${counts.join(' | ')} |`);
+  tables.print(report);
+}
+
+async function runRound(round: Round, isSampled: boolean): Promise<[Trial, Trial | undefined]> {
+  // Both trials end before the next round uses the directory and the ports of etcd.
+  const both = [runTrial(round), isSampled ? runEtcdTrial(round) : undefined] as const;
+  await Promise.allSettled(both);
+  const [[ours, repaired], theirs] = await Promise.all(both);
+  return [isSampled ? await checkWithEtcd(round.fixture, ours, repaired) : ours, theirs];
+}
+
+class Tables {
+  private readonly rows = new Map<string, Outcome[]>();
+  /** The rounds in which etcd has served more right values, by their kinds. */
+  private readonly etcdOnly = new Map<string, { readonly number: number; readonly keys: number }[]>();
+
+  count(row: string, outcome: Outcome): void {
+    this.rows.set(row, [...(this.rows.get(row) ?? []), outcome]);
   }
-}
 
-function judgeStart(fixture: Fixture, served: Served, hasReportedLogEnd = false): Outcome {
-  if (isRight(fixture, served)) return 'right by itself';
-  return hasReportedLogEnd && isEarlierState(fixture, served)
-    ? 'reported end of the log'
-    : 'unreported loss or wrong value';
-}
-
-async function runTrial(fixture: Fixture, damaged: Damaged, triesEtcd: boolean): Promise<Trial> {
-  const machine = new Machine(fixture);
-  await machine.load(damaged.files);
-  const trial = await startOrRecover(machine, fixture);
-  if (!triesEtcd || trial.served === undefined || trial.outcome === 'unreported loss or wrong value') return trial;
-  // The machine does not hash the password of a new user root.
-  if (trial.detail?.includes('new password')) return trial;
-  const served = await serveWithEtcd(fixture, machine.repaired as Files);
-  if (isDeepStrictEqual(served, trial.served)) return trial;
-  const problem = served instanceof Error ? served.message.slice(-600) : 'it has other keys';
-  return { ...trial, isFault: true, detail: `${etcdFor(fixture)} fails on the result: ${problem}` };
-}
-
-async function startOrRecover(machine: Machine, fixture: Fixture): Promise<Trial> {
-  const first = await machine.serve();
-  if (!(first instanceof Error)) {
-    const outcome = judgeStart(fixture, first, machine.hasReportedLogEnd);
-    return { outcome, served: first, detail: unreportedDifferences(fixture, first, []).slice(0, 3).join('\n') };
+  compare(group: string, number: number, round: Round, ours: Trial, theirs: Trial): void {
+    this.count(`${group}, sample: Quorate`, ours.outcome);
+    this.count(`${group}, sample: etcd${round.fixture.isMature ? '' : ' and bbolt surgery'}`, theirs.outcome);
+    const { running, atEnd } = countEtcdOnly(round, ours, theirs);
+    if (running + atEnd === 0) return;
+    const state =
+      round.script === undefined ? 'stopped' : `running, ${theirs.served ? 'restarts' : 'fails at its restart'}`;
+    const result = atEnd > 0 ? ours.outcome : 'has them again after a restart';
+    const kind = [group, round.kind, state, result].join(' | ');
+    this.etcdOnly.set(kind, [...(this.etcdOnly.get(kind) ?? []), { number, keys: atEnd || running }]);
   }
-  const recovered = await machine.recover();
-  const detail = `the start fails: ${first.message}\n${recovered.kind}: ${recovered.text}`;
-  if (recovered.kind !== 'done') return { outcome: 'refused', detail, isFault: recovered.kind === 'needless' };
-  const served = await machine.serve();
-  if (served instanceof Error)
-    return { outcome: 'refused', detail: `${detail}\nthe next start fails: ${served.stack}`, isFault: true };
-  if (isRight(fixture, served)) return { outcome: 'right after a repair', served, detail };
-  const differences = unreportedDifferences(fixture, served, recovered.report);
-  if (differences.length === 0) return { outcome: 'reported loss', served, detail };
-  const outcome = judgeStart(fixture, served, machine.hasReportedLogEnd);
-  return { outcome, served, detail: [detail, ...differences.slice(0, 5)].join('\n') };
-}
 
-/** The tools of bbolt name no lost key, so each loss counts as unreported. */
-async function runEtcdTrial(fixture: Fixture, damaged: Damaged): Promise<Outcome> {
-  const first = await serveWithEtcd(fixture, damaged.files);
-  if (!(first instanceof Error)) return judgeStart(fixture, first);
-  const served = await serveAfterSurgery(fixture, damaged.files);
-  if (served instanceof Error) return 'refused';
-  return isRight(fixture, served) ? 'right after a repair' : judgeStart(fixture, served);
+  print(report: Report): void {
+    const head = (...names: string[]) => report.note(`\n| ${names.join(' | ')} |\n|${' --- |'.repeat(names.length)}`);
+    head('files', 'damages', ...outcomes);
+    for (const [row, all] of this.rows) {
+      const counts = outcomes.map((outcome) => all.filter((one) => one === outcome).length);
+      report.note(`| ${row} | ${all.length} | ${counts.join(' | ')} |`);
+    }
+    report.note(`\nKinds of rounds in which etcd serves a right value that Quorate does not: ${this.etcdOnly.size}`);
+    if (this.etcdOnly.size > 0) head('files', 'damage', 'etcd', 'Quorate', 'rounds', 'keys', 'first rounds');
+    for (const [kind, all] of [...this.etcdOnly].sort()) {
+      const first = all.slice(0, 5).map(({ number }) => `#${number}`);
+      report.note(`| ${kind} | ${all.length} | ${all.reduce((sum, { keys }) => sum + keys, 0)} | ${first.join(' ')} |`);
+    }
+  }
 }

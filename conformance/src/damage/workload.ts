@@ -13,21 +13,20 @@ export interface Version {
 export type Keys = ReadonlyMap<string, string>;
 
 /** Calls the JSON gateway, as root if authentication is on. */
-export async function clientOf(server: RunningServer, password?: string) {
+export async function clientOf(url: string, password?: string) {
   const headers: Record<string, string> = {};
-  if (password !== undefined)
-    headers.authorization = (
-      await server.post<{ token: string }>('auth/authenticate', { name: 'root', password })
-    ).token;
-  return async <Result>(method: string, request: object): Promise<Result> => {
+  const call = async <Result>(method: string, request: object): Promise<Result> => {
     const init = { method: 'POST', headers, body: JSON.stringify(request), signal: AbortSignal.timeout(15_000) };
-    const response = await fetch(`${server.clientUrl}/v3/${method}`, init);
+    const response = await fetch(`${url}/v3/${method}`, init);
     if (response.status !== 200) throw new Error(`${method}: ${response.status} ${await response.text()}`);
     return (await response.json()) as Result;
   };
+  if (password !== undefined)
+    headers.authorization = (await call<{ token: string }>('auth/authenticate', { name: 'root', password })).token;
+  return call;
 }
 
-type Call = Awaited<ReturnType<typeof clientOf>>;
+export type Call = Awaited<ReturnType<typeof clientOf>>;
 
 export async function readKeys(call: Call): Promise<Keys> {
   const all = { key: btoa('\0'), range_end: btoa('\0') };
@@ -48,10 +47,32 @@ export class Workload {
   readonly versions = new Map<string, Version[]>();
   private readonly random: RandomChoices;
   private readonly leases: number[] = [];
+  private readonly isKubernetes: boolean;
   private count = 0;
+  /** The state if the last write has been applied, although it has failed. */
+  private ifApplied: Workload | undefined;
 
-  constructor(random: RandomChoices) {
+  constructor(random: RandomChoices, isKubernetes: boolean) {
     this.random = random;
+    this.isKubernetes = isKubernetes;
+  }
+
+  /** Returns a workload that continues this one. */
+  fork(random: RandomChoices): Workload {
+    const copy = new Workload(random, this.isKubernetes);
+    [copy.revision, copy.count] = [this.revision, this.count];
+    copy.leases.push(...this.leases);
+    for (const [key, all] of this.versions) copy.versions.set(key, all);
+    return copy;
+  }
+
+  /** Returns the workload with the write that has failed, if the keys show that write. */
+  closestTo(keys: Keys): Workload {
+    const { ifApplied } = this;
+    const changed = [...(ifApplied?.versions ?? [])].filter(([key, all]) => all !== this.versions.get(key));
+    return ifApplied !== undefined && changed.every(([key, all]) => keys.get(key) === all.at(-1)?.value)
+      ? ifApplied
+      : this;
   }
 
   keysAt(revision: number): Keys {
@@ -60,7 +81,54 @@ export class Workload {
   }
 
   async run(call: Call, writes: number): Promise<void> {
-    for (let i = 0; i < writes; i++) await this.write(call, this.random.below(100));
+    for (let i = 0; i < writes; i++) {
+      const share = this.random.below(100);
+      await (this.isKubernetes ? this.writeAsKubernetes(call, share) : this.write(call, share));
+    }
+  }
+
+  /** Makes the requests of kube-apiserver: objects, a few busy objects, events with leases, and its compactor's key. */
+  private async writeAsKubernetes(call: Call, share: number): Promise<void> {
+    const { random, leases } = this;
+    const value = this.newValue();
+    if (leases.length === 0 || share < 3) {
+      await call('lease/grant', { ID: this.count, TTL: 100_000 });
+      leases.push(this.count);
+      return;
+    }
+    if (share < 5) {
+      const id = leases.shift();
+      return this.send(call('lease/revoke', { ID: id }), (state) => state.remove((_, { lease }) => lease === id));
+    }
+    const [isCompactor, isEvent, isBusy] = [share < 7, share < 22, share < 45];
+    const object = isBusy ? `/registry/leases/${random.below(5)}` : this.anyKey();
+    const key = isCompactor ? 'compact_rev_key' : isEvent ? `/registry/events/${this.count}` : object;
+    const lease = isEvent && !isCompactor ? (leases.at(-1) as number) : 0;
+    const all = this.versions.get(key) ?? [];
+    const modOf = (version?: Version) => (version?.value === undefined ? 0 : version.revision);
+    // A client with an old cache expects the version before the last one.
+    const [current, expected] = [modOf(all.at(-1)), modOf(all.at(!isCompactor && random.chance(6) ? -2 : -1))];
+    const deletes = share >= 88 && expected > 0;
+    const name = { key: btoa(key) };
+    const compare = isCompactor
+      ? { target: 'VERSION', version: all.length }
+      : { target: 'MOD', mod_revision: expected };
+    const write = deletes ? { request_delete_range: name } : { request_put: { ...name, value: btoa(value), lease } };
+    const txn = { compare: [{ ...name, ...compare }], success: [write], failure: [{ request_range: name }] };
+    await this.send(call('kv/txn', txn), (state) => {
+      if (expected === current) state.record([[key, deletes ? undefined : value]], lease);
+    });
+  }
+
+  private async send(request: Promise<unknown>, apply: (state: Workload) => void): Promise<void> {
+    try {
+      await request;
+    } catch (error) {
+      this.ifApplied = this.fork(this.random);
+      apply(this.ifApplied);
+      throw error;
+    }
+    apply(this);
   }
 
   private async write(call: Call, share: number): Promise<void> {
