@@ -10,6 +10,13 @@ export type DiskErrorCode = 'disk/not-found' | 'disk/exists' | 'disk/no-space' |
 export const isUnreadable = (error: unknown): boolean =>
   ['io/EIO', 'io/EBADMSG', 'io/EILSEQ'].some((code) => hasCode(error, code));
 
+/** The size of a file system. */
+export interface VolumeSpace {
+  readonly totalBytes: number;
+  /** The bytes that a user without privileges can still write. */
+  readonly availableBytes: number;
+}
+
 export interface OpenOptions {
   /** Opens the file for reading and writing; otherwise it is read-only. */
   readonly write?: boolean;
@@ -131,4 +138,6 @@ export interface Disk {
   removeAll(path: string): Promise<void>;
   /** Makes the creation, renaming and removal of entries in this directory durable. */
   syncDirectory(path: string): Promise<void>;
+  /** Measures the file system of a path. The result is undefined if the file system reports no size. */
+  space?(path: string): Promise<VolumeSpace | undefined>;
 }

@@ -12,6 +12,7 @@ export { planRecovery } from './command/plan-recovery.ts';
 export { salvageWork } from './command/plan-salvage.ts';
 export { keepFlag, type Plan, type Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
+export { checkSpace, spaceOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
 export { checkDatabase, checkMark, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
 export {
@@ -20,7 +21,7 @@ export {
   lastRevisionOf,
   readRevision,
 } from './directory/database-overview.ts';
-export { automaticMarkPath, listHealings, namesIn, salvageReportPath, stagingIn } from './directory/file-names.ts';
+export { listHealings, namesIn, salvageReportPath, stagingIn } from './directory/file-names.ts';
 export {
   bootstrapTerm,
   type DirectoryState,
@@ -42,17 +43,18 @@ export {
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-history.ts';
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
-export { purgeCopies } from './directory/retention.ts';
+export { readRequiredIndex } from './directory/required-index.ts';
+export { isNoSpace } from './directory/retention.ts';
 export { removeStagings, type Salvaged } from './directory/salvage-files.ts';
 export { checkSetAside, findCopy, listCopies, removeFiles, unusedTime } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
 export { TolerantDisk } from './directory/tolerant-disk.ts';
 export { withLock } from './directory/with-lock.ts';
-export { healDirectory, openHealed } from './healing/heal-directory.ts';
+export { healDirectory } from './healing/heal-directory.ts';
 export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-log.ts';
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
-export { tryHealing } from './healing/try-healing.ts';
+export { tryHealing } from './healing/prepare-healing.ts';
 export type { RepairConfig } from './repair-config.ts';
 export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
 export {
@@ -64,3 +66,5 @@ export {
 export { hasEarlierUsers } from './salvage/earlier-users.ts';
 export type { SalvageInput } from './salvage/read-sources.ts';
 export { type SalvageResult, salvage } from './salvage/salvage.ts';
+export { healablePlaceOf } from './start/plan-repair.ts';
+export { StartRepair } from './start/start-repair.ts';

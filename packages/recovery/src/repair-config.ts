@@ -12,8 +12,6 @@ interface Observers {
  * supplies the functions with which it opens its own stores.
  */
 export interface RepairConfig {
-  readonly dataDir: string;
-  readonly walDir: string;
   readonly learnersMax: number;
   openDatabase(
     deps: Observers & { readonly disk: Disk; readonly clock: Clock; readonly random: Random; onFatal(): void },

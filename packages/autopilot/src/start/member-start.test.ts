@@ -3,11 +3,10 @@ import { test } from 'node:test';
 import { CodedError, hasCode, MemoryDisk, messageOf, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
-import { inspectDirectory } from '@quorate/recovery';
+import { type DirectoryState, inspectDirectory } from '@quorate/recovery';
 import { layoutOf, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
 import { decodeRequest, encodeMessage } from '../protocol.ts';
 import { MemberStart } from './member-start.ts';
-import type { Identity } from './place-search.ts';
 
 const electionMs = 1_000;
 const layout = layoutOf('/data', '/data/member/wal');
@@ -65,14 +64,16 @@ class Fixture {
 
   /** Starts a process, and returns how it opens the member. With `openError`, opening the old files fails. */
   async start(openError?: Error): Promise<string> {
-    const openMember = async (identity?: Identity) => {
-      if (identity === undefined && openError !== undefined) throw openError;
+    const open = async (state: DirectoryState) => {
+      const start = this.makeStart();
+      const unusable = (await start.checkFiles(state)) ?? (openError && (await start.examineFailure(openError)));
+      const identity = unusable && (await start.findPlace(unusable));
       if (identity?.kind !== 'resume') return identity?.kind ?? 'old files';
       return identity.id !== 1n && identity.id === this.members[0]?.id ? 'successor' : 'other id';
     };
     let outcome = 'waits';
     void inspectDirectory({ disk: this.disk, clock: this.clock, logger: silentLogger }, layout)
-      .then((state) => this.makeStart().open(state, openMember))
+      .then(open)
       .catch(messageOf)
       .then((text) => {
         outcome = text;

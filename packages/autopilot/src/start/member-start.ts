@@ -19,12 +19,13 @@ export interface MemberStartOptions extends PlaceSearchOptions {
   readonly forceNewCluster: boolean;
 }
 
-type OpenMember<Member> = (identity?: Identity) => Promise<Member>;
+/** The member has no usable files. `failure` ends the start if no other member helps. */
+export interface Unusable {
+  readonly damage?: Damage;
+  readonly failure?: unknown;
+}
 
-/** The open member, or the reason why the files are of no use. `failure` ends the start if no other member helps. */
-type Outcome<Member> = { readonly member: Member } | { readonly damage?: Damage; readonly failure?: unknown };
-
-/** Opens a member with the files that it has, or lets it find its place in a cluster first. */
+/** The steps that the autopilot adds to the start of a member. */
 export class MemberStart {
   private readonly deps: PlaceSearchDeps;
   private readonly options: MemberStartOptions;
@@ -32,6 +33,8 @@ export class MemberStart {
   private readonly diagnosis: Diagnosis;
   private readonly files: OwnFiles;
   private readonly log: ActionLog;
+  /** Files that an operator has forced, or for which a recovery has a seat, are never replaced. */
+  private mayReplace = false;
 
   constructor(deps: PlaceSearchDeps, options: MemberStartOptions) {
     this.deps = deps;
@@ -43,17 +46,55 @@ export class MemberStart {
   }
 
   /**
+   * Finishes an interrupted repair, and decides whether the member tries its files.
    * @param found the state of the directory at the start
-   * @param openMember gets an identity only if the directory has no files of a member
+   * @returns undefined if it does
    */
-  async open<Member>(found: DirectoryState, openMember: OpenMember<Member>): Promise<Member> {
-    const { files, deps, options, client, diagnosis, log } = this;
+  async checkFiles(found: DirectoryState): Promise<Unusable | undefined> {
+    const { files, deps, options } = this;
     const state = await this.finishRepair(found);
     await this.showLastRepair();
-    const outcome = await this.useFiles(state, openMember);
-    if ('member' in outcome) return outcome.member;
-    const search = new PlaceSearch({ ...deps, client, diagnosis, files, log }, options, outcome.damage);
-    return openMember(await search.run(outcome.failure));
+    // A repair would move both directories aside.
+    if (state.kind === 'damaged' && state.hasLog) await checkLogPair(deps.disk, options.layout);
+    if (options.forceNewCluster && hasLog(state)) {
+      await this.checkForce();
+      if (state.kind === 'damaged') await files.remember({ damage: undefined });
+      return undefined;
+    }
+    switch (state.kind) {
+      case 'incomplete':
+        throw state.error;
+      case 'empty':
+        return state.join?.seat === undefined ? {} : undefined;
+      case 'damaged':
+        return { damage: state.damage, failure: state.error && withAdvice(state.error) };
+      case 'restored':
+      case 'forced':
+      case 'complete':
+        this.mayReplace = true;
+        return undefined;
+      default:
+        return state satisfies never;
+    }
+  }
+
+  /**
+   * Returns the damage that the failure of an opening shows. Most damage shows only then.
+   * @throws the failure, if a replacement does not help
+   */
+  async examineFailure(failure: unknown): Promise<Unusable> {
+    if (!this.mayReplace) throw failure;
+    if (!hasCode(failure, 'member/unfinished-bootstrap'))
+      return { damage: await this.diagnosis.damageOf(failure), failure };
+    // Such a log has no entry and no vote.
+    await this.files.removeLog();
+    return {};
+  }
+
+  /** Waits until the member may form the cluster or has a place in it, and then sets its damaged files aside. */
+  findPlace({ damage, failure }: Unusable): Promise<Identity> {
+    const { files, deps, options, client, diagnosis, log } = this;
+    return new PlaceSearch({ ...deps, client, diagnosis, files, log }, options, damage).run(failure);
   }
 
   /** A time in the future comes from a wrong clock or an unreadable history, and would count as recent for ever. */
@@ -69,43 +110,6 @@ export class MemberStart {
     if (state.kind !== 'incomplete' || state.program !== 'autopilot') return state;
     await this.files.finish();
     return inspectDirectory(this.deps, this.options.layout);
-  }
-
-  private async useFiles<Member>(state: DirectoryState, openMember: OpenMember<Member>): Promise<Outcome<Member>> {
-    const { files, deps, options } = this;
-    // A repair would move both directories aside.
-    if (state.kind === 'damaged' && state.hasLog) await checkLogPair(deps.disk, options.layout);
-    if (options.forceNewCluster && hasLog(state)) {
-      await this.checkForce();
-      if (state.kind === 'damaged') await files.remember({ damage: undefined });
-      return { member: await openMember() };
-    }
-    switch (state.kind) {
-      case 'incomplete':
-        throw state.error;
-      case 'empty':
-        return state.join?.seat === undefined ? {} : { member: await openMember() };
-      case 'damaged':
-        return { damage: state.damage, failure: state.error && withAdvice(state.error) };
-      case 'restored':
-      case 'forced':
-      case 'complete':
-        return openMember().then(
-          (member) => ({ member }),
-          (failure: unknown) => this.examineFailure(failure),
-        );
-      default:
-        return state satisfies never;
-    }
-  }
-
-  /** Most damage shows only when the member reads its files. */
-  private async examineFailure(failure: unknown): Promise<Outcome<never>> {
-    if (!hasCode(failure, 'member/unfinished-bootstrap'))
-      return { damage: await this.diagnosis.damageOf(failure), failure };
-    // Such a log has no entry and no vote.
-    await this.files.removeLog();
-    return {};
   }
 
   /**

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import path from 'node:path';
-import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions } from '@quorate/base';
+import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions, type VolumeSpace } from '@quorate/base';
 import {
   acquireLock,
   isLockedElsewhere,
@@ -144,6 +144,11 @@ export class NodeDisk implements Disk {
       // There a user may create a directory in one that cannot be opened so, such as the root of a drive.
       if (!this.isWindows || !hasCode(error, 'io/EPERM')) throw error;
     }
+  }
+
+  async space(name: string): Promise<VolumeSpace | undefined> {
+    const { blocks, bavail, bsize } = await withDiskErrors(fsPromises.statfs(name));
+    return blocks === 0 ? undefined : { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
   }
 }
 

@@ -1,5 +1,6 @@
 import { type Disk, hasCode, type Logger, parentOf } from '@quorate/base';
 import { type DataDirectoryLayout, isInnerCopy, readInstanceId } from '@quorate/storage';
+import { checkSpace } from './check-space.ts';
 import { automaticMarkPath, listFiles, listHealings, salvageReportPath } from './file-names.ts';
 import { RepairHistory } from './repair-history.ts';
 import { layoutOfCopy } from './set-aside.ts';
@@ -76,18 +77,20 @@ export const isNoSpace = (error: unknown): boolean =>
 /**
  * Runs `work`. While it lacks room, this deletes the files of the oldest healing, and runs it again. A healing loses no
  * write, so these files have none of their own.
- * @param beforeMs only healings before this time lose their files
+ * @param keptFromMs the healings from this time on keep their files
+ * @param bytes if less is free, the deletion comes first, so that a vain attempt does not fill the disk
  */
 export async function withRoom<Result>(
   deps: Deps,
   layout: DataDirectoryLayout,
-  beforeMs: number,
+  { keptFromMs, bytes = 0 }: { readonly keptFromMs: number; readonly bytes?: number },
   work: () => Promise<Result>,
 ): Promise<Result> {
   const { times, paths } = retentions.healing;
   for (const timeMs of await times(deps.disk, layout)) {
-    if (timeMs >= beforeMs) break;
+    if (timeMs >= keptFromMs) break;
     try {
+      if (bytes > 0) await checkSpace(deps.disk, layout, { databaseBytes: bytes, logBytes: 0 });
       return await work();
     } catch (error) {
       if (!isNoSpace(error)) throw error;

@@ -1,4 +1,4 @@
-import { type Disk, type DiskFile, isUnreadable, type OpenOptions } from '@quorate/base';
+import { type Disk, type DiskFile, isUnreadable, type OpenOptions, type VolumeSpace } from '@quorate/base';
 
 /** The system reads and fails in blocks of this size. */
 const blockBytes = 4096;
@@ -32,6 +32,10 @@ export class TolerantDisk implements Disk {
     this.isWindows = disk.isWindows === true;
     this.list = (path) => disk.list(path);
     this.exists = (path) => disk.exists(path);
+  }
+
+  async space(path: string): Promise<VolumeSpace | undefined> {
+    return this.disk.space?.(path);
   }
 
   hasFailed(path: string, position: number, length: number): boolean {

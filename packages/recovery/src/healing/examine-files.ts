@@ -1,10 +1,20 @@
 import { copyBytes, findDamage } from '@quorate/base';
-import { Database, type FoundCommit, findCommits, readSavedIndex } from '@quorate/bbolt';
+import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
 import { isAuthEnabledIn } from '@quorate/state-machine';
-import { CommittedReader, type DataDirectoryLayout, type LogOutline, outlineLog } from '@quorate/storage';
+import {
+  CommittedReader,
+  type DataDirectoryLayout,
+  databaseName,
+  type LogOutline,
+  outlineLog,
+  readInstanceRecord,
+  type WalMetadata,
+} from '@quorate/storage';
 import { lastRevisionOf } from '../directory/database-overview.ts';
 import { brokenPathOf, listHealings } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
+import { readRequiredIndex } from '../directory/required-index.ts';
+import type { TolerantDisk } from '../directory/tolerant-disk.ts';
 
 /** A record of a database, which any replay of its history must produce too. */
 export interface WitnessRecord {
@@ -33,10 +43,20 @@ export interface DamagedFiles {
   readonly durableIndex: number;
   /** The newest committed snapshot in the log. */
   readonly snapshotIndex: number;
+  /** The ids of the member and its cluster, from the log or else from the instance file. */
+  readonly metadata: WalMetadata | undefined;
+  /** The leader has sent this intact database for that snapshot, and the member has not installed it. */
+  readonly receivedPath: string | undefined;
+  /** The device cannot read a block of this segment. */
+  readonly unreadableSegment: string | undefined;
+  readonly isDatabaseUnreadable: boolean;
 }
 
 /** Reads the database and the log completely. It changes nothing. */
-export async function examineFiles(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<DamagedFiles> {
+export async function examineFiles(
+  deps: InspectionDeps & { readonly disk: TolerantDisk },
+  layout: DataDirectoryLayout,
+): Promise<DamagedFiles> {
   const { disk } = deps;
   const hasDatabase = await disk.exists(layout.database);
   // A crash may have interrupted a healing between its two renames.
@@ -50,15 +70,29 @@ export async function examineFiles(deps: InspectionDeps, layout: DataDirectoryLa
   const database = hasDatabase ? await readState(deps, databasePath, current).catch(ignoreDamage) : undefined;
   // A damaged page may have any index. The marks are reliable, but a database of etcd has none.
   const isIndexUsed = current?.isIntact === true || current?.meta.stamp === undefined;
-  const ownIndex = hasDatabase ? (database?.index ?? 0) : await readSavedIndex(disk, layout.database);
-  const durableIndex = [...sampled].reduce((a, b) => Math.max(a, b), isIndexUsed ? ownIndex : 0);
+  const appliedIndex = isIndexUsed ? (database?.index ?? 0) : 0;
+  const durableIndex = await readRequiredIndex(disk, layout.database, { appliedIndex, markIndexes: [...sampled] });
   const log = await outlineLog(deps, layout.wal, { durableIndex, sampled });
   const commit = log.end.hardState?.commit ?? 0;
   const snapshotIndex = log.snapshots.reduce(
     (newest, { index }) => (index <= commit ? Math.max(newest, index) : newest),
     0,
   );
-  return { databasePath, commits, database, log, durableIndex, snapshotIndex };
+  const record = log.metadata === undefined ? await readInstanceRecord(disk, layout) : undefined;
+  const received = `${layout.snap}/${databaseName(snapshotIndex)}`;
+  const sent = hasDatabase && (await disk.exists(received)) ? await findCommits(deps, received) : [];
+  return {
+    databasePath,
+    commits,
+    database,
+    log,
+    durableIndex,
+    snapshotIndex,
+    metadata: log.metadata ?? (record && { nodeId: record.memberId, clusterId: record.clusterId }),
+    receivedPath: sent.some(({ isCurrent, isIntact }) => isCurrent && isIntact) ? received : undefined,
+    unreadableSegment: [...disk.failures.keys()].findLast((path) => path.startsWith(layout.wal)),
+    isDatabaseUnreadable: disk.failures.has(layout.database),
+  };
 }
 
 export function ignoreDamage(error: unknown): undefined {

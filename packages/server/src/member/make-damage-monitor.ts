@@ -1,4 +1,4 @@
-import { listHealings, removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
+import { isNoSpace, listHealings, removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
 import { DamageMonitor } from '../healing/damage-monitor.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
 import { RunningFiles } from '../healing/running-files.ts';
@@ -73,7 +73,10 @@ async function canRepair({ deps, config, storage, state }: PartContext, isStoppe
   const trial = { disk, clock, random, passwords, logger };
   const segments = () => disk.list(layout.wal).then((names) => names.filter((name) => name.endsWith('.wal')));
   const [first] = await segments();
-  const healed = await tryHealing(trial, repairConfigOf(config), { layout, place: 'database' }, staged);
+  const request = { layout, place: 'database', makesRoom: true } as const;
+  const healed = await tryHealing(trial, repairConfigOf(config), request, staged).catch((error: unknown) => {
+    if (!isNoSpace(error)) throw error;
+  });
   // The member may have purged a segment that the trial has read.
   return healed !== undefined && (await segments())[0] === first;
 }

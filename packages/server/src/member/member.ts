@@ -1,7 +1,7 @@
 import { CleanupStack, type Clock, findDamage, hasCode, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
-import { openHealed, recoverAdvice, withAdvice } from '@quorate/recovery';
+import { recoverAdvice, withAdvice } from '@quorate/recovery';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -18,8 +18,6 @@ import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
 import { openInstance } from '../membership/instance/open-instance.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
-import { openContinued } from '../recovery/continue-after-damage.ts';
-import { repairConfigOf } from '../recovery/repair-config.ts';
 import type { Proposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
 import { alarmName } from '../services/maintenance.ts';
@@ -27,6 +25,7 @@ import type { MemberContext, OpenStreams } from '../services/member-context.ts';
 import type { ProposalGate } from '../services/proposal-gate.ts';
 import { type RequestSpans, rangeAttributes } from '../services/request-spans.ts';
 import { etcdVersion, minorVersion } from '../version.ts';
+import { bootstrap } from './bootstrap.ts';
 import { healthRead, tryRead } from './health-read.ts';
 import type { MemberDeps, PartDeps } from './member-deps.ts';
 import { registerMemberMetrics } from './member-metrics.ts';
@@ -125,12 +124,14 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    * @throws CodedError, UsageError
    */
   static open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
-    return openContinued(deps, config, () =>
-      openHealed(deps, repairConfigOf(config), () => Member.openOnce(deps, config, first)),
-    );
+    return bootstrap(deps, config, () => Member.openOnce(deps, config, first));
   }
 
-  private static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
+  /**
+   * Opens the files as they are.
+   * @internal
+   */
+  static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
     const reports = new DamageReports(deps.clock, (error, isStateWhole) => {
       member?.halt(isStateWhole);

@@ -1,16 +1,16 @@
 import { type ClusterFlags, type Identity, MemberStart, restartCode } from '@quorate/autopilot';
 import { hasCode } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { checkDatabaseVersion, hasLog, type Join } from '@quorate/recovery';
+import { checkDatabaseVersion, type DirectoryState, hasLog, type Join } from '@quorate/recovery';
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
 import type { AutopilotConfig } from '../config/autopilot-config.ts';
 import type { MemberConfig } from '../config/config.ts';
-import { checkForceHasData, inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
+import { checkForceHasData } from '../membership/bootstrap/decide-opening.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import { type FirstStart, joiningStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
-import { continueAfterDamage, finishContinuation } from '../recovery/continue-after-damage.ts';
+import { bootstrap, type Pilot } from './bootstrap.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
@@ -27,13 +27,17 @@ export interface PilotedMemberDeps extends MemberDeps {
  * Opens a member like `Member.open`. If the autopilot is on, the autopilot finds the cluster and repairs the files.
  * When a member fails with the code `member/needs-repair`, the caller must close the member and open it again.
  */
-export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberConfig): Promise<Member> {
-  if (given.autopilot === undefined) return Member.open(deps, given);
-  await finishContinuation(deps, given);
-  let state = await inspectMemberDirectory(deps, given);
-  // The autopilot does not open a directory that has lost its log.
-  if (state.kind === 'damaged' && (await continueAfterDamage(deps, given, state.error)))
-    state = await inspectMemberDirectory(deps, given);
+export function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig): Promise<Member> {
+  const { autopilot } = config;
+  const pilotFor = autopilot && ((state: DirectoryState) => makePilot(deps, { ...config, autopilot }, state));
+  return bootstrap(deps, config, () => Member.openOnce(deps, config), pilotFor);
+}
+
+async function makePilot(
+  deps: PilotedMemberDeps,
+  given: MemberConfig & { readonly autopilot: AutopilotConfig },
+  state: DirectoryState,
+): Promise<Pilot<Member>> {
   checkForceHasData(state, given);
   const join = 'join' in state ? state.join : undefined;
   const autopilot = withJoin(given.autopilot, join);
@@ -79,26 +83,40 @@ export async function openPilotedMember(deps: PilotedMemberDeps, given: MemberCo
     if (founder?.memberId === memberId && founder.clusterId === clusterId) return { ...founder, instance };
     return joiningStart(memberId, members, identity);
   };
-  return start.open(state, async (identity) => {
-    let member: Member | undefined;
-    let hasFailed = false;
-    const onFatal = (error: unknown) => {
-      // An open that fails also rejects.
-      if (member === undefined || hasFailed) return;
-      hasFailed = true;
-      const { cluster, memberId } = member;
-      const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
-      const knownUrls = cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
-      // After a damaged page, the next start first tries to heal.
-      if (isAlone || hasCode(error, restartCode)) deps.onFatal(error);
-      else
-        void start
-          .explainFailure(error, { id: memberId, knownUrls, hasForked: member.hasForked.bind(member) })
-          .then(deps.onFatal);
-    };
-    member = await Member.open({ ...deps, onFatal }, config, identity && (await firstStartOf(identity)));
-    return member;
-  });
+  return {
+    config,
+    checkFiles: () => start.checkFiles(state),
+    open: () => openWatched(deps, config, start),
+    examineFailure: (failure) => start.examineFailure(failure),
+    openAnew: async (unusable) => openWatched(deps, config, start, await firstStartOf(await start.findPlace(unusable))),
+  };
+}
+
+/** Opens a member whose later failure the autopilot examines, so that the next start can repair it. */
+async function openWatched(
+  deps: MemberDeps,
+  config: MemberConfig,
+  start: MemberStart,
+  first?: FirstStart,
+): Promise<Member> {
+  let member: Member | undefined;
+  let hasFailed = false;
+  const onFatal = (error: unknown) => {
+    // An open that fails also rejects.
+    if (member === undefined || hasFailed) return;
+    hasFailed = true;
+    const { cluster, memberId } = member;
+    const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
+    const knownUrls = cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+    // After a damaged page, the next start first tries to heal.
+    if (isAlone || hasCode(error, restartCode)) deps.onFatal(error);
+    else
+      void start
+        .explainFailure(error, { id: memberId, knownUrls, hasForked: member.hasForked.bind(member) })
+        .then(deps.onFatal);
+  };
+  member = await Member.openOnce({ ...deps, onFatal }, config, first);
+  return member;
 }
 
 /** A recovery leaves the peer URLs of the cluster in the directory. They count like those of `--join`. */

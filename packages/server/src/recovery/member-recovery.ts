@@ -7,11 +7,14 @@ import {
   canResume,
   carryOut,
   checkDatabaseVersion,
+  checkSpace,
   type Findings,
   findCopy,
   findFormerFiles,
+  healablePlaceOf,
   healDirectory,
   inspectDirectory,
+  isNoSpace,
   listCopies,
   loadKeys,
   namesIn,
@@ -25,6 +28,7 @@ import {
   removeStagings,
   salvage,
   salvageReportPath,
+  spaceOf,
   stagingIn,
   TolerantDisk,
   tryHealing,
@@ -178,6 +182,7 @@ export class MemberRecovery {
   async carryOut(findings: Findings, plan: Plan): Promise<Changed> {
     const { deps, config, layout } = this;
     if (findings.outputPath !== undefined) return this.writeOutput(layoutOf(findings.outputPath), plan);
+    if (plan.progress === undefined) await checkSpace(deps.disk, layout, await spaceOf(deps.disk, plan.work));
     await deps.prepare?.(plan);
     if (this.directory === undefined) {
       await touchDirectory(deps.disk, layout.member, 'member');
@@ -284,10 +289,19 @@ export class MemberRecovery {
   private async afterHealing(own: Copy): Promise<Copy> {
     const { deps, config, layout } = this;
     const { state, contents } = own;
-    const { kind, place } = contents.damage ?? {};
+    const place = healablePlaceOf(contents.damage);
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
-    if (!mayHeal || this.wantsSalvage || kind !== 'unusable' || (place !== 'log' && place !== 'database')) return own;
-    const healed = await tryHealing(deps, repairConfigOf(config), { layout, place }, await this.makeStaging());
+    if (!mayHeal || this.wantsSalvage || place === undefined) return own;
+    const request = { layout, place, makesRoom: false };
+    const healed = await tryHealing(deps, repairConfigOf(config), request, await this.makeStaging()).catch(
+      (error: unknown) => {
+        if (!isNoSpace(error)) throw error;
+        // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
+        if (this.options.keep !== undefined || this.options.replaces === true) return undefined;
+        const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
+        throw new CodedError('disk/no-space', text, { cause: error });
+      },
+    );
     return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
   }
 

@@ -6,8 +6,6 @@ import { openDatabase, protectDatabase } from '../membership/bootstrap/open-data
 
 /** Returns what a repair needs to know about this member. */
 export const repairConfigOf = (config: MemberConfig): RepairConfig => ({
-  dataDir: config.dataDir,
-  walDir: config.walDir,
   learnersMax: config.learnersMax,
   openDatabase: (deps, path, file) => openDatabase(deps, config, path, file),
   protectDatabase: (backend) => protectDatabase({}, config, backend),

@@ -13,7 +13,6 @@ import { giveIfEmpty, nearestExisting, ownerOf } from './directory-owner.ts';
 import { hostResolver } from './host-resolver.ts';
 import { readJoinToken } from './join-token.ts';
 import { openPeerTls } from './open-tls.ts';
-import { checkSpace } from './recovery-space.ts';
 
 const dialTimeoutMs = 2_000;
 
@@ -40,8 +39,7 @@ export async function openRecovery(
     modifiedMs,
     isSameFile,
     disk: new NodeDisk({ owner }),
-    prepare: async ({ work, progress }) => {
-      if (progress === undefined) await checkSpace(layout, work);
+    prepare: async () => {
       for (const directory of [root, layout.wal]) await giveIfEmpty(directory, owner);
     },
     makeScratch: () => makeScratch(cleanup),

@@ -258,7 +258,7 @@ export const disks = [
     name: 'a healing drops a torn end without a report',
     why: 'The start sees only the new log, which has a complete end.',
     test: healingTest,
-    edits: [edit(healing, 'if (files.log.isTorn)', 'if (false)')],
+    edits: [edit(healing, 'if (plan.cutsLog)', 'if (false)')],
   },
   {
     name: 'checksums of a lost database are ignored',
@@ -288,7 +288,7 @@ export const disks = [
     name: 'healing ignores the checksums of a lost database',
     why: 'A member rebuilds its database from an old copy of its log.',
     test: healingTest,
-    edits: [edit('healing/examine-files.js', 'await readSavedIndex(disk, layout.database)', '0')],
+    edits: [edit('directory/required-index.js', 'await readSavedIndex(disk, databasePath)', '0')],
   },
   {
     name: 'salvage ignores the checksums of a lost database',

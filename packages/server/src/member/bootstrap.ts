@@ -1,0 +1,75 @@
+import type { Unusable } from '@quorate/autopilot';
+import { noMetrics, silentLogger } from '@quorate/base';
+import { type DirectoryState, StartRepair } from '@quorate/recovery';
+import { layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
+import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { beginCluster } from '../recovery/begin-cluster.ts';
+import { repairConfigOf } from '../recovery/repair-config.ts';
+import type { MemberDeps } from './member-deps.ts';
+
+/** The steps of a start with the autopilot. */
+export interface Pilot<Opened> {
+  /** The settings, with the cluster that a recovery has chosen. */
+  readonly config: MemberConfig;
+  checkFiles(): Promise<Unusable | undefined>;
+  open(): Promise<Opened>;
+  examineFailure(failure: unknown): Promise<Unusable>;
+  /** Opens the member with new files, as soon as it has a place in a cluster. */
+  openAnew(unusable: Unusable): Promise<Opened>;
+}
+
+/**
+ * Opens a member, and repairs its files on the way. Each repair runs only if the one before it cannot help: a healing,
+ * which loses nothing, a salvage with `--continue-after-damage`, and the autopilot's replacement from the cluster.
+ */
+export async function bootstrap<Opened>(
+  deps: MemberDeps,
+  config: MemberConfig,
+  open: () => Promise<Opened>,
+  makePilot?: (state: DirectoryState) => Promise<Pilot<Opened>>,
+): Promise<Opened> {
+  // 1. Finish the salvage that a crash has interrupted.
+  await makeRepair(deps, config).finishInterrupted();
+
+  // 2. The autopilot finishes its own repair, and rejects files that are missing or that it has marked.
+  const pilot = await makePilot?.(await inspectForPilot(deps, config));
+  const unusable = await pilot?.checkFiles();
+  if (pilot !== undefined && unusable !== undefined) return pilot.openAnew(unusable);
+
+  // 3. Open the files. After a failure, repair them and try again. The plan of the repair limits the attempts.
+  const repair = makeRepair(deps, pilot?.config ?? config);
+  for (;;) {
+    const [attempt] = await Promise.allSettled([pilot?.open() ?? open()]);
+    if (attempt.status === 'fulfilled') return attempt.value;
+    const outcome = await repair.repair(attempt.reason);
+    if (outcome.kind === 'repaired') continue;
+
+    // 4. The member's own files are of no use. Only the autopilot can get others.
+    if (pilot === undefined) throw outcome.error;
+    return pilot.openAnew(await pilot.examineFailure(outcome.error));
+  }
+}
+
+/** The autopilot does not open a directory that has lost its log, so the salvage of such a directory comes first. */
+async function inspectForPilot(deps: MemberDeps, config: MemberConfig): Promise<DirectoryState> {
+  const state = await inspectMemberDirectory(deps, config);
+  if (state.kind !== 'damaged' || state.hasLog) return state;
+  const { kind } = await makeRepair(deps, config).repair(state.error);
+  return kind === 'repaired' ? inspectMemberDirectory(deps, config) : state;
+}
+
+function makeRepair(deps: MemberDeps, config: MemberConfig): StartRepair {
+  const layout = layoutOf(config.dataDir, config.walDir);
+  const quiet = { ...deps, logger: silentLogger, metrics: noMetrics };
+  return new StartRepair(
+    { ...deps, beginCluster: (bump) => beginCluster(quiet, config, layout, bump) },
+    {
+      layout,
+      config: repairConfigOf(config),
+      salvages: config.continuesAfterDamage === true,
+      namesOtherMembers: otherPeerUrls(config).length > 0 || (config.autopilot?.joinUrls.length ?? 0) > 0,
+    },
+  );
+}
