@@ -58,6 +58,16 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
   };
   const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => refuseWatch(call, member, key, rangeEnd);
   const spans = member.spans === undefined ? undefined : new WatchSpans(member.spans, call);
+  // If a repair may follow, the client can continue from its last event afterwards, or at another member.
+  const endsAtDamage = () => {
+    if (member.serving.keepsDamage) return false;
+    member.clock.defer(() => {
+      close();
+      removeStream();
+      failCall(call, 'MemberStalled');
+    });
+    return true;
+  };
   const stream = hub.openStream(
     {
       send: output.send,
@@ -68,7 +78,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
           resumeReading();
         }),
     },
-    { authorize, ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }) },
+    { authorize, endsAtDamage, ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }) },
   );
   const close = () => {
     queued = undefined;

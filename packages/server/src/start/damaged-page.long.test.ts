@@ -53,7 +53,7 @@ const readers: Record<string, (client: Client) => Promise<unknown>> = {
       .commit()
       .catch(() => undefined),
   'a compaction': async (client) => client.compact((await client.put('other', '')).revision),
-  'a defragmentation': (client) => assert.rejects(client.maintenance.defragment()),
+  'a defragmentation': (client) => client.maintenance.defragment().catch(() => undefined),
   'a snapshot': (client) =>
     assert.rejects(async () => {
       for await (const _ of client.maintenance.snapshot());

@@ -186,3 +186,14 @@ test('a member saves its last transactions before it salvages its files', async 
   await logged(/continuing after damage/);
   for (let i = 0; i < 10; i++) assert.equal((await client.get(`pod/${i}`))?.value, `${i}`);
 });
+
+test('a put to a damaged key ends the watch that needs its previous value, and not the member', async (t) => {
+  const { client } = await startDamaged(t, 40);
+  const { revision } = await client.put('k/marker', '');
+  const events = client.watch({ prefix: 'k/' }, { fromRevision: revision, previous: true })[Symbol.asyncIterator]();
+  await events.next();
+  const ended = assert.rejects(events.next(), /compacted/);
+  await client.put('k/40', 'new');
+  await ended;
+  assert.equal((await client.get('k/40'))?.value, 'new');
+});

@@ -3,7 +3,7 @@ import type { Entry, Message } from '@quorate/raft';
 import { DurableMessages } from '../checkers/durable-messages.ts';
 import type { NodeObserver } from '../cluster/simulated-cluster.ts';
 import type { DownCause, SimulatedNode } from '../cluster/simulated-node.ts';
-import { newestMeta } from './database-hits.ts';
+import { newestMeta, pageBytes, pageOf } from './database-hits.ts';
 import { checkpointAgeMs, type DiskCluster } from './disk-cluster.ts';
 import { filesOf } from './disk-faults.ts';
 import { missingBytes } from './log-hits.ts';
@@ -182,10 +182,16 @@ export class StartChecks implements NodeObserver {
 
   private checkKept(node: SimulatedNode, before: Files): void {
     const added = [...filesOf(node)].filter(([path]) => /\d\.broken$/.test(path) && !before.has(path));
-    const { stored } = databaseIn(before);
+    const { stored, written } = databaseIn(before);
+    // A start may restore a flipped bit in the file before it meets other damage.
+    const isSame = (kept: Uint8Array) =>
+      kept.length === stored.length &&
+      Array.from({ length: Math.ceil(kept.length / pageBytes) }, (_, id) => id).every((id) =>
+        [stored, written].some((bytes) => equalBytes(pageOf(kept, id), pageOf(bytes, id))),
+      );
     for (const part of this.of(node).healed) {
       const isKept = ([path, file]: [string, InspectedFile]) =>
-        path.includes(part) && (part !== '/db.' || equalBytes(file.stored, stored));
+        path.includes(part) && (part !== '/db.' || isSame(file.stored));
       const isMissing = part === '/db.' && stored.length === 0;
       this.disks.check(
         'kept files',

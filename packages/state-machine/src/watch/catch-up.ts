@@ -20,7 +20,7 @@ export interface CatchUpHost {
   becomeCompacted(watcher: Watcher): void;
   /** The events of the revision are too large. The host cancels the watcher, and so removes it from catch-up. */
   becomeTooLarge(watcher: Watcher, revision: number): void;
-  /** The events or their previous key-values lie in a damaged page. The host cancels the watcher. */
+  /** The events or their previous key-values lie in a damaged page. The host removes the watcher from catch-up. */
   becomeDamaged(watcher: Watcher): void;
 }
 

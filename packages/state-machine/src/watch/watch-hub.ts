@@ -264,7 +264,15 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   }
 
   becomeDamaged(watcher: Watcher): void {
-    watcher.stream.cancel(watcher.id, watchCancelReason.damaged, this.currentHistory.currentRevision + 1);
+    if (watcher.stream.endsAtDamage?.() !== true) {
+      watcher.stream.cancel(watcher.id, watchCancelReason.damaged, this.currentHistory.currentRevision + 1);
+      return;
+    }
+    // The watcher stays in its stream, so that no progress response skips its events.
+    if (watcher.state === 'synced') this.leaveSynced(watcher);
+    else this.catchUp.remove(watcher);
+    this.unsyncedCount--;
+    watcher.state = 'compacted';
   }
 
   private startCatchUp(watcher: Watcher): void {

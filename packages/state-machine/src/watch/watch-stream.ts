@@ -46,6 +46,11 @@ export interface StreamOptions {
   readonly authorize?: (key: Uint8Array, rangeEnd: Uint8Array) => string | undefined;
   /** Receives each watch that was created for the client. */
   readonly onCreated?: (watchId: WatchId, request: WatchCreate) => void;
+  /**
+   * The hub calls it when a watcher needs a damaged page. If it returns true, the watcher gets no more responses, and
+   * the caller must close the stream in a later turn. Otherwise the watcher is canceled.
+   */
+  readonly endsAtDamage?: () => boolean;
 }
 
 export const watchCancelReason = {
@@ -108,6 +113,7 @@ export class WatchStream {
   readonly blocked = new Set<Watcher>();
   private readonly hub: StreamHost;
   private readonly output: WatchOutput;
+  readonly endsAtDamage: StreamOptions['endsAtDamage'];
   private readonly options: StreamOptions;
   private readonly watchers = new Map<WatchId, Watcher>();
   private nextAutoId = 0;
@@ -121,6 +127,7 @@ export class WatchStream {
   constructor(hub: StreamHost, output: WatchOutput, options: StreamOptions) {
     this.hub = hub;
     this.output = output;
+    this.endsAtDamage = options.endsAtDamage;
     this.options = options;
     output.onDrain(() => this.handleDrain());
   }
