@@ -33,7 +33,7 @@ async function main(): Promise<number> {
   process.once('exit', () => cleanUp(keep));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   // These suites need no Go program, and CI runs the suite `replica` while it still builds those programs.
-  if (options.suites.some((name) => !['replica', 'autopilot-soak', 'guards', 'monitoring'].includes(name)))
+  if (options.suites.some((name) => !['replica', 'autopilot-soak', 'guards', 'full-disk', 'monitoring'].includes(name)))
     buildMissingPrograms(report);
   await runSuites(options, report);
   return report.finish();

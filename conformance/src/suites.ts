@@ -14,6 +14,7 @@ import { runDashboardSuite } from './dashboard/suite.ts';
 import { runDeploySuite } from './deploy/suite.ts';
 import { runEtcd3Suite } from './etcd3-client.ts';
 import { runFlagsSuite } from './flags/suite.ts';
+import { runFullDiskSuite } from './full-disk/suite.ts';
 import { runGatewaySuite } from './gateway/suite.ts';
 import { runAuthSuite } from './grpc/auth-suite.ts';
 import { runGrpcSuite } from './grpc/suite.ts';
@@ -63,6 +64,7 @@ export const suites = {
   start: byDefault(runStartSuite),
   kill: slow(runKillSuite),
   damage: slow(runDamageSuite),
+  'full-disk': slow(runFullDiskSuite),
   mistakes: slow(runMistakesSuite),
   autopilot: slow(runAutopilotSuite),
   'autopilot-soak': slow(runAutopilotSoak),

@@ -8,7 +8,7 @@ groups:
   - name: quorate-members
     rules:
       - alert: QuorateMemberUnhealthy
-        expr: quorate_server_unhealthy == 1 unless quorate_server_stalled == 1
+        expr: quorate_server_unhealthy == 1 unless quorate_server_stalled == 1 unless quorate_disk_full == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -19,7 +19,7 @@ groups:
           runbook: docs/slow-members.md#a-disk-that-hangs
 
       - alert: QuorateMemberStalled
-        expr: quorate_server_stalled == 1
+        expr: quorate_server_stalled == 1 unless quorate_disk_full == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -119,6 +119,30 @@ groups:
 
   - name: quorate-resources
     rules:
+      - alert: QuorateDiskNearlyFull
+        expr: >-
+          quorate_disk_available_bytes < quorate_disk_wanted_bytes
+          unless ignoring (directory) quorate_disk_full == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The disk of a member is nearly full.
+          description: >-
+            The {{ $labels.directory }} directory of {{ $labels.instance }} has {{ $value | humanize1024 }}B of free
+            space. Free space, or enlarge the volume.
+          runbook: docs/disks.md#a-full-disk
+
+      - alert: QuorateDiskFull
+        expr: quorate_disk_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The disk of a member is full.
+          description: >-
+            {{ $labels.instance }} waits for space, and no write is lost. Free space, or enlarge the volume. The member
+            then continues by itself.
+          runbook: docs/disks.md#a-full-disk
+
       - alert: QuorateKeyMemoryLow
         expr: quorate_memory_index_bytes / (quorate_memory_index_limit_bytes > 0) >= 0.5 < 0.95
         for: 15m

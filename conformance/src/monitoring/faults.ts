@@ -7,6 +7,7 @@ import { commonInstance } from '../autopilot/history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
 import { ctl, idOf, initialCluster, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { SmallVolume } from '../support/small-volume.ts';
 import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
 import type { WatchedSite } from './watched-site.ts';
@@ -191,6 +192,23 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
 ];
 
 const resources: readonly Scenario<WatchedSite>[] = [
+  {
+    name: 'another program fills the disk',
+    async run(site) {
+      const volume = await SmallVolume.mount('tmpfs', 64);
+      const machine = await site.startSingle(`--data-dir=${volume.path}/data`);
+      await site.watch();
+      await site.expectAlert('QuorateDiskNearlyFull', on(machine), () => volume.fill(10_000_000));
+      volume.fill();
+      const large = putAt(machine, 'x'.repeat(100_000));
+      await repeatDuring([large], () => site.expectAlert('QuorateDiskFull', on(machine)));
+      volume.empty();
+      await site.expectEnd('QuorateDiskFull');
+      await site.expectEnd('QuorateDiskNearlyFull');
+      await site.expectNoOthers();
+      await volume.close();
+    },
+  },
   {
     name: 'keys fill the memory',
     async run(site) {

@@ -152,6 +152,7 @@ const otherErrors = {
   /** The Go client of etcd sends a write again, to its next endpoint, only after this text. */
   MemberStalled: row(GrpcStatus.Unavailable, 'there is no connection available'),
   MemoryFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the member has no memory for more keys or leases'),
+  DiskFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the disk of the member is full'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),
 } as const;

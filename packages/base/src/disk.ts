@@ -1,4 +1,4 @@
-import { hasCode } from './errors.ts';
+import { CodedError, hasCode } from './errors.ts';
 
 /**
  * The codes of the errors that a {@link Disk} throws as `CodedError`. Every other failure keeps the system's code, for
@@ -9,6 +9,19 @@ export type DiskErrorCode = 'disk/not-found' | 'disk/exists' | 'disk/no-space' |
 /** Tells whether the device has failed. File systems with checksums of their own use these codes too. */
 export const isUnreadable = (error: unknown): boolean =>
   ['io/EIO', 'io/EBADMSG', 'io/EILSEQ'].some((code) => hasCode(error, code));
+
+const failedSync = 'failed-sync';
+
+/** Returns the error of a sync that has found no space. Data of earlier writes may be lost. */
+export const noSpaceInSync = (message: string, cause?: unknown): CodedError =>
+  new CodedError('disk/no-space', message, { data: failedSync, cause });
+
+/**
+ * Tells whether an operation has found no space and has lost nothing, so that it may be repeated. A part of a write may
+ * be in the file.
+ */
+export const lacksSpace = (error: unknown): boolean =>
+  hasCode(error, 'disk/no-space') && (error as CodedError).data !== failedSync;
 
 /** The size of a file system. */
 export interface VolumeSpace {
@@ -31,6 +44,11 @@ export interface OpenOptions {
    * {@link DiskFile.writeAndDatasync} is faster.
    */
   readonly syncsWrites?: boolean;
+  /**
+   * The caller continues after a write that {@link lacksSpace}. The system may also report a failed sync as the error
+   * of a write, so the file tells the two apart.
+   */
+  readonly survivesNoSpace?: boolean;
   /**
    * The file exists only for its lock. The lock then also excludes Quorate programs that have other means to lock than
    * this one, for example in another container.

@@ -1,6 +1,7 @@
 import { assert } from './assert.ts';
 import { allocateUnsafe, concatBytes } from './bytes.ts';
 import type { Disk, DiskFile, OpenOptions } from './disk.ts';
+import { noSpaceInSync } from './disk.ts';
 import { CodedError } from './errors.ts';
 import { type InspectedFile, MemoryContent } from './memory-disk-content.ts';
 import { nextBelow, type Random } from './random.ts';
@@ -29,11 +30,12 @@ export type DiskOperation =
  * Replaces an operation with a fault:
  * - `fail` rejects with `io/EIO` and changes nothing.
  * - `no-space` rejects with `disk/no-space` and changes nothing.
+ * - `no-more-blocks` does the same, but a write first fills the block in which it begins, as on a real full disk.
  * - `crash` stops the machine in the middle of the operation. A write or a change of a directory has happened but is
  *   not durable, and a sync may have made nothing durable. Every later call rejects with `io/stopped` until
  *   {@link MemoryDisk.crash}.
  */
-export type DiskFault = 'fail' | 'no-space' | 'crash' | Misdirection;
+export type DiskFault = 'fail' | 'no-space' | 'no-more-blocks' | 'crash' | Misdirection;
 
 /**
  * Makes a write go to another position, where it is durable at once. The correct position keeps its old content, or
@@ -349,7 +351,7 @@ export class MemoryDisk implements Disk {
     this.counts.set(operation, this.operations(operation) + 1);
     const fault = this.onOperation?.(operation, path);
     if (fault === 'fail') throw new CodedError('io/EIO', `${operation} ${path}: injected failure`);
-    if (fault === 'no-space') throw new CodedError('disk/no-space', `${operation} ${path}: no space (injected)`);
+    if (fault === 'no-space' || (fault === 'no-more-blocks' && operation !== 'write')) throw noSpace(operation, path);
     return fault;
   }
 
@@ -445,7 +447,11 @@ class MemoryHandle implements DiskFile {
     this.checkWritable();
     const fault = this.disk.begin('write', this.path, this.incarnation);
     const data = concatBytes(chunks);
-    if (typeof fault === 'object') this.disk.misdirect(this.file, data, position, fault);
+    if (fault === 'no-more-blocks') {
+      const fittingBytes = (blockBytes - (position % blockBytes)) % blockBytes;
+      if (fittingBytes > 0) this.file.content.write(data.subarray(0, fittingBytes), position);
+      if (fittingBytes < data.length) throw noSpace('write', this.path);
+    } else if (typeof fault === 'object') this.disk.misdirect(this.file, data, position, fault);
     else this.file.content.write(data, position);
     await this.disk.end('write', this.path, fault);
   }
@@ -558,4 +564,11 @@ function segments({ isWindows }: Disk, path: string): string[] {
 
 function notFound(path: string): CodedError {
   return new CodedError('disk/not-found', `${path}: no such file or directory`);
+}
+
+const blockBytes = 4096;
+
+function noSpace(operation: DiskOperation, path: string): CodedError {
+  const message = `${operation} ${path}: no space (injected)`;
+  return operation.includes('sync') ? noSpaceInSync(message) : new CodedError('disk/no-space', message);
 }

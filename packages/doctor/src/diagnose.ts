@@ -8,6 +8,7 @@ import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
 import { checkDivergentEntries } from './checks/divergent-entries.ts';
 import { checkEventLoops } from './checks/event-loop.ts';
+import { checkFreeSpace } from './checks/free-space.ts';
 import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkMemory } from './checks/memory.ts';
@@ -52,6 +53,7 @@ const memberChecks: readonly Check[] = [
   checkDivergentEntries,
   checkSpace,
   checkMemory,
+  checkFreeSpace,
   checkStalls,
   checkSpeed,
   checkEventLoops,

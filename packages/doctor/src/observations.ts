@@ -43,8 +43,16 @@ export interface StatusDetails {
   readonly term: number;
   readonly alarms: readonly Alarm[];
   readonly downgradeTarget: string | undefined;
+  readonly isDiskFull?: boolean;
   /** See {@link MetricsDetails.isUnhealthy}. */
   readonly isUnhealthy?: boolean;
+}
+
+export interface LowVolume {
+  /** It is `data` or `log`. */
+  readonly directory: string;
+  readonly availableBytes: number;
+  readonly wantedBytes: number;
 }
 
 /** The facts that only the metrics have. */
@@ -76,6 +84,10 @@ export interface MetricsDetails {
   readonly indexLimitBytes?: number | undefined;
   /** A disk of the member hangs, or a write would fail there. */
   readonly isUnhealthy?: boolean;
+  /** A change of a file has found no space, and the member waits for more. */
+  readonly isDiskFull?: boolean;
+  /** The volumes with less free space than the member wants. */
+  readonly lowVolumes?: readonly LowVolume[];
   readonly memoryLimitBytes?: number | undefined;
   /** The number of entries that another member may have applied differently, by the id of the difference. */
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;

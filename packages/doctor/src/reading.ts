@@ -18,6 +18,9 @@ const names = {
   divergentEntries: divergentEntriesMetric,
   indexBytes: 'quorate_memory_index_bytes',
   unhealthy: 'quorate_server_unhealthy',
+  diskFull: 'quorate_disk_full',
+  availableBytes: 'quorate_disk_available_bytes',
+  wantedBytes: 'quorate_disk_wanted_bytes',
   indexLimitBytes: 'quorate_memory_index_limit_bytes',
   memoryLimitBytes: 'quorate_memory_limit_bytes',
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
@@ -83,6 +86,7 @@ export function readingOf(
       alarms: status.errors.flatMap(alarmIn),
       downgradeTarget: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
       ...(reportsUnhealthy(status) && { isUnhealthy: true }),
+      ...(status.errors.some((text) => /^quorate: .*: the disk is full/.test(text)) && { isDiskFull: true }),
     },
     metrics: isFailure(own) ? own : own.metrics,
   };
@@ -108,6 +112,12 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
   const value = (name: keyof typeof names): number => first(name)?.value ?? 0;
   const id = first('id')?.labels.server_id ?? '';
   if (!isId(id)) return { problem: '/metrics is not that of a member' };
+  const lowVolumes = samplesOf('wantedBytes').flatMap(({ labels: { directory = '' }, value: wantedBytes }) => {
+    const availableBytes = samplesOf('availableBytes').find(({ labels }) => labels.directory === directory)?.value;
+    return availableBytes !== undefined && availableBytes < wantedBytes
+      ? [{ directory, availableBytes, wantedBytes }]
+      : [];
+  });
   return {
     id: BigInt(`0x${id}`),
     version: first('version')?.labels.server_version ?? '',
@@ -131,6 +141,8 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       authRevision: first('authRevision')?.value,
       indexBytes: first('indexBytes')?.value,
       ...(first('unhealthy')?.value === 1 && { isUnhealthy: true }),
+      ...(first('diskFull')?.value === 1 && { isDiskFull: true }),
+      ...(lowVolumes.length > 0 && { lowVolumes }),
       indexLimitBytes: first('indexLimitBytes')?.value,
       memoryLimitBytes: first('memoryLimitBytes')?.value,
       divergentEntries: new Map(

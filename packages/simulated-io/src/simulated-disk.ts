@@ -52,7 +52,7 @@ export class SimulatedDisk {
   slowdown = 1;
   /** The slowdown applies only to files whose path ends with this text. */
   slowPathSuffix = '';
-  /** Every write fails with ENOSPC. */
+  /** Every write that reaches a further block fails with ENOSPC. */
   isFull = false;
   /** The number of operations while the node was running. */
   operations = 0;
@@ -72,7 +72,8 @@ export class SimulatedDisk {
   private beginOperation(operation: DiskOperation, path: string): DiskFault | undefined {
     if (!this.deps.isUp()) return undefined;
     this.operations++;
-    const fault = this.nextFault(operation, path) ?? (this.isFull && operation === 'write' ? 'no-space' : undefined);
+    const fault =
+      this.nextFault(operation, path) ?? (this.isFull && operation === 'write' ? 'no-more-blocks' : undefined);
     if (fault === 'crash') this.deps.onCrash(operation, path);
     else if (fault !== undefined) this.deps.onFault(fault, operation, path);
     return fault;

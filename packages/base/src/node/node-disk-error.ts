@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, hasCode, messageOf, noSpaceInSync } from '@quorate/base';
 
 const codes: Readonly<Record<string, string>> = {
   ENOENT: 'disk/not-found',
@@ -16,4 +16,10 @@ export function diskError(error: unknown): CodedError {
   const { code, message } = error as { code?: unknown; message?: unknown };
   const name = typeof code === 'string' ? code : 'UNKNOWN';
   return new CodedError(codes[name] ?? `io/${name}`, String(message), { cause: error });
+}
+
+/** Converts the error of a sync. */
+export function syncError(error: unknown): CodedError {
+  const coded = diskError(error);
+  return hasCode(coded, 'disk/no-space') ? noSpaceInSync(messageOf(error), error) : coded;
 }

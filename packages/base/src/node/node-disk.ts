@@ -1,7 +1,15 @@
 import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import path from 'node:path';
-import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions, type VolumeSpace } from '@quorate/base';
+import {
+  type Disk,
+  type DiskFile,
+  hasCode,
+  type LockScope,
+  lacksSpace,
+  type OpenOptions,
+  type VolumeSpace,
+} from '@quorate/base';
 import {
   acquireLock,
   isLockedElsewhere,
@@ -10,7 +18,7 @@ import {
   type NodeLockOptions,
 } from '@quorate/file-lock';
 import { DirectReader } from './direct-reader.ts';
-import { diskError } from './node-disk-error.ts';
+import { diskError, syncError } from './node-disk-error.ts';
 
 export type NodeDiskOptions = Partial<NodeLockOptions> & {
   /** Disables all syncs: a crash of the machine may lose acknowledged data. */
@@ -67,7 +75,15 @@ export class NodeDisk implements Disk {
     if (syncsWrites) flags |= fs.constants.O_DSYNC;
     const fd = await promiseOf<number>((done) => fs.open(name, flags, options.mode ?? 0o600, done));
     if (options.create === true && this.owner !== undefined && fs.fstatSync(fd).size === 0) this.giveAway(name);
+    let syncFd: number | undefined;
+    if (options.survivesNoSpace === true && this.syncs) {
+      syncFd = await promiseOf<number>((done) => fs.open(name, fs.constants.O_RDWR, done)).catch(async (error) => {
+        await promiseOf<void>((done) => fs.close(fd, done));
+        throw error;
+      });
+    }
     return new NodeFile(name, fd, this.locks, {
+      syncFd,
       syncs: this.syncs,
       syncsWrites,
       isLockFile: options.isLockFile === true,
@@ -147,12 +163,22 @@ export class NodeDisk implements Disk {
   }
 
   async space(name: string): Promise<VolumeSpace | undefined> {
-    const { blocks, bavail, bsize } = await withDiskErrors(fsPromises.statfs(name));
-    return blocks === 0 ? undefined : { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
+    try {
+      const { blocks, bavail, bsize } = await fsPromises.statfs(name);
+      return blocks === 0 ? undefined : { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
+    } catch {
+      // Some file systems and runtimes lack this call.
+      return undefined;
+    }
   }
 }
 
 interface FileOptions {
+  /**
+   * A second descriptor of the file. Linux reports a failed write-back once to each descriptor, so a sync of this one
+   * still fails after a write has taken the error.
+   */
+  readonly syncFd: number | undefined;
   readonly isLockFile: boolean;
   /** False disables all syncs. */
   readonly syncs: boolean;
@@ -171,6 +197,8 @@ class NodeFile implements DiskFile {
   private direct: Promise<DirectReader | undefined> | undefined;
   /** The device and the inode of an open file never change, so they are read only once. */
   private identity: fs.BigIntStats | undefined;
+  /** It stays rejected, because the system reports a failure only once. */
+  private writeBackChecked: Promise<void> | undefined;
   private closed = false;
 
   constructor(name: string, fd: number, locks: Locks, options: FileOptions) {
@@ -229,15 +257,30 @@ class NodeFile implements DiskFile {
       const current = remaining;
       const start = at;
       const only = current[0];
-      const count = await promiseOf<number>((done) =>
-        current.length === 1 && only !== undefined
-          ? fs.write(this.fd, only, 0, only.length, start, done)
-          : fs.writev(this.fd, current, start, done),
-      );
+      let count: number;
+      try {
+        count = await promiseOf<number>((done) =>
+          current.length === 1 && only !== undefined
+            ? fs.write(this.fd, only, 0, only.length, start, done)
+            : fs.writev(this.fd, current, start, done),
+        );
+      } catch (error) {
+        if (lacksSpace(error)) await this.checkWriteBack();
+        throw error;
+      }
       at += count;
       size -= count;
       if (size > 0) remaining = afterBytes(remaining, count);
     }
+  }
+
+  /** Rejects if the system has ever failed to write data of this file to the device. */
+  private checkWriteBack(): Promise<void> | undefined {
+    const { syncFd } = this.options;
+    if (syncFd === undefined) return undefined;
+    const sync = () => promiseOf<void>((done) => fs.fdatasync(syncFd, done), syncError);
+    this.writeBackChecked = this.writeBackChecked?.then(sync) ?? sync();
+    return this.writeBackChecked;
   }
 
   /**
@@ -250,12 +293,12 @@ class NodeFile implements DiskFile {
 
   datasync(): Promise<void> {
     if (!this.options.syncs) return Promise.resolve();
-    return promiseOf<void>((done) => fs.fdatasync(this.fd, done));
+    return promiseOf<void>((done) => fs.fdatasync(this.fd, done), syncError).then(() => this.writeBackChecked);
   }
 
   sync(): Promise<void> {
     if (!this.options.syncs) return Promise.resolve();
-    return promiseOf<void>((done) => fs.fsync(this.fd, done));
+    return promiseOf<void>((done) => fs.fsync(this.fd, done), syncError).then(() => this.writeBackChecked);
   }
 
   async truncate(size: number): Promise<void> {
@@ -322,7 +365,12 @@ class NodeFile implements DiskFile {
     // This comes first: once the file is closed, a new one may get its inode.
     this.releaseLock();
     if (this.direct !== undefined) await (await this.direct)?.close();
-    await promiseOf<void>((done) => fs.close(this.fd, done));
+    const { syncFd } = this.options;
+    try {
+      if (syncFd !== undefined) await promiseOf<void>((done) => fs.close(syncFd, done));
+    } finally {
+      await promiseOf<void>((done) => fs.close(this.fd, done));
+    }
   }
 }
 
@@ -340,11 +388,14 @@ async function statIfExists(name: string): Promise<fs.BigIntStats | undefined> {
  * Calls a function with a Node.js callback.
  * @returns its result as a promise, which rejects with the codes of the `Disk` interface
  */
-function promiseOf<T>(call: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
+function promiseOf<T>(
+  call: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void,
+  convert = diskError,
+): Promise<T> {
   return new Promise((resolve, reject) => {
     const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
       if (error === null) resolve(value as T);
-      else reject(diskError(error));
+      else reject(convert(error));
     };
     try {
       call(done);

@@ -35,7 +35,11 @@ export function checkDamage({ view, observations }: Context): Result[] {
     const isRecent =
       findings > 0 || mendedPages > 0 || (healedMs > 0 && observations.nowMs - healedMs < recentHealingMs);
     const steps = [
-      step('Unless a power cut explains the damage, replace the disk. The log of the member has the details.'),
+      step(
+        findings > 0 || healedMs > 0
+          ? 'Unless a power cut explains the damage, replace the disk. The log of the member has the details.'
+          : 'A power cut or a full disk before that time explains this, and loses no write. Otherwise check the last writes.',
+      ),
       ...(healedMs > 0
         ? [step('Then delete the files with ".broken" in their names from member/snap and the log directory.')]
         : []),

@@ -3,6 +3,7 @@ import { type Finding, type Result, step } from '../finding.ts';
 import { metricsOf, type Responder } from '../observations.ts';
 import { type Context, failuresOf, skippedFor } from './context.ts';
 import { hasSlowDisk, successors } from './data.ts';
+import { hasFullDisk } from './free-space.ts';
 import { latencyMs, type Period } from './latency.ts';
 
 /**
@@ -40,7 +41,8 @@ export function checkDisks(context: Context): Result[] {
 
 function slowDisks(context: Context): Finding[] {
   const { view, command } = context;
-  const slow = view.responders.filter((responder) => slownessOf(responder).length > 0);
+  // A wait for space counts as the time of a sync.
+  const slow = view.responders.filter((responder) => slownessOf(responder).length > 0 && !hasFullDisk(responder));
   if (slow.length === 0) return [];
   const details = slow.map(
     (one) =>

@@ -1,10 +1,11 @@
 import { idsOf, isUnhealthy } from '../cluster-view.ts';
 import { type Finding, step } from '../finding.ts';
 import type { Context } from './context.ts';
+import { hasFullDisk } from './free-space.ts';
 
 /** Reports the members that say that a write would fail on them. */
 export function checkStalls({ view }: Context): Finding[] {
-  const members = idsOf(view.responders.filter(isUnhealthy));
+  const members = idsOf(view.responders.filter((one) => isUnhealthy(one) && !hasFullDisk(one)));
   if (members.length === 0) return [];
   return [
     {

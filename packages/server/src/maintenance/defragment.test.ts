@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { silentLogger } from '@quorate/base';
+import { CodedError, silentLogger } from '@quorate/base';
 import { ServingState } from '../member/serving-state.ts';
 import { defragment } from './defragment.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 
-function start(stopsServing: boolean, result: Promise<void> = Promise.resolve()) {
+function start(stopsServing: boolean, result: Promise<void> = Promise.resolve(), shrunkBytes = 100) {
   const { logger, lines } = new MaintenanceSetup();
   const serving = new ServingState(silentLogger);
   serving.begin();
   const changes: boolean[] = [];
   serving.onChange(() => changes.push(serving.isServing()));
   const state = { isStopping: false };
-  const backend = { defragment: () => result };
+  const backend = { defragment: () => result, shrink: async () => ({ bytesBefore: 100, bytesAfter: shrunkBytes }) };
   const run = () => defragment({ logger, backend, serving, stopsServing, isStopping: () => state.isStopping });
   return { run, serving, changes, lines, state };
 }
@@ -42,4 +42,10 @@ test('a defragmentation does not start the service of a member that does not ser
   serving.end();
   await run();
   assert.deepEqual(changes, [false]);
+});
+
+test('a defragmentation without room for a copy shrinks the file in place, and fails if that frees nothing', async () => {
+  const noSpace = () => Promise.reject(new CodedError('disk/no-space', 'no space left'));
+  await start(false, noSpace(), 60).run();
+  await assert.rejects(start(false, noSpace(), 100).run(), { code: 'disk/no-space' });
 });

@@ -1,10 +1,9 @@
-import { etcdserverpb } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import { type Lessor, type MvccStore, withNestedTxns } from '@quorate/state-machine';
+import type { Lessor, MvccStore } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { MemberPart } from '../member/member-part.ts';
-import { RequestField } from '../replica/proposals.ts';
+import { addsData } from './adds-data.ts';
 
 export interface IndexMemoryDeps {
   readonly logger: Logger;
@@ -79,11 +78,6 @@ export class IndexMemory implements MemberPart {
     if (this.level === 'full') this.entriesApplied();
     if (this.level !== 'full') return false;
     const { index } = this.deps.store();
-    const isNew = (put: etcdserverpb.PutRequest | undefined) => put !== undefined && index.find(put.key) === 0;
-    if (field === RequestField.put) return isNew(etcdserverpb.PutRequest.decode(request));
-    if (field !== RequestField.txn) return field === RequestField.leaseGrant;
-    return withNestedTxns(etcdserverpb.TxnRequest.decode(request)).some(({ success, failure }) =>
-      [...success, ...failure].some(({ requestPut }) => isNew(requestPut)),
-    );
+    return addsData(field, request, (key) => index.find(key) === 0);
   }
 }

@@ -12,6 +12,7 @@ import type { HostResolver } from '../config/url-match.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import type { RequestSpans } from '../services/request-spans.ts';
 import type { Digest } from '../services/snapshot-streams.ts';
+import type { DiskSpace } from '../space/disk-space.ts';
 import type { AppliedObserver } from './observed-state-machine.ts';
 import type { StartStepObserver } from './start-step.ts';
 
@@ -47,6 +48,8 @@ export interface MemberDeps {
   readonly onFatal: (error: unknown) => void;
   /** The member calls this function many times while it loads its files, so the function must be fast. */
   readonly onStartStep?: StartStepObserver;
+  /** Throws if the start has been cancelled. */
+  readonly checkWanted?: () => void;
   /** Returns the certificates in the member's TLS files, for the report of its load. */
   readonly certificates?: (() => readonly MemberCertificate[] | undefined) | undefined;
   /** Changes the size and the preallocation of WAL segments. */
@@ -76,6 +79,7 @@ export interface MemberDeps {
 /** The dependencies of a member's parts. */
 export interface PartDeps extends MemberDeps {
   readonly disk: GuardedDisk;
+  readonly space: DiskSpace;
   /** A read has found a damaged page. */
   readonly onDamage?: (error: Error) => void;
   /** Stops the member between two entries, so that it saves its state and starts again. */

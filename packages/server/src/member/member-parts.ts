@@ -6,6 +6,7 @@ import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-mach
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { DamageMonitor } from '../healing/damage-monitor.ts';
 import { WriteLimits } from '../limits/write-limits.ts';
+import { addsData } from '../maintenance/adds-data.ts';
 import { IndexMemory } from '../maintenance/index-memory.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuotas } from '../maintenance/make-quota.ts';
@@ -96,7 +97,19 @@ export function makeParts(context: PartContext): MemberParts {
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
   const indexMemory = new IndexMemory({ ...deps, store, lessor }, memoryBudgetOf(config));
-  const access = openAccess(deps, config, state.auth, replica, { gate, indexMemory, limits, appliedIndex });
+  const { space } = deps;
+  // While another member leads, the entries reach this member in any case. An election must fail no request.
+  const mayOtherLead = () =>
+    replica.isLeader ? replica.successorsAmong().length > 0 : replica.leader === 0n || replica.canLead(replica.leader);
+  const lacksSpaceFor = (field: number, request: Uint8Array) =>
+    space.isFull && !mayOtherLead() && addsData(field, request);
+  const access = openAccess(deps, config, state.auth, replica, {
+    gate,
+    indexMemory,
+    lacksSpaceFor,
+    limits,
+    appliedIndex,
+  });
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
@@ -127,6 +140,7 @@ export function makeParts(context: PartContext): MemberParts {
       moveLeader,
       serving: context.serving,
       backend: () => state.backend,
+      isDiskFull: () => space.isFull,
     },
     config,
   );
@@ -142,6 +156,7 @@ export function makeParts(context: PartContext): MemberParts {
     disk,
     memberId,
     clusterId,
+    space,
     snapshots,
     raftStorage,
     state,
@@ -200,8 +215,22 @@ export function makeParts(context: PartContext): MemberParts {
     indexMemory,
     ...optional,
   ];
+  const spaceChecks: MemberPart = { start: () => space.start(() => state.backend.sizeInUse()) };
   return {
-    all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
+    all: [
+      monitor,
+      spaceChecks,
+      access,
+      peers,
+      guard,
+      leadership,
+      handover,
+      versions,
+      ...tasks,
+      replica,
+      replica.network,
+      ...data,
+    ],
     node,
     machine,
     replica,

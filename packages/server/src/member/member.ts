@@ -2,7 +2,6 @@ import { CleanupStack, type Clock, findDamage, hasCode, type Logger, SliceSchedu
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
 import { recoverAdvice, withAdvice } from '@quorate/recovery';
-import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
@@ -24,6 +23,7 @@ import { alarmName } from '../services/maintenance.ts';
 import type { MemberContext, OpenStreams } from '../services/member-context.ts';
 import type { ProposalGate } from '../services/proposal-gate.ts';
 import { type RequestSpans, rangeAttributes } from '../services/request-spans.ts';
+import { DiskSpace } from '../space/disk-space.ts';
 import { etcdVersion, minorVersion } from '../version.ts';
 import { bootstrap } from './bootstrap.ts';
 import { healthRead, tryRead } from './health-read.ts';
@@ -61,6 +61,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private readonly state: MemberState;
   private readonly instance: ClusterInstance;
   private readonly parts: MemberParts;
+  private readonly space: DiskSpace;
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
 
@@ -85,6 +86,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.storage = storage;
     this.state = state;
     this.instance = instance;
+    this.space = deps.space;
     const notify: Notify = (event) => {
       const { all, machine, replica } = this.parts;
       for (const part of all) event(part, machine, replica);
@@ -133,14 +135,18 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    */
   static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
+    const space = new DiskSpace(deps, config);
     const reports = new DamageReports(deps.clock, (error, isStateWhole) => {
       member?.halt(isStateWhole);
+      // A stop has ended the wait for space, and the log has all acknowledged writes.
+      if (space.hasGivenUp) return;
       // An open that meets damage rejects.
       if (member !== undefined || findDamage(error) === undefined) deps.onFatal(error);
     });
     const partDeps: PartDeps = {
       ...deps,
-      disk: new GuardedDisk(deps.disk),
+      disk: space.disk,
+      space,
       // Small responses and events are sent before long operations continue.
       slices: new SliceScheduler(reports.guardedClock(), { beforeWork: () => member?.server?.flush() }),
       onFatal: (error) => reports.onFatal(error),
@@ -158,6 +164,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       return member;
     } catch (error) {
       if (findDamage(error) !== undefined) storage.backend.abandon();
+      await space.stop();
       await closeFiles(storage, storage.backend);
       throw withAdvice(error);
     }
@@ -170,6 +177,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private halt(isStateWhole: boolean): void {
     if (!isStateWhole) this.state.backend.abandon();
     this.parts.replica.stop();
+    void this.space.stop();
   }
 
   /**
@@ -258,12 +266,17 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   /** Stops raft and closes the files. Waiting calls fail. Everything that was acknowledged is durable. */
   async stop(): Promise<void> {
     this.serving.end();
+    const spaceStopped = this.space.stop();
+    const unlessFull = (error: unknown) => {
+      if (!this.space.hasGivenUp) throw error;
+    };
     for (const part of this.parts.all) {
       const stopped = part.stop?.();
       // Without this condition, other work could run between two parts that stop at once.
-      if (stopped !== undefined) await stopped;
+      if (stopped !== undefined) await stopped.catch(unlessFull);
     }
-    await closeFiles(this.storage, this.state.backend);
+    await spaceStopped;
+    await closeFiles(this.storage, this.state.backend).catch(unlessFull);
   }
 
   /** Proposes writes. */

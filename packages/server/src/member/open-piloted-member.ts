@@ -19,7 +19,6 @@ import type { MemberDeps } from './member-deps.ts';
 export interface PilotedMemberDeps extends MemberDeps {
   /** Lets `source` answer requests on the peer URLs until the member is open. */
   readonly serveWaiting: (source: WaitingPeerSource) => void;
-  /** Throws if the start has been cancelled. */
   readonly checkWanted: () => void;
 }
 

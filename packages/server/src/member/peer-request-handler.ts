@@ -27,6 +27,7 @@ import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Access } from '../services/access.ts';
 import type { LeaderLeases, LeaseResult } from '../services/leader-leases.ts';
+import type { DiskSpace } from '../space/disk-space.ts';
 import type { MemberDeps } from './member-deps.ts';
 import { type OutgoingSnapshotDeps, openOutgoingSnapshot } from './outgoing-snapshot.ts';
 
@@ -34,6 +35,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly disk: Disk;
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  readonly space: Pick<DiskSpace, 'receiveSnapshot'>;
   readonly snapshots: SnapshotStore;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     withNode(action: (node: RawNode) => void): void;
@@ -106,7 +108,7 @@ export class PeerRequestHandler implements PeerSource {
       throw new CodedError('peer/bad-snapshot', 'a snapshot message without snapshot');
     const snapshot = this.withoutV2Keys(message.snapshot);
     const { index } = snapshot.metadata;
-    await snapshots.saveDatabase(index, database);
+    await this.deps.space.receiveSnapshot(() => snapshots.saveDatabase(index, database));
     const path = (await snapshots.databasePath(index)) as string;
     const { consistentIndex } = await inspectDatabase(this.deps, path);
     if (consistentIndex !== index) {

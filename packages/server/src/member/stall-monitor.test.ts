@@ -26,7 +26,13 @@ function watchFollower(clusterCommit: number) {
   };
   const deps = { clock, serving, logger: silentLogger, streams: new OpenStreams(), moveLeader: async () => {} };
   new StallMonitor(
-    { ...deps, replica: replica as unknown as MemberReplica, backend: () => ({}), appliedIndex: () => 10 },
+    {
+      ...deps,
+      replica: replica as unknown as MemberReplica,
+      backend: () => ({}),
+      appliedIndex: () => 10,
+      isDiskFull: () => false,
+    },
     { heartbeatMs: 100, electionMs: 1000 },
   ).start();
   return { clock, serving, replica };

@@ -12,6 +12,7 @@ export interface StallMonitorDeps {
   readonly serving: ServingState;
   readonly streams: OpenStreams;
   readonly backend: () => Pick<Backend, 'commitSinceMs' | 'lastCommitMs' | 'isFull'>;
+  readonly isDiskFull: () => boolean;
   readonly appliedIndex: () => number;
   /** Starts a transfer of the leadership. */
   readonly moveLeader: (to: bigint) => Promise<unknown>;
@@ -78,20 +79,24 @@ export class StallMonitor implements MemberPart {
     if (behindMs > slowMs || isBlocked) this.recoveredMs = nowMs + slowMs;
     const cannotApply = behindMs >= stallMs || isBlocked || (serving.kind === 'stalled' && nowMs < this.recoveredMs);
     let reason: string | undefined;
-    if (syncMs >= hangMs) reason = 'a sync of the log hangs';
+    const isDiskFull = this.deps.isDiskFull();
+    if (isDiskFull) reason = 'the disk is full';
+    else if (syncMs >= hangMs) reason = 'a sync of the log hangs';
     else if (isBlocked) reason = 'a commit of the database hangs';
     else if (cannotApply) reason = 'the disk is too slow to apply the committed entries';
     const waitedMs = this.measureCommits(nowMs);
     if (waitedMs >= hangMs) reason ??= 'a majority of the members does not store entries';
+    // The only voter must campaign at once, because reads need a leader.
+    const leavesToOthers = isDiskFull && replica.configuration.voters.length > 1;
     // A leader that says so keeps its followers from sending their clients to it.
     replica.candidacy.setObstacle(
       'hanging-disk',
-      reason !== undefined && (replica.isLeader || syncMs >= hangMs || cannotApply),
+      reason !== undefined && (replica.isLeader || syncMs >= hangMs || cannotApply || leavesToOthers),
     );
     replica.candidacy.hasSlowDisk = Math.max(syncMs, commitMs, lastCommitMs) > slowMs;
     if (reason === undefined) this.report({ kind: 'serving' });
     else this.report({ kind: cannotApply && this.canOthersServe(nowMs) ? 'stalled' : 'unhealthy', reason });
-    if (replica.isLeader && (isBlocked || commitMs >= hangMs)) this.handOver();
+    if (replica.isLeader && (isDiskFull || isBlocked || commitMs >= hangMs)) this.handOver();
   }
 
   /** Returns for how long this member has not applied an entry that it knows to be committed. */
@@ -137,9 +142,12 @@ export class StallMonitor implements MemberPart {
 
   private handOver(): void {
     const { logger, replica, moveLeader } = this.deps;
-    const to = this.isMoving ? undefined : replica.successorsAmong().find((id) => replica.isFit(id));
+    const isDiskFull = this.deps.isDiskFull();
+    // A slow disk is better than a full one.
+    const to = this.isMoving ? undefined : replica.successorsAmong().find((id) => isDiskFull || replica.isFit(id));
+    const cause = isDiskFull ? 'the disk is full' : 'the database is stalled';
     if (to === undefined) return;
-    logger.warn('the database is stalled, so this leader transfers the leadership', { 'transferee-member-id': to });
+    logger.warn(`${cause}, so this leader transfers the leadership`, { 'transferee-member-id': to });
     this.isMoving = true;
     void moveLeader(to).then(() => {
       this.isMoving = false;

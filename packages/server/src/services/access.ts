@@ -22,6 +22,8 @@ export interface AccessDeps {
   /** Returns the index of the last entry that is known to be committed. */
   readonly committedIndex: () => number;
   readonly logger: Logger;
+  /** Tells whether a request would add data that the disks cannot store. */
+  readonly lacksSpaceFor?: (field: number, request: Uint8Array) => boolean;
   /** Returns a short hash of a token, which identifies it in the log. */
   readonly fingerprint: (token: string) => string;
 }
@@ -110,6 +112,10 @@ export class Access {
     const { limits, proposals, gate, indexMemory } = this.deps;
     if (indexMemory.refuses(field, request)) {
       failCall(call, 'MemoryFull');
+      return;
+    }
+    if (this.deps.lacksSpaceFor?.(field, request) === true) {
+      failCall(call, 'DiskFull');
       return;
     }
     const admitted = limits === undefined ? outcome : limits.admit(call, field, request, outcome, identity);

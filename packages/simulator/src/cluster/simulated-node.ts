@@ -131,8 +131,11 @@ export class SimulatedNode implements ProcessScheduler {
         onCrash: (operation, path) =>
           this.endProcess({ kind: 'crash', text: `at ${operation} of ${path}`, isExpected: true }),
         onFault: (fault, operation, path) => {
-          this.isExpected = true;
-          this.hasDiskFailed = true;
+          // A member must survive a full disk.
+          if (fault !== 'no-more-blocks') {
+            this.isExpected = true;
+            this.hasDiskFailed = true;
+          }
           const what =
             typeof fault === 'string' ? fault : `misdirect by ${fault.byBytes} into ${fault.into ?? 'itself'}`;
           trace.add(this.name, `disk: ${what} at ${operation} of ${path}`);

@@ -26,6 +26,9 @@ import { walError } from './wal-error.ts';
 
 type ReadDeps = Pick<WalDeps, 'disk' | 'clock' | 'logger'>;
 
+/** The copy of a torn segment takes no more than this fraction of the free space. */
+const copyShareMax = 1 / 4;
+
 /** Tells whether the directory contains a log: at least one name ends in `.wal`. */
 export async function walExists({ disk }: Pick<WalDeps, 'disk'>, directory: string): Promise<boolean> {
   if (!(await disk.exists(directory))) return false;
@@ -184,7 +187,7 @@ export async function lastSnapshotEntries(
 
 /**
  * Cuts off a torn record at the end of the last segment, which a crash can leave, and keeps a copy of the damaged file
- * as `NAME.broken`.
+ * as `NAME.broken` if the disk has room for it.
  * @returns false when the segment has other damage, which cutting does not repair.
  */
 export async function repairWal(deps: ReadDeps, directory: string): Promise<boolean> {
@@ -199,7 +202,7 @@ export async function repairWal(deps: ReadDeps, directory: string): Promise<bool
       deps.logger.warn('failed to repair', { path: file.path, error: error.message });
       return false;
     }
-    await copyFile(deps.disk, file.path, `${file.path}.broken`);
+    await keepCopy(deps, file.path, file.size());
     await deps.disk.syncDirectory(directory);
     await file.truncate(position);
     await file.sync();
@@ -208,6 +211,20 @@ export async function repairWal(deps: ReadDeps, directory: string): Promise<bool
   } finally {
     await file.close();
   }
+}
+
+/** Nothing reads the copy, so it must neither stop a start nor take the space that the member needs. */
+async function keepCopy({ disk, logger }: ReadDeps, path: string, sizeBytes: number): Promise<void> {
+  const copy = `${path}.broken`;
+  const space = await disk.space?.(path);
+  try {
+    if (space === undefined || sizeBytes <= copyShareMax * space.availableBytes)
+      return await copyFile(disk, path, copy);
+  } catch (error) {
+    if (!hasCode(error, 'disk/no-space')) throw error;
+    await disk.removeAll(copy);
+  }
+  logger.warn('the disk has no room for a copy of the segment with the torn record', { path });
 }
 
 function throwIfDamaged({ error }: ReadEnd): void {

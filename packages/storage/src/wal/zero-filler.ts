@@ -1,4 +1,4 @@
-import { type DiskFile, hasCode } from '@quorate/base';
+import { type DiskFile, lacksSpace } from '@quorate/base';
 
 const pieceBytes = 128 * 1024;
 const pageBytes = 4096;
@@ -67,7 +67,7 @@ export class ZeroFiller {
   private write(from: number, end: number): Promise<void> {
     const failed = (error: unknown) => {
       this.isStopped = true;
-      if (!hasCode(error, 'disk/no-space')) this.onFailure(error);
+      if (!lacksSpace(error)) this.onFailure(error);
     };
     const written = this.file.writeAndDatasync([zeros.subarray(0, end - from)], from);
     return written.catch(failed).then(() => {

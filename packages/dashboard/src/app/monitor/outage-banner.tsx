@@ -8,6 +8,7 @@ import { type Examination, endpointOf } from './examine-cluster.ts';
 
 /** Besides the critical findings, every view shows these. */
 const absenceCodes: readonly Finding['code'][] = [
+  'disk-full',
   'disk-hangs',
   'member-down',
   'member-hangs',

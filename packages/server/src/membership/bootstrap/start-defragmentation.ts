@@ -1,6 +1,7 @@
 import { humanBytes } from '@quorate/base';
 import { type Backend, databaseSizeFields } from '@quorate/storage';
 import type { MemberDeps } from '../../member/member-deps.ts';
+import { findNoSpace } from '../../space/find-no-space.ts';
 
 /** Defragments the database before the member starts if that frees at least `thresholdBytes`. 0 disables it. */
 export async function defragmentAtStart(
@@ -13,7 +14,10 @@ export async function defragmentAtStart(
   const inUseBytes = backend.sizeInUse();
   if (bytes - inUseBytes >= thresholdBytes) {
     onStartStep?.('defragmenting the database');
-    await backend.defragment();
+    await backend.defragment().catch((error: unknown) => {
+      if (findNoSpace(error) === undefined) throw error;
+      logger.warn('the disk has no room for a copy of the database, so the member starts without a defragmentation');
+    });
     return;
   }
   logger.info('Skipping defragmentation', {

@@ -1,0 +1,63 @@
+import { CleanupStack } from '@quorate/base';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import type { FileSystem, SmallVolume } from '../support/small-volume.ts';
+import { errorText } from '../support/text.ts';
+import { type Round, rounds } from './rounds.ts';
+import { type Host, mountVolume, Site } from './site.ts';
+
+/** Fills and empties real file systems under load. No member may exit, and no acknowledged write may be lost. */
+export async function runFullDiskSuite(options: Options, report: Report): Promise<void> {
+  for (const fileSystem of options.quick ? (['tmpfs'] as const) : (['tmpfs', 'ext4'] as const)) {
+    for (const members of [1, 3]) {
+      const name = `${fileSystem}, ${members === 1 ? 'one member' : 'three members'}`;
+      if (!name.includes(options.filter)) continue;
+      const cleanup = new CleanupStack();
+      await report.guard(name, () => runSite({ name, fileSystem, members, cleanup }, options, report));
+      await cleanup.close();
+    }
+  }
+}
+
+interface Setup {
+  readonly name: string;
+  readonly fileSystem: FileSystem;
+  readonly members: number;
+  readonly cleanup: CleanupStack;
+}
+
+async function runSite({ name, fileSystem, members, cleanup }: Setup, options: Options, report: Report): Promise<void> {
+  const kinds = rounds.filter((round) => round.members.includes(members) && (!options.quick || round.isQuick));
+  const count = options.quick ? kinds.length : options.rounds;
+  const volumes: SmallVolume[] = [];
+  try {
+    while (volumes.length < members) volumes.push(cleanup.add(await mountVolume(fileSystem, count)));
+  } catch (error) {
+    // No installation gives a container the right to mount.
+    report.skip(name, `cannot mount: ${errorText(error)}`);
+    return;
+  }
+  const site = cleanup.add(await Site.start(volumes));
+  await site.beginLoad();
+  for (let i = 0; i < count; i++) {
+    const round = kinds[i % kinds.length] as Round;
+    // Each kind of round hits the leader and a follower in turn.
+    const hitsLeader = ((i % kinds.length) + Math.floor(i / kinds.length)) % 2 === 0;
+    const startMs = Date.now();
+    if (!(await report.check(`${name}: round ${i + 1}, ${round.name}`, () => runRound(site, round, hitsLeader)))) {
+      for (const { server } of site.hosts) report.note(`${server.logTail()}\n`);
+      return;
+    }
+    if (options.verbose) report.note(`      ${Date.now() - startMs} ms`);
+  }
+  report.note(`${name}: ${count} rounds, ${site.acknowledged.length} acknowledged writes`);
+}
+
+async function runRound(site: Site, round: Round, hitsLeader: boolean): Promise<void> {
+  const leader = await site.leader();
+  const follower: Host | undefined = site.hosts.find((host) => host !== leader);
+  await round.run(site, hitsLeader ? leader : (follower ?? leader));
+  for (const { volume } of site.hosts) volume.empty();
+  await site.whenRecovered();
+  for (const host of site.hosts) await site.verify(host);
+}

@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { type DiskOperation, MemoryDisk, silentLogger, type VolumeSpace } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import { MetricsRegistry } from '@quorate/telemetry';
+import { DiskSpace } from './disk-space.ts';
+
+const mebibyte = 1024 * 1024;
+const reservePath = '/data/member/quorate.reserve';
+const bytes = [Uint8Array.of(1, 2, 3)];
+
+/** A volume whose reserve has 1 MiB. Only the reserve and another program take space. */
+class Volume extends MemoryDisk {
+  otherBytes = 0;
+  totalBytes = 16 * mebibyte;
+  /** Writes fail although the volume has free space, as with a quota of the user. */
+  isOverQuota = false;
+  failing: DiskOperation | undefined;
+  private reserve: { size(): number } | undefined;
+
+  constructor() {
+    super();
+    this.onOperation = (operation) => {
+      const isFull = operation === 'write' && (this.isOverQuota || this.availableBytes <= 0);
+      return isFull || operation === this.failing ? 'no-space' : undefined;
+    };
+  }
+
+  get reserveBytes(): number | undefined {
+    return this.reserve?.size();
+  }
+
+  get availableBytes(): number {
+    return this.totalBytes - this.otherBytes - (this.reserveBytes ?? 0);
+  }
+
+  fill(): void {
+    this.otherBytes += this.availableBytes;
+  }
+
+  override async open(...given: Parameters<MemoryDisk['open']>) {
+    const file = await super.open(...given);
+    if (given[0] === reservePath) this.reserve ??= await super.open(reservePath);
+    return file;
+  }
+
+  async space(): Promise<VolumeSpace> {
+    return { totalBytes: this.totalBytes, availableBytes: this.availableBytes };
+  }
+}
+
+async function watch(volume = new Volume(), unsafeNoFsync = false) {
+  await volume.makeDirectory('/data/member/snap');
+  const [clock, lines] = [new ManualClock(), [] as string[]];
+  const log = (message: string) => void lines.push(message);
+  const logger = { ...silentLogger, warn: log, error: log };
+  const deps = { clock, disk: volume, logger, metrics: new MetricsRegistry() };
+  const space = new DiskSpace(deps, { dataDir: '/data', walDir: '', unsafeNoFsync });
+  const pass = async (seconds: number) => {
+    for (let i = 0; i <= 4 * seconds; i++) {
+      await setImmediate();
+      if (i < 4 * seconds) clock.advance(250);
+    }
+  };
+  const create = (name: string) => space.disk.open(`/data/member/snap/${name}`, { write: true, create: true });
+  space.start(() => 0);
+  await pass(0);
+  return { volume, space, lines, pass, create };
+}
+
+test('a write on a full disk gets the reserve, and the disk is full until the reserve is back with room to spare', async () => {
+  const { volume, space, lines, pass, create } = await watch();
+  assert.equal(volume.reserveBytes, mebibyte);
+  volume.fill();
+  await (await create('db')).write(bytes, 0);
+  assert.deepEqual([space.isFull, volume.reserveBytes, lines], [true, 0, ['the disk is full']]);
+  volume.otherBytes -= mebibyte - 1;
+  await pass(2);
+  assert.deepEqual([space.isFull, volume.reserveBytes], [true, 0]);
+  volume.otherBytes -= 1;
+  await pass(1);
+  assert.deepEqual([space.isFull, volume.reserveBytes], [false, mebibyte]);
+});
+
+test('a start finds that the disk is still full', async () => {
+  const { volume, space, create } = await watch();
+  volume.fill();
+  await (await create('db')).write(bytes, 0);
+  await space.stop();
+  assert.equal((await watch(volume)).space.isFull, true);
+});
+
+test('a write waits for a quota of the user, which the free space does not show', async () => {
+  const { volume, space, pass, create } = await watch();
+  volume.isOverQuota = true;
+  const written = (await create('db')).writeAndDatasync(bytes, 0);
+  await pass(10);
+  assert.equal(space.isFull, true);
+  volume.isOverQuota = false;
+  await Promise.all([written, pass(2)]);
+  assert.deepEqual([space.isFull, [...(await volume.readFile('/data/member/snap/db'))]], [false, [1, 2, 3]]);
+});
+
+test('a sync that finds no space is not repeated', async () => {
+  const { volume, space, create } = await watch();
+  const file = await create('db');
+  volume.failing = 'datasync';
+  const before = volume.operations('datasync');
+  await assert.rejects(file.writeAndDatasync(bytes, 0), { code: 'disk/no-space' });
+  assert.deepEqual([volume.operations('datasync') - before, space.isFull], [1, false]);
+});
+
+test('a temporary file neither waits nor gets the reserve, until it has become the database', async () => {
+  const { volume, space, create } = await watch();
+  volume.fill();
+  const copy = await create('db.tmp.defragment');
+  for (const file of [copy, await create('tmp123')])
+    await assert.rejects(file.write(bytes, 0), { code: 'disk/no-space' });
+  assert.deepEqual([space.isFull, volume.reserveBytes], [false, mebibyte]);
+  await space.disk.rename(copy.path, '/data/member/snap/db');
+  await copy.write(bytes, 0);
+});
+
+test('after a snapshot has not fitted, the disk is full, and the member downloads none until more is free', async () => {
+  const { volume, space, pass, create } = await watch();
+  let downloads = 0;
+  const save = async () => {
+    downloads++;
+    await (await create('tmp1')).write(bytes, 0);
+  };
+  const fails = () => Promise.all([assert.rejects(space.receiveSnapshot(save), { code: 'disk/no-space' }), pass(2)]);
+  volume.fill();
+  await fails();
+  await fails();
+  assert.deepEqual([space.isFull, downloads], [true, 1]);
+  await pass(30);
+  await fails();
+  assert.deepEqual([space.isFull, downloads], [true, 2]);
+  volume.otherBytes = 0;
+  await Promise.all([space.receiveSnapshot(save), pass(2)]);
+  assert.deepEqual([space.isFull, downloads], [false, 3]);
+});
+
+test('a stop ends the wait', async () => {
+  const { volume, space, pass, create } = await watch();
+  volume.isOverQuota = true;
+  const failed = assert.rejects((await create('db')).write(bytes, 0), { code: 'disk/no-space' });
+  await pass(1);
+  await space.stop();
+  await Promise.all([failed, pass(1)]);
+  assert.equal(space.hasGivenUp, true);
+});
+
+test('a member with much free space writes its reserve once, after a minute', async () => {
+  const { volume, pass } = await watch(Object.assign(new Volume(), { totalBytes: 2048 * mebibyte }));
+  await pass(55);
+  assert.equal(volume.reserveBytes, undefined);
+  await pass(20);
+  const writes = volume.operations('write');
+  await pass(60);
+  assert.deepEqual([volume.reserveBytes, volume.operations('write')], [32 * mebibyte, writes]);
+});
+
+test('a member without syncs keeps no reserve', async () => {
+  assert.equal((await watch(new Volume(), true)).volume.reserveBytes, undefined);
+});
+
+test('a member warns once before the disk is full', async () => {
+  const { volume, lines, pass } = await watch();
+  volume.otherBytes = 12 * mebibyte;
+  await pass(30);
+  assert.deepEqual(lines, ['the disk is nearly full']);
+});

@@ -1,0 +1,277 @@
+import {
+  backoffMs,
+  CodedError,
+  type Counter,
+  delay,
+  type Gauge,
+  lacksSpace,
+  messageOf,
+  RateLimitedLogger,
+  type Timer,
+  type VolumeSpace,
+} from '@quorate/base';
+import { layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import type { MemberDeps } from '../member/member-deps.ts';
+import { findNoSpace } from './find-no-space.ts';
+import { Reserve, reserveBytesFor } from './reserve.ts';
+import { WaitingDisk } from './waiting-disk.ts';
+
+export type DiskSpaceDeps = Pick<MemberDeps, 'clock' | 'disk' | 'logger' | 'metrics' | 'checkWanted'>;
+export type DiskSpaceOptions = Pick<MemberConfig, 'dataDir' | 'walDir' | 'unsafeNoFsync'>;
+
+const mebibyte = 1024 * 1024;
+const checkMs = 10_000;
+const checkWhileFullMs = 250;
+const repeatMs = { first: 20, max: 500 };
+/** A quota of the user does not show in the free space, so only a failed attempt finds it. */
+const refillMs = { first: 1_000, max: 30_000 };
+/**
+ * After a snapshot has not fitted, the member tries again when the free space has grown, or after `retryMs`. It refuses
+ * other attempts after `pauseMs`, because the leader repeats them at once. Without any attempt, it has caught up.
+ */
+const snapshotWait = { growthBytes: mebibyte, pauseMs: 1_000, retryMs: 30_000, forgetMs: 60_000 };
+/** A member that lives shorter, as in a test, writes no reserve, unless the volume has less than this free space. */
+const lateReserve = { afterMs: 60_000, availableBytesMin: 1024 * mebibyte };
+/** The space is low without room for a copy of the database and this much log, but not above this share. */
+const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
+
+/**
+ * The member can do without these files: a snapshot that it receives, the copy of a defragmentation, the entries for a
+ * slow follower, the copy of a torn segment, and the reserve. Waiting for them would keep their space from the log.
+ */
+const isOptional = (path: string): boolean =>
+  /\/(?:tmp\d+|db\.tmp[^/]*|[^/]*\.wal\.broken|quorate\.reserve(?:\.tmp)?)$/.test(path);
+
+/** The data directory, or a log directory that may be on another volume. */
+interface Volume {
+  readonly directory: string;
+  readonly reserve: Reserve;
+  readonly gauges: Readonly<Record<'available' | 'wanted' | 'reserve', Gauge>>;
+  isLow: boolean;
+}
+
+/**
+ * Watches the free space of a member, and keeps the member running without any (docs/disks.md#a-full-disk). The disk is
+ * full from the first change that finds no space, until all such changes have succeeded and the reserve is complete.
+ */
+export class DiskSpace {
+  /** All files of the member use this disk. */
+  readonly disk: WaitingDisk;
+  isFull = false;
+  /** A stop has ended a wait for space. All later failures are its consequences. */
+  hasGivenUp = false;
+  private readonly deps: DiskSpaceDeps;
+  private readonly keepsReserve: boolean;
+  private readonly volumes: readonly Volume[];
+  private readonly warnings: RateLimitedLogger;
+  private readonly fullGauge: Gauge;
+  private readonly failures: Counter;
+  private state:
+    | { readonly kind: 'opening' | 'stopped' }
+    | { readonly kind: 'running'; readonly sinceMs: number; readonly databaseBytes: () => number } = {
+    kind: 'opening',
+  };
+  private waitingChanges = 0;
+  /** A snapshot from the leader has not fitted into this free space. */
+  private shortage: { readonly availableBytes: number; readonly sinceMs: number } | undefined;
+  private refill = { failures: 0, atMs: 0 };
+  /** It is undefined during a check. */
+  private timer: Timer | undefined;
+
+  constructor(deps: DiskSpaceDeps, options: DiskSpaceOptions) {
+    const { clock, logger, metrics } = deps;
+    this.deps = deps;
+    this.keepsReserve = !options.unsafeNoFsync;
+    this.disk = new WaitingDisk(deps.disk, (path, error, repeat) => this.waitForSpace(path, error, repeat));
+    this.warnings = new RateLimitedLogger(clock, logger);
+    this.fullGauge = metrics.gauge('quorate_disk_full', 'Whether the disk of the member is full.');
+    this.failures = metrics.counter(
+      'quorate_disk_no_space_total',
+      'The attempts to change a file that have found no space.',
+    );
+    const { member, wal } = layoutOf(options.dataDir, options.walDir);
+    this.volumes = [
+      this.makeVolume('data', member, 'quorate.reserve'),
+      // etcd accepts only a few suffixes in the directory of the log.
+      ...(options.walDir ? [this.makeVolume('log', wal, 'quorate.reserve.tmp')] : []),
+    ];
+  }
+
+  private makeVolume(label: string, directory: string, reserveName: string): Volume {
+    const gauge = (name: string, help: string) => this.deps.metrics.gauge(name, help, { directory: label });
+    const gauges = {
+      available: gauge('quorate_disk_available_bytes', 'The free space on the volume of the directory.'),
+      wanted: gauge('quorate_disk_wanted_bytes', 'The free space below which the member warns; 0 if it is unknown.'),
+      reserve: gauge('quorate_disk_reserve_bytes', 'The size of the file that the member gives up on a full disk.'),
+    };
+    return { directory, gauges, reserve: new Reserve(this.disk, `${directory}/${reserveName}`), isLow: false };
+  }
+
+  /** Begins the regular checks. */
+  start(databaseBytes: () => number): void {
+    if (this.state.kind !== 'opening') return;
+    this.state = { kind: 'running', sinceMs: this.deps.clock.nowMs(), databaseBytes };
+    void this.check();
+  }
+
+  /** From now on, a change fails if the reserve does not give it enough space. */
+  async stop(): Promise<void> {
+    this.state = { kind: 'stopped' };
+    this.timer?.cancel();
+    for (const { reserve } of this.volumes) await reserve.interrupt();
+  }
+
+  /** Runs the download of a snapshot. The disk is full while the member cannot catch up for lack of space. */
+  async receiveSnapshot(save: () => Promise<unknown>): Promise<void> {
+    const { clock } = this.deps;
+    const { directory } = this.volumes[0] as Volume;
+    const mustWait = () => this.shortage !== undefined && clock.nowMs() - this.shortage.sinceMs < snapshotWait.retryMs;
+    if (mustWait()) await delay(clock, snapshotWait.pauseMs);
+    if (mustWait()) throw new CodedError('disk/no-space', 'the disk is full');
+    this.shortage &&= { ...this.shortage, sinceMs: clock.nowMs() };
+    try {
+      await save();
+      this.shortage = undefined;
+    } catch (error) {
+      if (findNoSpace(error) === undefined) throw error;
+      const availableBytes = (await this.disk.space(directory))?.availableBytes ?? 0;
+      this.shortage = { availableBytes, sinceMs: clock.nowMs() };
+      this.becomeFull({ path: directory, error: messageOf(error) });
+      throw error;
+    }
+  }
+
+  private async checkShortage(): Promise<void> {
+    const { shortage } = this;
+    if (shortage === undefined) return;
+    const space = await this.disk.space((this.volumes[0] as Volume).directory);
+    const hasGrown = (space?.availableBytes ?? Infinity) >= shortage.availableBytes + snapshotWait.growthBytes;
+    const isOld = this.deps.clock.nowMs() - shortage.sinceMs >= snapshotWait.forgetMs;
+    if (this.shortage === shortage && (hasGrown || isOld)) this.shortage = undefined;
+  }
+
+  private async waitForSpace<Result>(path: string, error: unknown, repeat: () => Promise<Result>): Promise<Result> {
+    const { clock } = this.deps;
+    this.failures.add(1);
+    if (isOptional(path)) {
+      this.warnings.warn('', 'the disk is too full for a temporary file', { path, error: messageOf(error) });
+      throw error;
+    }
+    this.waitingChanges++;
+    this.becomeFull({ path, error: messageOf(error) });
+    try {
+      for (const { reserve } of this.volumes)
+        await reserve.release().catch((failure: unknown) => this.warn(reserve.path, failure));
+      for (let failures = 1; ; failures++) {
+        try {
+          return await repeat();
+        } catch (failure) {
+          if (!lacksSpace(failure)) throw failure;
+          this.failures.add(1);
+          this.giveUpIfStopped(failure);
+        }
+        await delay(clock, backoffMs(repeatMs.first, failures, repeatMs.max));
+      }
+    } finally {
+      this.waitingChanges--;
+    }
+  }
+
+  private giveUpIfStopped(failure: unknown): void {
+    try {
+      if (this.state.kind === 'stopped') throw failure;
+      if (this.state.kind === 'opening') this.deps.checkWanted?.();
+    } catch (error) {
+      this.hasGivenUp = true;
+      throw error;
+    }
+  }
+
+  private becomeFull(fields: { readonly path: string; readonly error?: string }): void {
+    if (this.isFull) return;
+    this.isFull = true;
+    this.fullGauge.set(1);
+    const hint = 'free space or enlarge the volume; the member then continues by itself';
+    this.deps.logger.error('the disk is full', { ...fields, hint });
+    if (this.timer !== undefined) this.scheduleCheck();
+  }
+
+  private scheduleCheck(): void {
+    this.timer?.cancel();
+    if (this.state.kind !== 'running') return;
+    const run = () => void this.check();
+    const { clock } = this.deps;
+    this.timer = this.isFull ? clock.setTimer(checkWhileFullMs, run) : clock.setTimer(checkMs, run, 'approximate');
+  }
+
+  private async check(): Promise<void> {
+    this.timer = undefined;
+    const wasFull = this.isFull && this.waitingChanges === 0;
+    let hasRoom = true;
+    for (const volume of this.volumes) {
+      try {
+        if (!(await this.checkVolume(volume))) hasRoom = false;
+      } catch (error) {
+        // Only a lack of space may keep the member from serving.
+        if (findNoSpace(error) !== undefined) hasRoom = false;
+        else if (this.state.kind === 'running') this.warn(volume.directory, error);
+      }
+      volume.gauges.reserve.set(volume.reserve.bytes ?? 0);
+    }
+    await this.checkShortage();
+    hasRoom &&= this.waitingChanges === 0 && this.shortage === undefined;
+    if (wasFull && hasRoom && this.state.kind === 'running') {
+      this.isFull = false;
+      this.fullGauge.set(0);
+      this.deps.logger.info('the disk has room again');
+    }
+    this.scheduleCheck();
+  }
+
+  /** @returns false if the volume has no room for its reserve */
+  private async checkVolume(volume: Volume): Promise<boolean> {
+    const { clock } = this.deps;
+    const { directory, reserve } = volume;
+    const space = await this.disk.space(directory);
+    if (space === undefined) return true;
+    await reserve.load();
+    const { state } = this;
+    if (state.kind !== 'running') return false;
+    this.report(volume, space, state.databaseBytes());
+    const bytes = this.keepsReserve ? reserveBytesFor(space.totalBytes) : 0;
+    const missingBytes = bytes - (reserve.bytes ?? 0);
+    if (missingBytes <= 0) return true;
+    // The member resumes with as much free space as the reserve has, so that the state does not alternate.
+    if (space.availableBytes < missingBytes + bytes) {
+      if (reserve.bytes === 0) this.becomeFull({ path: directory });
+      return false;
+    }
+    const isYoung = clock.nowMs() - state.sinceMs < lateReserve.afterMs;
+    if (isYoung && !this.isFull && space.availableBytes >= lateReserve.availableBytesMin) return true;
+    if (this.waitingChanges > 0 || clock.nowMs() < this.refill.atMs) return false;
+    try {
+      const isComplete = await reserve.fill(bytes);
+      if (isComplete) this.refill = { failures: 0, atMs: 0 };
+      return isComplete;
+    } catch (error) {
+      const failures = this.refill.failures + 1;
+      this.refill = { failures, atMs: clock.nowMs() + backoffMs(refillMs.first, failures, refillMs.max) };
+      throw error;
+    }
+  }
+
+  private report(volume: Volume, { totalBytes, availableBytes }: VolumeSpace, databaseBytes: number): void {
+    const wantedBytes = Math.floor(Math.min(databaseBytes + low.logBytes, totalBytes * low.volumeShareMax));
+    volume.gauges.available.set(availableBytes);
+    volume.gauges.wanted.set(wantedBytes);
+    const isLow = availableBytes < wantedBytes;
+    const fields = { path: volume.directory, 'available-bytes': availableBytes, 'wanted-bytes': wantedBytes };
+    if (isLow && !volume.isLow) this.deps.logger.warn('the disk is nearly full', fields);
+    volume.isLow = isLow;
+  }
+
+  private warn(path: string, error: unknown): void {
+    this.warnings.warn(path, 'failed to keep the reserve of disk space', { path, error: messageOf(error) });
+  }
+}
