@@ -14,7 +14,13 @@ export { keepFlag, type Plan, type Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkSpace, spaceOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
-export { checkDatabase, checkMark, noDatabaseError, staleLogError } from './directory/damage-errors.ts';
+export {
+  checkDatabase,
+  checkMark,
+  checkNewerChecksums,
+  noDatabaseError,
+  staleLogError,
+} from './directory/damage-errors.ts';
 export {
   type DatabaseOverview,
   describeDatabase,
@@ -33,6 +39,7 @@ export { replaceFiles } from './directory/journaled-move.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
 export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
+export { findPlacedSnapshot, placedSnapshotError } from './directory/placed-snapshot.ts';
 export {
   type Contents,
   damageShownBy,
@@ -57,6 +64,7 @@ export type { LogReplayDeps } from './healing/log-replay.ts';
 export { tryHealing } from './healing/prepare-healing.ts';
 export type { RepairConfig } from './repair-config.ts';
 export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
+export { raiseRevision } from './restore/raise-revision.ts';
 export {
   type CreateOptions,
   type RestoreDeps,

@@ -31,8 +31,8 @@ export interface RecoverySteps {
     cluster: { readonly clusterId: bigint; readonly clientUrls: readonly string[] },
     use: (membership: Membership) => Promise<void>,
   ) => Promise<void>;
-  /** Removes all other members from the files in the directory. With `peerUrls`, the member gets these URLs. */
-  force(peerUrls: readonly string[] | undefined): Promise<void>;
+  /** Removes all other members from the files in the directory. The member gets the URLs and the revision, if any. */
+  force(peerUrls: readonly string[] | undefined, revision: number | undefined): Promise<void>;
   /** Makes the database in the directory that of a new cluster of this member, and writes its log. */
   beginCluster(revisionBump: number): Promise<void>;
 }
@@ -159,7 +159,7 @@ async function install(
   const history = new RepairHistory(deps, layout);
   const { damage, isMoving } = await history.load();
   if (damage !== undefined || isMoving === true) await history.update({ damage: undefined, isMoving: undefined });
-  if (work.forces) await deps.force?.(work.peerUrls);
+  if (work.forces) await deps.force?.(work.peerUrls, work.revision);
 }
 
 /** The first segment and the database come last, so that an unfinished copy never looks like a usable directory. */

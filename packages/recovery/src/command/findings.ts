@@ -15,6 +15,8 @@ export interface Copy {
   readonly modifiedMs?: number | undefined;
   /** A start would heal this damage without a loss. `contents` describes the files after that. */
   readonly healable?: Damage | undefined;
+  /** Someone has copied a saved snapshot over the database. The text names the choices. */
+  readonly placedSnapshot?: string | undefined;
 }
 
 /** A member that responds at a peer URL. */

@@ -30,6 +30,8 @@ import {
   type Verdict,
 } from './verdict.ts';
 
+const cutLogText = 'The last write to the log was incomplete. It is lost if the disk has damaged it after its sync.';
+
 /** Plans to continue with the files of a directory, as much of them as is usable. */
 export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const { own, choice, others, ownUrls, advertisedUrls } = findings;
@@ -43,7 +45,9 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const members = contents.members.length > 0 ? contents.members : (newestOf(related)?.members ?? []);
   // A log that lacks acknowledged entries could elect a leader that lacks them too.
   const mayVote = copy === own && !findings.wantsSalvage && isIntact && !contents.mayLackEntries && !isMoved;
-  if (mayVote && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
+  // Other members have the write that is cut off this log. A single member would use its revision again.
+  const losesCutWrite = own.healable !== undefined && contents.isLogCut === true && members.length === 1;
+  if (mayVote && !losesCutWrite && (isAlive(related) || areMajority(members, [...urlsOf(related), ...ownUrls]))) {
     if (state.kind === 'damaged' || state.kind === 'incomplete') {
       const work = { kind: 'continue', rebuilds: false, forces: false } as const;
       const losses = related.length === 0 ? [] : ['If the running members have the wrong data, stop them first.'];
@@ -69,18 +73,27 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     return refused(`The database in ${layout.root} is lost, and the log cannot rebuild it. ${backupText}`);
   }
   const source = copy === own && !rebuilds ? undefined : layout;
+  // Only the own, complete files of a member that has no other members certainly have all writes.
+  const isAlone = copy === own && members.length <= 1 && others.every(({ url }) => self?.peerUrls.includes(url));
+  const hasAllWrites =
+    isAlone &&
+    !contents.mayLackEntries &&
+    contents.isLogCut !== true &&
+    highestRevision(findings) <= (revisionOf(contents) ?? 0);
+  const revision = revisionGap + Math.max(highestRevision(findings), revisionOf(contents) ?? 0);
   const work = {
     kind: 'continue',
     source,
     rebuilds,
     forces: true,
     ...(isMoved && { peerUrls: advertisedUrls }),
+    ...(!hasAllWrites && { revision }),
   } as const;
   const files = rebuilds ? `a database that is rebuilt from the log in ${layout.wal}` : `the data in ${layout.root}`;
-  const isBehind = choice !== undefined && highestRevision(findings) > (revisionOf(contents) ?? Infinity);
   const losses = [
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
-    ...(isBehind ? ['The revision goes back, so restart the clients that keep watches, such as Kubernetes.'] : []),
+    ...(contents.isLogCut ? [cutLogText] : []),
+    ...(hasAllWrites ? [] : [jumpText(revision)]),
     ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),
   ];
   return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work });

@@ -51,6 +51,7 @@ function planWithoutChoice(findings: Findings): Verdict {
   const running = withData(others);
   const related = running.filter(({ objection }) => objection === undefined);
   const owner = ownerOf(own);
+  if (own.placedSnapshot !== undefined && !findings.replaces) return refused(own.placedSnapshot);
   if (compared.length > 0) return askForChoice(findings, 'Choose the copy whose keys you want to keep.');
   if (owner !== undefined && !isDescribed(findings, owner)) {
     const difference = `${layout.root} has the data of ${nameOfMember(owner)}, but the flags name the member ${name}.`;

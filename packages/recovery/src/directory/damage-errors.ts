@@ -1,5 +1,5 @@
 import { CodedError } from '@quorate/base';
-import type { CommitMark } from '@quorate/bbolt';
+import { type CommitMark, checksumPathOf } from '@quorate/bbolt';
 
 /** etcd's message when no database matches the log. Operators search for it. */
 const noSnapshotDatabase = "failed to find database snapshot file (snap: snapshot file doesn't exist)";
@@ -37,6 +37,22 @@ export function checkDatabase(path: string, index: number, snapshotIndex: number
       { damage: inDatabase },
     );
   }
+}
+
+/**
+ * Checks that the log reaches the last checkpoint that the checksum file records. A backup program that restores only
+ * etcd's files leaves the same as a disk that loses writes, so the error names both.
+ * @throws CodedError member/database-mismatch
+ */
+export function checkNewerChecksums(databasePath: string, savedIndex: number, lastIndex: number): void {
+  if (savedIndex <= lastIndex) return;
+  const path = checksumPathOf(databasePath);
+  throw new CodedError(
+    'member/database-mismatch',
+    `the database and the write-ahead log end at index ${lastIndex}, but ${path} shows that this member has had index ${savedIndex}. ` +
+      `If you have restored older files on purpose, delete ${path}, and start again. Otherwise the disk has lost writes`,
+    { data: 'log', damage: { kind: 'unusable', place: 'log' } },
+  );
 }
 
 /** Returns the error with which a member refuses to run on a stale log. */

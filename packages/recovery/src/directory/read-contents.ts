@@ -17,7 +17,7 @@ import {
   readInstanceRecord,
   unknownInstance,
 } from '@quorate/storage';
-import { checkDatabase, checkMark, noDatabaseError } from './damage-errors.ts';
+import { checkDatabase, checkMark, checkNewerChecksums, noDatabaseError } from './damage-errors.ts';
 import { type DatabaseOverview, describeDatabase } from './database-overview.ts';
 import { namesIn } from './file-names.ts';
 import type { InspectionDeps } from './inspect-directory.ts';
@@ -50,6 +50,8 @@ export interface Contents {
   readonly hasWholeLog: boolean;
   /** The log lacks entries that the member has acknowledged, or has not received all of them again. */
   readonly mayLackEntries: boolean;
+  /** The log ends within a write, or a start has cut off such an end. That write may have been acknowledged. */
+  readonly isLogCut?: boolean;
   readonly members: readonly MemberInfo[];
   /** The peer URLs that the members or the autopilot's record name. */
   readonly peerUrls: readonly string[];
@@ -96,7 +98,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
     await attempt(() => {
       if (!hasDatabase && (snapshotIndex > 0 || (log?.entries?.first ?? 1) > 1)) throw noDatabaseError(layout.database);
       checkDatabase(layout.database, appliedIndex, snapshotIndex, log?.last.index ?? 0);
-      checkDatabase(layout.database, durableIndex, 0, log?.last.index ?? 0);
+      checkNewerChecksums(layout.database, durableIndex, log?.last.index ?? 0);
       if (database !== undefined && database.mark.index > snapshotIndex)
         checkMark(layout.database, database.mark, intactLog?.samples.get(database.mark.index));
     });
@@ -123,6 +125,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
     hasWrites: (database?.revision ?? 1) > 1 || (log?.lastWriteIndex ?? 0) > appliedIndex,
     hasWholeLog: isLogUsable && snapshotIndex === 0 && log?.entries?.first === 1,
     mayLackEntries: status === 'lost' || status === 'recovering' || status === 'stale',
+    isLogCut: hasCode(log?.error, 'wal/unexpected-eof') || (hasLog && (await hasCutLastSegment(disk, layout))),
     members,
     peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls],
     damage: damages.find(({ kind }) => kind !== 'unusable') ?? damages[0],
@@ -220,6 +223,12 @@ async function checkLog(
     throw new CodedError('wal/corrupt', hole.message, { damage: { kind: 'unusable', place: 'log' } });
   if (log.metadata !== undefined) return { ...log, samples };
   throw new CodedError('wal/corrupt', 'the log names no member', { damage: { kind: 'unusable', place: 'log' } });
+}
+
+/** A start keeps what it cuts off a segment in SEGMENT.broken, as etcd does. */
+async function hasCutLastSegment(disk: InspectionDeps['disk'], { wal }: DataDirectoryLayout): Promise<boolean> {
+  const names = await namesIn(disk, wal);
+  return names.includes(`${names.findLast((name) => name.endsWith('.wal'))}.broken`);
 }
 
 /** A start reads no segment before its snapshot, so damage there does not count. */

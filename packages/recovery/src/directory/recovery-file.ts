@@ -35,6 +35,8 @@ export type Work =
       readonly forces: boolean;
       /** The member has moved to these URLs. */
       readonly peerUrls?: readonly string[];
+      /** Writes may be lost, so the forced member continues at this revision. */
+      readonly revision?: number;
     }
   /** A new cluster begins with the database of a directory, or with a saved snapshot. */
   | {

@@ -10,6 +10,7 @@ import {
   syncWal,
   zeroSnapshot,
 } from '@quorate/storage';
+import { recoverAdvice } from '../directory/advice.ts';
 import { brokenPathOf, healedPath, listHealings } from '../directory/file-names.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
 import { purgeCopies, withRoom } from '../directory/retention.ts';
@@ -70,7 +71,7 @@ async function forgetCheckpoints(deps: HealingDeps, { database: path }: DataDire
 async function installDatabase(
   { disk, logger }: HealingDeps,
   layout: DataDirectoryLayout,
-  { rebuilt, timeMs }: Required<Pick<PreparedHealing, 'files' | 'rebuilt'>> & { readonly timeMs: number },
+  { files, rebuilt, timeMs }: Required<Pick<PreparedHealing, 'files' | 'rebuilt'>> & { readonly timeMs: number },
 ): Promise<void> {
   const path = healedPath(layout);
   await disk.rename(path, layout.database);
@@ -81,6 +82,9 @@ async function installDatabase(
     'from-index': rebuilt.fromIndex,
     'to-index': rebuilt.toIndex,
     'damaged-file': brokenPathOf(layout.database, timeMs),
+    ...(files.commits.some(({ isCurrent, isIntact }) => isCurrent && isIntact) && {
+      advice: recoverAdvice.olderDatabase(brokenPathOf(layout.database, timeMs)),
+    }),
   });
 }
 

@@ -2,6 +2,7 @@ import { errors, etcdserverpb } from '@quorate/api';
 import { disarmNoSpace } from '@quorate/autopilot';
 import { type Clock, CodedError, type Logger, messageOf, PeriodicTask } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
+import { bootstrapTerm } from '@quorate/recovery';
 import { readBarrier } from '@quorate/replica/core';
 import {
   type AlarmStore,
@@ -55,11 +56,14 @@ export class Maintenance {
   private readonly options: MaintenanceOptions;
   private readonly check: CorruptionCheck;
   private readonly tasks: (AutoCompaction | PeriodicTask)[];
+  /** The database is that of a restore, and no leader has added an entry yet. */
+  private readonly isRestored: boolean;
   private isStopped = false;
 
   constructor(deps: MaintenanceDeps, options: MaintenanceOptions) {
     this.deps = deps;
     this.options = options;
+    this.isRestored = deps.store().backend.consistentTerm === bootstrapTerm;
     this.check = this.makeCheck();
     this.tasks = this.makeTasks();
   }
@@ -87,6 +91,9 @@ export class Maintenance {
       this.deps.logger.info('enabled corruption checking', fields);
     }
     for (const task of this.tasks) task.start();
+    // The alarm in a snapshot is that of the former cluster. The restore itself must not remove it, because etcd's
+    // restore keeps it on the other members.
+    if (this.isRestored) void this.disarmNoSpace({ decidesForAll: true });
   }
 
   stop(): void {
@@ -113,12 +120,13 @@ export class Maintenance {
     return tasks;
   }
 
-  private disarmNoSpace(): Promise<void> {
+  private disarmNoSpace({ decidesForAll = false } = {}): Promise<void> {
     const { logger, memberId, cluster, alarms, replica, quota } = this.deps;
     const fieldsOf = (id: bigint) => ({ 'quota-size-bytes': quota.bytes, 'alarm-member-id': id });
     const member = { memberId, cluster, ...alarmCalls(alarms, replica) };
     return disarmNoSpace(member, {
       hasSpace: () => quota.allows(quota.bytes * freeShare),
+      decidesFor: () => decidesForAll,
       onDisarm: (id) => logger.info('the database has room again; disarming alarm NOSPACE', fieldsOf(id)),
       onFailure: (id, error) => logger.warn('failed to disarm alarm NOSPACE', { ...fieldsOf(id), error }),
     });

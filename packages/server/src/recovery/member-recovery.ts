@@ -11,6 +11,8 @@ import {
   type Findings,
   findCopy,
   findFormerFiles,
+  findPlacedSnapshot,
+  hasLog,
   healablePlaceOf,
   healDirectory,
   inspectDirectory,
@@ -22,6 +24,7 @@ import {
   planRecovery,
   RecoveryFile,
   type RecoverySteps,
+  raiseRevision,
   readContents,
   readRevision,
   readSavedSnapshot,
@@ -200,8 +203,10 @@ export class MemberRecovery {
       if (reason !== undefined) throw new CodedError('healing/failed', `${reason}: repeat the command with --salvage`);
       if (plan.leavesFiles === true) return {};
     }
-    const force: RecoverySteps['force'] = (peerUrls) =>
-      forceStorage(deps, config, this.directory as DataDirectory, peerUrls);
+    const force: RecoverySteps['force'] = (peerUrls, revision) =>
+      forceStorage(deps, config, this.directory as DataDirectory, peerUrls, async (storage) => {
+        if (revision !== undefined) await raiseRevision(deps, repairConfigOf(config), storage, revision);
+      });
     return carryOut(
       { ...deps, force, beginCluster: (bump) => beginCluster(deps, config, layout, bump) },
       findings,
@@ -302,7 +307,9 @@ export class MemberRecovery {
         throw new CodedError('disk/no-space', text, { cause: error });
       },
     );
-    return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
+    return healed === undefined
+      ? own
+      : { ...own, contents: { ...healed, isLogCut: contents.isLogCut === true }, healable: contents.damage };
   }
 
   private async lock(): Promise<void> {
@@ -349,6 +356,12 @@ export class MemberRecovery {
 
   private async readOwn(): Promise<Copy> {
     const own = await this.read(this.layout);
+    const placedSnapshot = hasLog(own.state) ? await findPlacedSnapshot(this.deps, this.layout) : undefined;
+    if (placedSnapshot !== undefined) {
+      // If the operator chooses the log, the snapshot is set aside like a damaged database.
+      const damage: Damage = { kind: 'unusable', place: 'database', text: 'the database is a saved snapshot' };
+      return { ...own, placedSnapshot, contents: { ...own.contents, damage } };
+    }
     if (own.state.kind !== 'incomplete' || own.state.progress === undefined) return own;
     const { progress, ...state } = own.state;
     return (await canResume(this.deps.disk, this.layout, progress)) ? own : { ...own, state };

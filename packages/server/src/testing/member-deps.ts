@@ -33,7 +33,10 @@ export function memberDeps(disk: Disk, random: Random = new SeededRandom(1)): Me
     peerClient: noPeerClient,
     resolver: noNames,
     sha1: (bytes) => createHash('sha1').update(bytes).digest(),
-    sha256: () => ({ update() {}, finish: () => new Uint8Array(32) }),
+    sha256: () => {
+      const hash = createHash('sha256');
+      return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
+    },
     onFatal: (error) => assert.fail(String(error)),
   };
 }

@@ -412,6 +412,11 @@ export class Wal {
     return this.inFlight;
   }
 
+  /** Ends the current segment, although it is not full. */
+  beginSegment(): void {
+    this.cut();
+  }
+
   private cut(): void {
     const { encoder } = this;
     this.sequence++;

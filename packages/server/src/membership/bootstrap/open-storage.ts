@@ -8,8 +8,12 @@ import {
   checkDatabaseVersion,
   checkLogVersion,
   checkMark,
+  checkNewerChecksums,
+  findPlacedSnapshot,
   hasEarlierUsers,
   noDatabaseError,
+  placedSnapshotError,
+  recoverAdvice,
   reportIncompleteLog,
   withAdvice,
 } from '@quorate/recovery';
@@ -58,7 +62,7 @@ import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, isNeededForMembership, restoreMembership } from './start-point.ts';
 
 /** The part of a member's environment that its files need. */
-export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'walShape'>;
+export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'walShape' | 'sha256'>;
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
@@ -82,6 +86,8 @@ export async function openMemberStorage(
     const files = filesIn(deps, opened.add(await DataDirectory.open(deps, layout, { wait })), opened);
     // Another program may have changed the directory before this one had the lock.
     const opening = decideOpening(await inspectMemberDirectory(deps, config), config);
+    const placed = opening.kind === 'open' ? await findPlacedSnapshot(deps, layout) : undefined;
+    if (placed !== undefined) throw placedSnapshotError(placed);
     const storage =
       opening.kind === 'create'
         ? await createStorage(deps, config, { ...files, ...opening }, given ?? firstStartOfSeat(opening.join) ?? asked)
@@ -95,16 +101,22 @@ export async function openMemberStorage(
   }
 }
 
-/** Does to the files of a stopped member what a start with `--force-new-cluster` does. The caller has the lock. */
+/**
+ * Does to the files of a stopped member what a start with `--force-new-cluster` does. The caller has the lock.
+ * @param then makes further changes before the files are closed
+ */
 export async function forceStorage(
   deps: StorageDeps,
   config: MemberConfig,
   directory: DataDirectory,
   peerUrls?: readonly string[],
+  then?: (storage: MemberStorage) => Promise<void>,
 ): Promise<void> {
   const opened = new CleanupStack();
   const files = { ...filesIn(deps, directory, opened), found: 'forced', join: undefined, peerUrls } as const;
-  await reopenStorage(deps, { ...config, forceNewCluster: true }, files).finally(() => opened.close());
+  await reopenStorage(deps, { ...config, forceNewCluster: true }, files)
+    .then(then)
+    .finally(() => opened.close());
 }
 
 function filesIn(deps: StorageDeps, directory: DataDirectory, opened: CleanupStack) {
@@ -203,9 +215,14 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
     if (backend.protection === undefined) return;
     const { durableIndex, mark } = backend.protection;
     // The disk may have lost the last commits together with the end of the log.
-    checkDatabase(layout.database, durableIndex, 0, lastIndex);
+    checkNewerChecksums(layout.database, durableIndex, lastIndex);
     const marked = entries.findLast(({ index }) => index === mark.index);
     checkMark(layout.database, mark, marked && crc32c(0, marked.data));
+    if (durableIndex > backend.consistentIndex) {
+      deps.logger.warn('the database is older than its last checkpoint; applying the log to it', {
+        advice: recoverAdvice.olderDatabase('FILE'),
+      });
+    }
   };
   // The member that wrote the log may have had more memory.
   const readWindow = {

@@ -1,0 +1,71 @@
+import { CleanupStack, latin1ToBytes } from '@quorate/base';
+import { createEntry, EntryType, emptyBytes, type MemoryStorage } from '@quorate/raft';
+import { encodeV2Store } from '@quorate/state-machine';
+import { type Backend, BucketId, encodeRevisionKey, MetaKey, type SnapshotStore, type Wal } from '@quorate/storage';
+import { storedConfState } from '../directory/replay-membership.ts';
+import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
+import type { RepairConfig } from '../repair-config.ts';
+
+/** The open files of a member whose entries are all committed. */
+export interface ForcedFiles {
+  readonly backend: Backend;
+  readonly wal: Wal;
+  readonly snapshots: SnapshotStore;
+  readonly raftStorage: Pick<MemoryStorage, 'entries' | 'lastIndex'>;
+}
+
+const sliceBytes = 1024 * 1024;
+
+/**
+ * Raises the revision of the only member of a cluster, and compacts its history. An interrupted call can be repeated.
+ *
+ * No entry can express that change. So the log then begins after a snapshot that has it: otherwise a new follower, or a
+ * healing, would apply the old entries and get the old revisions.
+ */
+export async function raiseRevision(
+  deps: LogReplayDeps,
+  config: RepairConfig,
+  storage: ForcedFiles,
+  revision: number,
+): Promise<void> {
+  const { backend, wal, snapshots } = storage;
+  const { cluster, store } = await applyLog(deps, config, storage);
+  // The first entry stays in the old segment, so that the new segment continues no commit with the old revision.
+  const { term } = wal.hardState;
+  const index = wal.lastIndex + 2;
+  wal.append(undefined, [createEntry(term, index - 1, EntryType.Normal, emptyBytes)]);
+  wal.beginSegment();
+  wal.append({ ...wal.hardState, commit: index }, [createEntry(term, index, EntryType.Normal, emptyBytes)]);
+  await wal.sync();
+  backend.setConsistentIndex(index, term);
+  if (store.currentRevision < revision) {
+    backend.putRevision(revision, 0, false, emptyBytes);
+    backend.put(BucketId.meta, latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(revision, 0, false));
+  }
+  config.protectDatabase(backend);
+  await backend.commit();
+  const metadata = { index, term, confState: storedConfState(backend, cluster) };
+  await snapshots.save({ data: encodeV2Store(cluster.state), metadata });
+  await wal.saveSnapshot(metadata);
+  // A release keeps the segment before the one that begins at its index.
+  await wal.release(index + 1);
+  await wal.purge(1);
+}
+
+/** The entries must be applied at the old revisions, because transactions compare with them. */
+async function applyLog(deps: LogReplayDeps, config: RepairConfig, { backend, raftStorage }: ForcedFiles) {
+  const opened = new CleanupStack();
+  const replay = opened.add(await LogReplay.open(deps, config, backend));
+  try {
+    const end = raftStorage.lastIndex() + 1;
+    for (let next = backend.consistentIndex + 1; next < end; ) {
+      const entries = raftStorage.entries(next, end, sliceBytes);
+      for (const entry of entries) replay.apply(entry);
+      next += entries.length;
+      await replay.pause();
+    }
+    return replay;
+  } finally {
+    await opened.close();
+  }
+}

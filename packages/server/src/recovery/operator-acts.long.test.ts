@@ -1,0 +1,145 @@
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { test } from 'node:test';
+import { etcdserverpb } from '@quorate/api';
+import { concatBytes, SeededRandom } from '@quorate/base';
+import { RequestField } from '../replica/proposals.ts';
+import { put } from '../testing/local-cluster.ts';
+import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
+
+const keepLog = { keep: { kind: 'directory', text: '/data', path: '/data' } } as const;
+const keepSnapshot = { keep: { kind: 'snapshot', text: databasePath, path: databasePath } } as const;
+const billion = 1_000_000_000;
+
+async function savedSnapshot({ disk }: Machine): Promise<Uint8Array> {
+  const database = await disk.readFile(databasePath);
+  return concatBytes([database, createHash('sha256').update(database).digest()]);
+}
+
+const laterPuts = (count: number) => Array.from({ length: count }, (_, i) => [`later${i}`, 'x'] as const);
+
+// With the smaller count, the log has a Raft snapshot after the saved one.
+for (const flags of [['--snapshot-count=5'], ['--snapshot-count=1000'], ['--continue-after-damage']]) {
+  test(`a snapshot that is copied over the database waits for the operator's choice, with ${flags}`, async () => {
+    const machine = new Machine(...flags);
+    await machine.run((client) => client.put([['precious', 'value']]));
+    const snapshot = await savedSnapshot(machine);
+    await machine.run((client) => client.delete('precious').then(() => client.put(laterPuts(20))));
+    await machine.write(databasePath, snapshot);
+    const choices = /saved snapshot of revision 2.*--keep=\/data\/member\/snap\/db`.*--keep=\/data`/;
+    await assert.rejects(machine.open(), choices);
+    assert.match(await machine.recover(), choices);
+    assert.deepEqual(await machine.disk.readFile(databasePath), snapshot);
+
+    const other = await machine.clone();
+    await machine.recover(keepSnapshot);
+    assert.deepEqual((await machine.read()).values, { precious: 'value' });
+    await other.recover(keepLog);
+    assert.deepEqual((await other.read()).values, Object.fromEntries(laterPuts(20)));
+  });
+}
+
+test('a member starts on a snapshot that its log does not change, and again after it has written to that file', async () => {
+  const machine = new Machine();
+  await machine.run((client) => client.put([['key', 'value']]));
+  await machine.write(databasePath, await savedSnapshot(machine));
+  await machine.run((client) => client.put([['key', 'newer']]));
+  assert.deepEqual((await machine.read()).values, { key: 'newer' });
+});
+
+test('a member says that it applies its log to an older copy of its database', async () => {
+  const machine = new Machine();
+  await machine.run((client) => client.put([['key', 'value']]));
+  const copy = await machine.disk.readFile(databasePath);
+  await machine.run((client) => client.delete('key'));
+  assert.doesNotMatch(String(machine.warnings), /older/);
+  await machine.write(databasePath, copy);
+  await machine.read();
+  assert.match(String(machine.warnings), /older than its last checkpoint/);
+});
+
+test('restored files beside a newer checksum file get the advice that lets the member start', async () => {
+  const machine = new Machine();
+  await machine.run((client) => client.put([['key', 'value']]));
+  const backup = await machine.clone();
+  await machine.run((client) => client.put(laterPuts(3)));
+  await backup.write(`${databasePath}.checksums`, await machine.disk.readFile(`${databasePath}.checksums`));
+  await assert.rejects(backup.open(), /restored older files on purpose, delete \/data\/member\/snap\/db.checksums/);
+  await backup.disk.remove(`${databasePath}.checksums`);
+  assert.deepEqual((await backup.read()).values, { key: 'value' });
+});
+
+test('a member that continues without its majority raises the revision, also after a power loss at any step', async () => {
+  const start = new Machine();
+  await start.run((client) => client.put([['old', 'value']]));
+  const older = await start.disk.readFile(databasePath);
+  await start.run((client) => client.create('key', 'value').then(client.addVoter));
+  // The transaction is only in the log.
+  await start.write(databasePath, older);
+  for (let step = 0, hasCrashed = true; hasCrashed; step += 3) {
+    const machine = await start.clone();
+    machine.operationsLeft = step;
+    const plan = await machine.recover().catch(() => '');
+    hasCrashed = machine.operationsLeft < 0;
+    machine.operationsLeft = Number.POSITIVE_INFINITY;
+    machine.disk.crash(new SeededRandom(step), step % 2 === 0 ? 'synced' : 'torn');
+    if (hasCrashed) await machine.recover();
+    else assert.match(plan, /The revision jumps to 1000000003/);
+    const expected = { values: { old: 'value', key: 'value' }, revision: billion + 3, compacted: billion + 3 };
+    assert.deepEqual(await machine.read(clusterFlag), { ...expected, hasAuth: false }, `step ${step}`);
+  }
+});
+
+test('no healing returns to the revisions from before a recovery', async () => {
+  const machine = new Machine();
+  await machine.loseMajority();
+  const older = await machine.disk.readFile(databasePath);
+  await machine.recover();
+  await machine.run((client) => client.put(laterPuts(3)));
+  const withoutDatabase = await machine.clone();
+  await withoutDatabase.disk.remove(databasePath);
+  await assert.rejects(withoutDatabase.open(), /quorate recover/);
+  await machine.write(databasePath, older);
+  await assert.rejects(machine.open(), /quorate recover/);
+});
+
+test('a single member with all its writes keeps its revision when it moves', async () => {
+  const start = new Machine();
+  await start.run((client) => client.put([['key', 'value']]));
+  const machine = new Machine('--initial-advertise-peer-urls=http://localhost:2390');
+  await copyTree(start.disk, machine.disk, '', '');
+  await machine.recover();
+  assert.equal((await machine.read()).revision, 2);
+});
+
+test('a plan that heals a single member names the write that a start has cut off its log', async () => {
+  const machine = new Machine();
+  await machine.run((client) => client.put([['key', 'value']]));
+  await machine.write(`${await machine.logPath()}.broken`, Uint8Array.of(1));
+  await machine.flip(databasePath, 'value');
+  assert.match(await machine.recover(), /heal the files.*last write to the log was incomplete.*revision jumps/s);
+  const { values, revision } = await machine.read();
+  assert.deepEqual([values, revision], [{ key: 'value' }, billion + 2]);
+});
+
+test('the alarm NOSPACE outlasts a restart, but not a restore', async () => {
+  const machine = new Machine();
+  const first = await machine.open();
+  await first.start();
+  await put(first, 'key', 'value');
+  const { AlarmRequest } = etcdserverpb;
+  const alarm = AlarmRequest.encode(AlarmRequest.create({ action: 1, alarm: 1, memberId: first.memberId }));
+  await new Promise((applied, failed) => first.proposals.propose(RequestField.alarm, alarm, { applied, failed }));
+  await first.stop();
+  const alarmsAfterStart = async () => {
+    const member = await machine.open();
+    await member.start();
+    // This entry follows the entries that the start has proposed.
+    await put(member, 'key', 'value');
+    await member.stop();
+    return member.alarms();
+  };
+  assert.deepEqual(await alarmsAfterStart(), ['NOSPACE']);
+  await machine.recover(keepSnapshot);
+  assert.deepEqual(await alarmsAfterStart(), []);
+});
