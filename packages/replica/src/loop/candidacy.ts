@@ -1,7 +1,7 @@
 import type { Clock } from '@quorate/base';
 
 /** The reasons that other parts can have against this member as a leader. */
-export type Obstacle = 'incomplete-log' | 'hanging-disk' | 'stopping' | 'damaged-database';
+export type Obstacle = 'incomplete-log' | 'hanging-disk' | 'stopping';
 
 /** How well a member could lead. Its heartbeats and its acknowledgements say so. */
 export const Fitness = { fit: 0, unfit: 1, slowDisk: 2 } as const;
@@ -23,6 +23,8 @@ const lastResortElections = 5;
 export class Candidacy {
   /** A member with a slow disk may lead, but the leader prefers other members. */
   hasSlowDisk = false;
+  /** A member with a damaged database cannot send a snapshot. It still votes and stores, so it counts as slow. */
+  hasDamage = false;
   private readonly deps: CandidacyDeps;
   private readonly electionMs: number;
   private readonly obstacles = new Set<Obstacle>();
@@ -41,7 +43,7 @@ export class Candidacy {
 
   get fitness(): Fitness {
     if (this.obstacles.size > 0 || this.deps.isRestoring()) return Fitness.unfit;
-    return this.hasSlowDisk ? Fitness.slowDisk : Fitness.fit;
+    return this.hasSlowDisk || this.hasDamage ? Fitness.slowDisk : Fitness.fit;
   }
 
   voteRequested(hasShorterLog: boolean): void {

@@ -13,27 +13,30 @@ export interface DamageMonitorDeps {
   readonly mayRestart: () => Promise<boolean>;
   /** Finds out whether the next start would repair the files without other members. */
   readonly canRepair: (isStopped: () => boolean) => Promise<boolean>;
-  /**
-   * Returns how long this member waits before it lets the autopilot replace it. It is undefined if no replacement
-   * would follow, or if the cluster cannot do without this member now.
-   */
-  readonly replacementDelayMs: () => number | undefined;
+  /** Finds out whether the autopilot would replace this member with intact data of the others. */
+  readonly canBeReplaced: () => Promise<boolean>;
+  /** Tells whether the cluster can do without this member now. */
+  readonly hasWorkingMajority: () => boolean;
+  readonly isFollowing: () => boolean;
   /** A damaged leader cannot send a snapshot, so another member should lead. */
   readonly avoidLeadership: (avoids: boolean) => void;
   readonly restart: (error: Error) => void;
 }
 
-/** An examination reads all files. The room for a healing may come later, so it is repeated after this time. */
+/**
+ * An examination reads all files. The room for a healing or another member may come later, so it is repeated after this
+ * time.
+ */
 const examineAgainMs = 600_000;
 
 const advice =
-  'Do not restart this member: it cannot start with these pages. Put or delete the named keys, and compact, which removes the pages. Otherwise stop this member, and run `quorate recover` with its usual flags';
+  'Do not restart this member: it cannot start with these pages. If it is the only member, put or delete the named keys, and compact, which removes the pages. Otherwise stop this member, and run `quorate recover` with its usual flags';
 
 /** The damage that the member has examined, and cannot repair by itself. */
 interface Verdict {
   readonly pages: readonly number[];
   readonly timeMs: number;
-  readonly mayRestart: boolean;
+  readonly isReplaceable: boolean;
 }
 
 /**
@@ -90,27 +93,27 @@ export class DamageMonitor implements MemberPart {
   }
 
   private async check(error: Error): Promise<void> {
-    const { clock, serving, replacementDelayMs, avoidLeadership } = this.deps;
+    const { clock, serving, hasWorkingMajority, isFollowing, avoidLeadership } = this.deps;
     const { verdict: old } = this;
     const isKnown = old !== undefined && this.pages.every((id) => old.pages.includes(id));
     if (!this.isStopped && (!isKnown || clock.nowMs() - old.timeMs >= examineAgainMs)) await this.examine(error);
     const { verdict, pages } = this;
     if (this.isStopped) return;
     if (verdict === undefined || pages.length === 0) return this.end();
-    const delayMs = verdict.mayRestart ? replacementDelayMs() : undefined;
-    if (delayMs !== undefined && clock.nowMs() - verdict.timeMs >= delayMs) return this.restart(error);
+    const mayLeave = verdict.isReplaceable && hasWorkingMajority();
+    if (mayLeave && isFollowing()) return this.restart(error);
     this.gauge.set(pages.length);
     avoidLeadership(true);
-    serving.keepsDamage = delayMs === undefined;
+    serving.keepsDamage = !mayLeave;
     if (serving.keepsDamage && !this.isReported) await this.report(error, verdict);
   }
 
   private async examine(error: Error): Promise<void> {
-    const { clock, store, canRepair } = this.deps;
+    const { clock, store, mayRestart, canRepair, canBeReplaced } = this.deps;
     const { backend } = store();
     const { protection } = backend;
     if (protection === undefined) return;
-    let mayRestart = false;
+    let isReplaceable = false;
     protection.holdKeptCommits(true);
     try {
       // The memory may have a good copy, and a read may have failed only once.
@@ -119,12 +122,13 @@ export class DamageMonitor implements MemberPart {
       // Without this checkpoint, a salvage would have to apply the last entries to a state with holes. The commit waits
       // for an entry that a stop leaves unfinished.
       await Promise.race([backend.commit(), this.stopped.promise]);
-      mayRestart = !this.isStopped && (await this.deps.mayRestart());
-      if (mayRestart && (await canRepair(() => this.isStopped))) this.restart(error);
+      if (this.isStopped || !(await mayRestart())) return;
+      if (await canRepair(() => this.isStopped)) this.restart(error);
+      else isReplaceable = (await Promise.race([canBeReplaced(), this.stopped.promise])) === true;
     } finally {
       if (!this.isStopped) protection.holdKeptCommits(false);
       // A failed examination must not be repeated at once either.
-      [this.verdict, this.isReported] = [{ pages: this.pages, timeMs: clock.nowMs(), mayRestart }, false];
+      [this.verdict, this.isReported] = [{ pages: this.pages, timeMs: clock.nowMs(), isReplaceable }, false];
     }
   }
 

@@ -2,24 +2,28 @@ import { isNoSpace, listHealings, removeStagings, stagingIn, tryHealing } from '
 import { DamageMonitor } from '../healing/damage-monitor.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
 import { RunningFiles } from '../healing/running-files.ts';
+import { fetchPeerHashes } from '../maintenance/peer-hashes.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { mendedPagesCounter } from '../membership/bootstrap/open-database.ts';
 import { repairConfigOf } from '../recovery/repair-config.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { PartContext } from './part-context.ts';
 
+/** Another member hashes its keys at least this fast. */
+const hashedBytesPerMsMin = 10_000;
+
 export function makeDamageMonitor(
   context: PartContext,
   replica: MemberReplica,
   moveLeader: (to: bigint) => Promise<boolean>,
 ): DamageMonitor {
-  const { deps, config, storage, state, serving } = context;
-  const { clock, disk, logger, metrics } = deps;
-  const { memberId, directory } = storage;
+  const { deps, config, storage, state, serving, requestTimeoutMs } = context;
+  const { clock, disk, logger, metrics, peerClient } = deps;
+  const { memberId, clusterId, directory } = storage;
   const others = () => replica.configuration.voters.filter((id) => id !== memberId);
   let isMoving = false;
   const avoidLeadership = (avoids: boolean) => {
-    replica.candidacy.setObstacle('damaged-database', avoids && others().length > 0);
+    replica.candidacy.hasDamage = avoids;
     const to = avoids && replica.isLeader ? replica.successorsAmong().find((id) => replica.isFit(id)) : undefined;
     if (to === undefined || isMoving) return;
     isMoving = true;
@@ -27,16 +31,15 @@ export function makeDamageMonitor(
       isMoving = false;
     });
   };
-  const replacementDelayMs = () => {
-    const { voters } = replica.configuration;
-    const hasMajority = others().filter((id) => replica.isWorking(id)).length > voters.length / 2;
-    if (config.autopilot === undefined || !hasMajority) return undefined;
-    // A leader first hands over.
-    if (replica.isLeader || replica.leader === 0n) return Number.POSITIVE_INFINITY;
-    // A damaged leader does not count as working, and cannot send the data.
-    if (!replica.isWorking(replica.leader)) return undefined;
-    // One comparison of the hashes can find damage on several members. They must not leave at the same moment.
-    return 2 * config.electionMs * voters.filter((id) => id < memberId).length;
+  const isMajority = (ids: readonly bigint[]) => ids.length > replica.configuration.voters.length / 2;
+  const hasWorkingMajority = () => isMajority(others().filter((id) => replica.isWorking(id)));
+  const canBeReplaced = async () => {
+    if (config.autopilot === undefined || !hasWorkingMajority()) return false;
+    // A hash reads all keys. The replacement needs a majority that can do so, and two damaged members must not leave.
+    const timeoutMs = requestTimeoutMs + state.backend.sizeInUse() / hashedBytesPerMsMin;
+    const peers = { logger, peerClient, cluster: state.cluster, memberId, clusterId };
+    const hashes = await fetchPeerHashes(peers, 0, timeoutMs);
+    return isMajority(others().filter((id) => hashes.some((peer) => peer.id === id && peer.hash !== undefined)));
   };
   const mayRestart = async () => {
     const timesMs = await listHealings(disk, directory.layout);
@@ -52,7 +55,9 @@ export function makeDamageMonitor(
       store: () => state.store,
       mayRestart,
       canRepair: (isStopped) => canRepair(context, isStopped),
-      replacementDelayMs,
+      canBeReplaced,
+      hasWorkingMajority,
+      isFollowing: () => !replica.isLeader && replica.leader !== 0n,
       avoidLeadership,
       restart: deps.restartAfterDamage ?? deps.onFatal,
     },

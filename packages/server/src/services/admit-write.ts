@@ -38,8 +38,9 @@ export function waitsForToken<Source>(
 }
 
 /**
- * Prepares a write that reads or deletes keys: refuses it if it is too expensive or needs a damaged value, lets it count by its cost when the
- * connections take turns, and reserves memory for its response. Call {@link waitsForToken} first.
+ * Prepares a write that reads or deletes keys: refuses it if it is too expensive or needs a damaged value, lets it
+ * count by its cost when the connections take turns, and reserves memory for its response. Call {@link waitsForToken}
+ * first.
  * @returns false if the call has failed
  */
 export function admitWrite(

@@ -78,7 +78,11 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
           resumeReading();
         }),
     },
-    { authorize, endsAtDamage, ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }) },
+    {
+      authorize,
+      endsAtDamage,
+      ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }),
+    },
   );
   const close = () => {
     queued = undefined;
