@@ -1,16 +1,8 @@
-export {
-  type Changed,
-  canResume,
-  carryOut,
-  changeFiles,
-  findFormerFiles,
-  type RecoverySteps,
-} from './command/carry-out.ts';
+export { type Changed, canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
 export { describeFindings } from './command/describe-findings.ts';
 export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
-export { salvageWork } from './command/plan-salvage.ts';
-export { keepFlag, type Plan, type Verdict } from './command/verdict.ts';
+export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkSpace, spaceOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
@@ -21,12 +13,7 @@ export {
   noDatabaseError,
   staleLogError,
 } from './directory/damage-errors.ts';
-export {
-  type DatabaseOverview,
-  describeDatabase,
-  lastRevisionOf,
-  readRevision,
-} from './directory/database-overview.ts';
+export { type DatabaseOverview, describeDatabase, readRevision } from './directory/database-overview.ts';
 export { listHealings, namesIn, salvageReportPath, stagingIn } from './directory/file-names.ts';
 export {
   bootstrapTerm,
@@ -40,20 +27,14 @@ export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
 export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
 export { findPlacedSnapshot, placedSnapshotError } from './directory/placed-snapshot.ts';
-export {
-  type Contents,
-  damageShownBy,
-  type NewestKeys,
-  readContents,
-  readSavedSnapshot,
-} from './directory/read-contents.ts';
+export { type Contents, type NewestKeys, readContents, readSavedSnapshot } from './directory/read-contents.ts';
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-history.ts';
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
 export { readRequiredIndex } from './directory/required-index.ts';
 export { isNoSpace } from './directory/retention.ts';
 export { removeStagings, type Salvaged } from './directory/salvage-files.ts';
-export { checkSetAside, findCopy, listCopies, removeFiles, unusedTime } from './directory/set-aside.ts';
+export { checkSetAside, findCopy, listCopies, removeFiles } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
 export { TolerantDisk } from './directory/tolerant-disk.ts';
 export { withLock } from './directory/with-lock.ts';

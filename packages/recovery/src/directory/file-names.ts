@@ -13,6 +13,7 @@ import { type DataDirectoryLayout, instanceFileName, layoutOf } from '@quorate/s
 //     member/snap/db.TIME.broken          the database before a healing, with db.TIME.broken.checksums
 //     member/snap/db.tmp.healed           the database that a healing writes; a start removes it, in etcd too
 //     member/wal/SEGMENT.wal.TIME.broken  the log before a healing
+//     member/wal/SEGMENT.wal.broken       the torn end that a start has cut off, as in etcd; `storage/wal` writes it
 //     copy.tmp, aside.tmp                 an unfinished copy, and the test whether a directory is writable
 //
 // TIME is in milliseconds since 1970. `storage/datadir/layout` has the names that a running member needs too.

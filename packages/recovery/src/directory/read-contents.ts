@@ -1,6 +1,6 @@
 import { DecodeError, type MemberInfo } from '@quorate/api';
 import { CodedError, type Damage, findDamage, hasCode, messageOf } from '@quorate/base';
-import { type CommitMark, Database, readSavedIndex } from '@quorate/bbolt';
+import { type CommitMark, Database } from '@quorate/bbolt';
 import { ConfChangeType, decodeConfChange, type Entry } from '@quorate/raft';
 import { LogStatusFile } from '@quorate/replica/core';
 import { decodeMember } from '@quorate/state-machine';
@@ -23,6 +23,7 @@ import { namesIn } from './file-names.ts';
 import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
 import { RepairHistory } from './repair-history.ts';
+import { readRequiredIndex } from './required-index.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
 
 /** The keys after the entries that the database lacks. */
@@ -84,8 +85,8 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const hasLog = await hasMemberData(deps, layout);
   const fromIndex = await newestSnapshotIndex(deps, layout);
   const log = hasLog ? await describeLog(deps, layout.wal, fromIndex) : undefined;
-  const savedIndex = appliedIndex === 0 ? await readSavedIndex(disk, layout.database) : (database?.durableIndex ?? 0);
-  const durableIndex = Math.max(appliedIndex, savedIndex);
+  const markIndexes = database === undefined ? [] : [database.durableIndex];
+  const durableIndex = await readRequiredIndex(disk, layout.database, { appliedIndex, markIndexes });
   const sampled = new Set(database && [database.mark.index]);
   const intactLog = log && (await attempt(() => checkLog(deps, layout, log, { fromIndex, durableIndex, sampled })));
   const [unreadable] = disk.failures.keys();

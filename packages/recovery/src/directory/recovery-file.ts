@@ -73,7 +73,10 @@ export type RecoveryRecord =
 
 const idKeys = ['clusterId', 'memberId'];
 
-/** Stores the journal of all repairs that move directories: one line of JSON, with hexadecimal ids and etcd's member list in a text. */
+/**
+ * Stores the journal of all repairs that move directories: one line of JSON, with hexadecimal ids and etcd's member
+ * list in a text.
+ */
 export class RecoveryFile {
   private readonly disk: Disk;
   private readonly layout: DataDirectoryLayout;

@@ -56,7 +56,9 @@ export async function setAside(
   }
 }
 
-/** A mount point or a link must stay, or the next files would lie on another volume. Its files move into a subdirectory. */
+/**
+ * A mount point or a link must stay, or the next files would lie on another volume. Its files move into a subdirectory.
+ */
 async function moveDirectory(disk: Disk, path: string, timeMs: number, mayBeVolume: boolean): Promise<void> {
   // After an interrupted call, a start may have created an empty directory under the old name.
   if ((await disk.exists(path)) && !(await disk.exists(asideBeside(path, timeMs)))) {

@@ -24,7 +24,9 @@ const damaged = commitAt(90, { isCurrent: true, isIntact: false });
 const intact = commitAt(90, { isCurrent: true });
 const samples = (...pairs: [number, number][]) => ({ samples: new Map(pairs) });
 
-/** By default the log has the entries 50 to 100, the checkpoint 90 is damaged, and the checkpoints 70 and 60 are intact. */
+/**
+ * By default the log has the entries 50 to 100, the checkpoint 90 is damaged, and the checkpoints 70 and 60 are intact.
+ */
 function planOf({ place = 'database', log, end, ...change }: Change): string {
   const firstIndex = end?.firstIndex ?? 50;
   const continues = (index: number) => index >= firstIndex - 1;

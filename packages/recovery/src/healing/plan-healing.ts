@@ -93,7 +93,9 @@ function heal({ log, metadata }: DamagedFiles, place: DamagedPlace, bases: reado
   return { kind: 'heal', bases, rewritesLog, cutsLog: rewritesLog && log.isTorn, spaceBytes, metadata };
 }
 
-/** Without a current checkpoint, one that agrees is enough: the checksum file may have others of a replaced database. */
+/**
+ * Without a current checkpoint, one that agrees is enough: the checksum file may have others of a replaced database.
+ */
 function isOfOtherLog(files: DamagedFiles): boolean {
   const current = files.commits.find(({ isCurrent }) => isCurrent);
   if (current !== undefined) return agreementOf(files, current) === false;
@@ -101,7 +103,9 @@ function isOfOtherLog(files: DamagedFiles): boolean {
   return agreements.includes(false) && !agreements.includes(true);
 }
 
-/** The newest one needs the shortest replay. If the log lacks its request, another one in its checksum file proves it. */
+/**
+ * The newest one needs the shortest replay. If the log lacks its request, another one in its checksum file proves it.
+ */
 function checkpointBase(files: DamagedFiles): Base[] {
   const isHistoryProven = files.commits.some((commit) => commit.isRecorded && agreementOf(files, commit));
   const [commit] = files.commits

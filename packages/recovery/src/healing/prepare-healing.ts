@@ -27,7 +27,9 @@ export interface PreparedHealing {
   readonly keptFromMs: number;
 }
 
-/** Returns the dependencies with which a healing reads past unreadable blocks. Zeros would look like the end of the log. */
+/**
+ * Returns the dependencies with which a healing reads past unreadable blocks. Zeros would look like the end of the log.
+ */
 export const tolerating = <Deps extends RebuildDeps>(deps: Deps): Deps & { readonly disk: TolerantDisk } => ({
   ...deps,
   checkDatabaseVersion,

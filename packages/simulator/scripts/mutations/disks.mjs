@@ -95,7 +95,7 @@ export const disks = [
     name: 'start ignores the mark of the checksum file',
     why: 'The member starts with a short log, although a lost commit shows later entries.',
     test: filesTest,
-    edits: [edit('bootstrap/open-storage.js', 'layout.database, durableIndex,', 'layout.database, 0,')],
+    edits: [edit('bootstrap/open-storage.js', 'existing?.protection?.durableIndex ?? 0', '0')],
   },
   {
     name: 'start does not compare the mark with the log',
@@ -264,7 +264,7 @@ export const disks = [
     name: 'checksums of a lost database are ignored',
     why: 'A member rebuilds its database from a log that has lost its end.',
     test: healingTest,
-    edits: [edit('bootstrap/open-storage.js', 'checkDatabase(layout.database, savedIndex, 0, lastIndex);', '')],
+    edits: [edit('bootstrap/open-storage.js', 'checkDatabase(layout.database, requiredIndex, 0, lastIndex);', ';')],
   },
   {
     name: 'a directory with only checksums counts as empty',

@@ -1,6 +1,5 @@
 import { restartCode } from '@quorate/autopilot';
 import { CleanupStack, CodedError, crc32c, hasCode } from '@quorate/base';
-import { readSavedIndex } from '@quorate/bbolt';
 import { type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
 import {
   checkClusterVersion,
@@ -13,6 +12,7 @@ import {
   hasEarlierUsers,
   noDatabaseError,
   placedSnapshotError,
+  readRequiredIndex,
   recoverAdvice,
   reportIncompleteLog,
   withAdvice,
@@ -198,8 +198,11 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   await files.snapshots.removeLeftovers();
   deps.onStartStep?.('reading the write-ahead log');
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
-  // The checksum file shows how far the log has reached, even if the database is lost.
-  const savedIndex = existing?.consistentIndex ? 0 : await readSavedIndex(deps.disk, layout.database);
+  const shown = {
+    appliedIndex: existing?.consistentIndex ?? 0,
+    markIndexes: [existing?.protection?.durableIndex ?? 0],
+  };
+  const requiredIndex = await readRequiredIndex(deps.disk, layout.database, shown);
   const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);
   const checkEnd = (lastIndex: number, entries: readonly Entry[]) => {
@@ -211,11 +214,11 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
       });
     }
     checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
-    checkDatabase(layout.database, savedIndex, 0, lastIndex);
+    // Without a database, the checksum file is the only witness, so the advice must not be to delete it.
+    if (shown.appliedIndex === 0) checkDatabase(layout.database, requiredIndex, 0, lastIndex);
+    else checkNewerChecksums(layout.database, requiredIndex, lastIndex);
     if (backend.protection === undefined) return;
     const { durableIndex, mark } = backend.protection;
-    // The disk may have lost the last commits together with the end of the log.
-    checkNewerChecksums(layout.database, durableIndex, lastIndex);
     const marked = entries.findLast(({ index }) => index === mark.index);
     checkMark(layout.database, mark, marked && crc32c(0, marked.data));
     if (durableIndex > backend.consistentIndex) {
