@@ -4,6 +4,8 @@ import type { ListItem, Subscription } from './subscription-index.ts';
 
 /** Describes the part of a stream that the hub and its catch-up use to serve a watcher. */
 export interface WatcherStream {
+  /** See `StreamOptions.endsAtDamage`. */
+  readonly endsAtDamage?: (() => boolean) | undefined;
   readonly blocked: Set<Watcher>;
   readonly isFull: boolean;
   syncedCount: number;
