@@ -116,6 +116,8 @@ test('a log from the first entry does not replace a database that has more revis
   // An equal record confirms the log, and a later checkpoint explains the later revisions.
   await log.salvage({}, routeWith({}));
   await log.salvage({}, routeWith({ lost: [revisions(2)] }), { checkpoints: database.files({}).sources.checkpoints });
+  const older = log.files({}).sources.checkpoints.map((one) => ({ ...one, isNewest: false }));
+  await log.salvage({}, routeWith({ lost: [revisions(2)] }), { checkpoints: older });
   await database.salvage({}, routeWith({ lost: [revisions(2, 4)] }));
 });
 
@@ -136,12 +138,35 @@ test('no records are appended to a replay that may have other revisions', async 
   assert.equal(state.revision, state.replayedRevision);
 });
 
-test('a tombstone whose put is lost is left out, and the store keeps its revision', async () => {
+test('tombstones whose puts are lost do no harm', async () => {
   const story = await withPuts(2);
   story.delete('k1');
+  story.put('k1', 'again');
+  story.delete('k1');
   story.purgeLog();
-  const { values, state } = await story.salvage({ lost: [revisions(2)] });
-  assert.deepEqual([values, state.revision], [{ k2: 'value' }, 4]);
+  const { values, counts } = await story.salvage({ lost: [revisions(2), revisions(5)] });
+  assert.deepEqual([values, counts.live], [{ k2: 'value' }, 1]);
+});
+
+test('a replay begins at the revision of the checkpoint, although its last record is lost', async () => {
+  const story = await withPuts(2);
+  story.purgeLog();
+  story.commit();
+  const revision = story.put('later', 'value');
+  assert.equal((await story.salvage({ lost: [revisions(3)] })).keys.get('later')?.modRevision, revision);
+});
+
+test('records from before the compaction of the checkpoint are compacted again', async () => {
+  const story = await withPuts(1);
+  story.put('k1', 'again');
+  const { history } = story.files({}).route;
+  await story.compact();
+  assert.equal((await story.salvage({}, { history })).counts.live, 1);
+});
+
+test('a rewind finds the revision of a checkpoint whose last leaf is lost', async () => {
+  const story = await withPuts(4);
+  assert.deepEqual((await story.salvage({ lost: [revisions(4, Infinity)] }, from(1))).keys, story.keys);
 });
 
 test('a record is unchecked if another copy differs, unless it has a checksum', async () => {

@@ -2,9 +2,8 @@ import { leasepb, type MemberInfo } from '@quorate/api';
 import { copyBytes, emptyBytes, equalBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Slice } from '@quorate/bbolt';
 import { type Entry, EntryType } from '@quorate/raft';
-import { KeyValueFields, leaseKey } from '@quorate/state-machine';
+import { leaseKey } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, subMax } from '@quorate/storage';
-import { KeySet } from '../directory/key-set.ts';
 import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
 import type { Checkpoint } from './checkpoints.ts';
@@ -100,14 +99,15 @@ export async function buildState(
     await replay.close();
   }
   const replayedRevision = replay.store.currentRevision;
-  // The database has more revisions than its entries make, so it had keys before the log began.
+  // The database has more revisions than its entries make, so it had keys before the log began. Only the newest
+  // checkpoint shows that no later entries have made those revisions.
   const isCovered = sources.checkpoints.some(
     ({ isNewest, index = Infinity }) => isNewest && index <= (chain?.lastIndex ?? 0),
   );
   if (isEmpty && isCovered && check.matches === 0 && history.lastSeen > replayedRevision) throw wrongRoute();
   // Later leaves continue the replay only if its revisions are the original ones.
   const revision = Math.max(replayedRevision, doubts.driftsAfter === undefined ? history.lastComplete : 0);
-  await writer.append(history, replayedRevision, revision);
+  await writer.write(history, replayedRevision, revision);
   const { members, removedIds } = replay.cluster.state;
   return {
     doubts,
@@ -140,13 +140,12 @@ async function copyPlainBuckets(backend: Backend, { tree }: Checkpoint, { schedu
     backend.put(BucketId.meta, latin1ToBytes(MetaKey.scheduledCompactRevision), encodeRevisionKey(scheduled, 0, false));
 }
 
-/** Copies records. It leaves out the tombstones whose puts are lost, which a store does not expect. */
+/** Copies records, and notes their gaps and doubts. */
 class RecordWriter {
   private readonly backend: Backend;
   private readonly doubts: Doubts;
   private readonly conflicts: ReadonlySet<number>;
   private readonly slice: Slice;
-  private live = new KeySet();
 
   constructor({ clock }: SourceDeps, backend: Backend, doubts: Doubts, conflicts: ReadonlySet<number>) {
     this.backend = backend;
@@ -158,14 +157,12 @@ class RecordWriter {
   async write(history: History, afterRevision: number, lastRevision: number): Promise<void> {
     const { backend, doubts, slice } = this;
     doubts.addGaps(history, afterRevision, lastRevision);
-    let written = 1;
-    for (const { position, isTombstone, value, key, isSuspect, isVerified } of history.records(
+    let written = Math.max(1, afterRevision);
+    for (const { position, isTombstone, value, isSuspect, isVerified } of history.records(
       afterRevision,
       lastRevision,
     )) {
       const main = mainOf(position);
-      // An empty record only marks the revision of a restore.
-      if (value.length === 0 || !this.track(key, isTombstone)) continue;
       // Of two different copies, the one with a checksum is right.
       if (isSuspect || (!isVerified && this.conflicts.has(main)))
         appendRevisions(doubts.unchecked, { first: main, last: main });
@@ -176,28 +173,6 @@ class RecordWriter {
     }
     // As in a restore, an empty record gives the store its revision.
     if (written < lastRevision) backend.putRevision(lastRevision, subMax, false, emptyBytes);
-  }
-
-  /** Continues after a replay, which has changed the keys. */
-  async append(history: History, afterRevision: number, lastRevision: number): Promise<void> {
-    if (lastRevision <= afterRevision) return;
-    const fields = new KeyValueFields();
-    this.live = new KeySet();
-    this.backend.scanRevisions(0, 0, Number.MAX_SAFE_INTEGER, (_main, _sub, isTombstone, value) => {
-      const { keyStart, keyEnd } = fields.read(value);
-      this.track(value.subarray(keyStart, keyEnd), isTombstone);
-      return true;
-    });
-    await this.write(history, afterRevision, lastRevision);
-  }
-
-  /** @returns false for the tombstone of a key that does not exist */
-  private track(key: Uint8Array, isTombstone: boolean): boolean {
-    const { live } = this;
-    const { size } = live;
-    if (isTombstone) live.delete(key, 0, key.length);
-    else live.add(key, 0, key.length);
-    return !isTombstone || live.size < size;
   }
 }
 

@@ -128,6 +128,12 @@ for (const [what, [request, mayDrift]] of Object.entries(drifts)) {
   });
 }
 
+test('a deletion that finds only a doubtful key may not have made a revision', async () => {
+  const story = await checkpoint();
+  story.delete('lost');
+  assert.equal((await story.salvage({ lost, oldLeaves: [2] })).state.doubts.driftsAfter, 4);
+});
+
 test('after a put of a lost key, its mod revision and its value can be compared, but not its version', async () => {
   const story = await checkpoint();
   story.put('lost', 'first');
@@ -160,6 +166,7 @@ test('an absent key that the log has put is reported, unless it had a lease or t
 
 test('a replay may have undone later writes only if the ends of both the records and the log are lost', async () => {
   const story = await checkpoint();
+  story.delete('absent');
   story.put('put', 'value');
   story.delete('kept');
   const doubtsWith = async (gaps: typeof lost, more = {}) => {

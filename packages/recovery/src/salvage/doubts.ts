@@ -110,14 +110,12 @@ export class Doubts {
 
   /** Returns the doubt about a key whose last record has this revision. */
   of(key: string, revision: number): KeyDoubt | undefined {
-    const isReplayed = revision > (this.driftsAfter ?? Infinity);
     // Only these two doubts say that the key may never have had the value.
-    if (!isReplayed && hasRevision(this.unchecked, revision)) return 'unchecked';
+    if (hasRevision(this.unchecked, revision)) return 'unchecked';
     if (this.filling?.unconfirmed.has(key) && revision <= this.filling.end.first) return 'unconfirmed';
     if (this.lostWrites.has(key)) return 'lost-write';
     // A replayed record has a revision of its own, so the lost revisions say nothing about it.
-    if (isReplayed) return this.isReplayOutdated ? 'outdated' : undefined;
-    if (this.isProven(key)) return undefined;
+    if (revision > (this.driftsAfter ?? Infinity)) return this.isReplayOutdated ? 'outdated' : undefined;
     return revision <= this.outdatedUpTo || hasRevision(this.lost, revision) ? 'outdated' : undefined;
   }
 
@@ -198,8 +196,7 @@ export class Doubts {
   }
 
   private isProven(key: string): boolean {
-    // A gap after the checkpoint may have changed any key again.
-    return this.filling?.proven.has(key) === true && this.outdatedUpTo <= this.filling.end.first;
+    return this.filling?.proven.has(key) === true;
   }
 
   /** Tells whether the state has the right keys, values and leases in a range. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { latin1ToBytes } from '@quorate/base';
 import { checkRandomStory } from './testing/random-story.ts';
-import { type Damage, revisions, Story } from './testing/story.ts';
+import { compareOf, type Damage, putOf, revisions, Story, txnOf } from './testing/story.ts';
 
 /** Begins a story whose log lacks the puts of the keys `old0` to `old2`, at the revisions 2 to 4. */
 async function purged(): Promise<Story> {
@@ -118,6 +119,69 @@ test('the transactions after the checkpoint are applied if the log has closed al
   story.commit();
   for (const key of ['created', 'old1', 'created', 'old1']) story.swap(key, `${story.revision}`);
   await expectAll(story, { lost: [revisions(6)] });
+});
+
+test('a restored key with an unknown version decides no comparison of versions, and stops no other request', async () => {
+  const story = await purged();
+  const revision = ['first', 'old0', 'last'].map((key) => story.put(key, 'value'))[1] as number;
+  await story.compact();
+  story.commit();
+  story.revoke(7n);
+  for (const value of ['created', 'updated']) story.swap('pod', value);
+  await expectAll(story, { lost: [revisions(revision)] });
+  for (const rangeEnd of ['', 'old1']) {
+    const compare = compareOf('old0', { version: 2, rangeEnd: latin1ToBytes(rangeEnd) });
+    story.apply({ txn: txnOf([compare], [{ requestPut: putOf(`to ${rangeEnd}`, 'value') }]) });
+    assert.equal((await story.salvage({ lost: [revisions(revision)] })).doubts[`to ${rangeEnd}`], 'lost-write');
+    story.commit();
+  }
+});
+
+/** Of two updates, the first has succeeded and the second has failed. The files do not show which one. */
+async function withOpenUpdates(between: (story: Story) => unknown): Promise<Story> {
+  const story = await purged();
+  for (const key of ['first', 'second']) story.put(key, 'value');
+  story.swap('old0', 'succeeds');
+  between(story);
+  story.swap('old1', 'fails', 2);
+  for (const key of ['old1', 'last']) story.put(key, 'value');
+  await story.compact();
+  story.commit();
+  return story;
+}
+
+test('a transaction after the checkpoint is skipped if it compares an undecided key', async () => {
+  const story = await withOpenUpdates(() => {});
+  story.swap('old0', 'never written', 0);
+  const { values, doubts, lost } = await story.salvage({ lost: [revisions(7)] });
+  assert.deepEqual([values.old0, doubts, lost], [undefined, { old0: 'lost-write' }, []]);
+});
+
+test('a put at an unknown revision gives its value, and decides no comparison of that revision', async () => {
+  const story = await withOpenUpdates((same) => same.put('between', 'value'));
+  const damage = { lost: [revisions(7, 8)] };
+  const { values, doubts } = await story.salvage(damage);
+  assert.deepEqual([values.between, doubts.between], ['value', undefined]);
+  story.swap('between', 'updated');
+  assert.equal((await story.salvage(damage)).doubts.between, 'lost-write');
+});
+
+test('new revisions decide no comparison if the revision of the checkpoint stays unknown', async () => {
+  const story = await withOpenUpdates(() => {});
+  story.swap('old0', 'again');
+  story.commit();
+  for (const value of ['first', 'second']) story.swap('first', value);
+  const { values, doubts } = await story.salvage({ lost: [revisions(7, Infinity)] });
+  assert.deepEqual([values.first, doubts.first], ['first', 'lost-write']);
+});
+
+test('a key whose deletion the log proves is not reported as missing', async () => {
+  const story = await purged();
+  for (const key of ['first', 'dir/a']) story.put(key, 'value');
+  story.delete('dir/', 'dir0');
+  story.put('last', 'value');
+  await story.compact();
+  assert.deepEqual((await story.salvage({ lost: [revisions(2)] })).doubts, {});
 });
 
 test('a gap before the log stays in the report, and a gap within the log is closed', async () => {

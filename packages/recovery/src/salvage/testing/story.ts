@@ -216,10 +216,10 @@ export class Story {
       const { key, doubt } = JSON.parse(utf8FromBytes(line));
       doubts[key] = doubt;
     };
-    await settleKeys(sourceDeps, replay.store, state.doubts, { append } as SequentialWriter);
+    const counts = await settleKeys(sourceDeps, replay.store, state.doubts, { append } as SequentialWriter);
     const keys = keysOf(replay.store);
     await replay.close();
-    return { state, keys, values: valuesOf(keys), doubts, lost: state.doubts.lost };
+    return { state, counts, keys, values: valuesOf(keys), doubts, lost: state.doubts.lost };
   }
 
   private copy() {
