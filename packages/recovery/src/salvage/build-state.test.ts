@@ -93,6 +93,13 @@ test('a replay from a checkpoint fails if several later records differ, and most
   await assert.rejects((await withLaterPuts(3)).salvage(damage(3, 4)), wrongRoute);
 });
 
+test('a replay that skips a request gives way to a newer checkpoint without checksums', async () => {
+  const story = await withLaterPuts(1);
+  await story.salvage({ isSuspect: true }, { hasNewer: true });
+  story.swap('created', 'value');
+  await assert.rejects(story.salvage({ isSuspect: true }, { hasNewer: true }), wrongRoute);
+});
+
 test('a replay fails if one record with a checksum differs', async () => {
   await assert.rejects((await withLaterPuts(9)).salvage({ changed: [3], hasLaterLeaves: true }), wrongRoute);
 });

@@ -25,6 +25,8 @@ export interface Route {
   /** The route applies the entries after this index. Without it, the route uses no log. */
   readonly index: number | undefined;
   readonly rewind?: Rewind | undefined;
+  /** A newer checkpoint has all its records too, but no checksums. */
+  readonly hasNewer?: boolean;
 }
 
 /** What a route has written. */
@@ -219,9 +221,11 @@ class ReplayCheck {
 
   finish(): void {
     const { matches, mismatches } = this;
-    const { rewind } = this.route;
+    const { rewind, hasNewer } = this.route;
     // The index of a checkpoint is no guess. So the route holds unless several records differ, and most of them.
     if (rewind === undefined && mismatches > Math.max(1, matches)) throw wrongRoute();
+    // The newer checkpoint has the writes that this route has skipped.
+    if (hasNewer === true && this.doubts.skippedRequests > 0) throw wrongRoute();
     if (rewind === undefined) return;
     // A rewind is a guess, so it needs a confirmation. A guess that skips no write counts as one.
     if (matches + Number(rewind.isFirstWrite) <= matchesPerMismatch * mismatches) throw wrongRoute();

@@ -64,6 +64,12 @@ export class Deduction {
       await each(steps.all, (step) => bounds.settle(step));
       const nextWrites = new Map<LoggedKey, number>();
       await each(backwards, (step) => this.visitBackwards(step, nextWrites));
+      const admitted = new Set<string | undefined>();
+      await each(steps.all, ({ group, writes }) => {
+        if (group !== undefined && writes.some((write) => write.kind === 'put' && isCertain(write)))
+          admitted.add(group);
+      });
+      await each(steps.all, (step) => admitted.has(step.group) && bounds.keepOutcomes(step, ~Outcome.refused));
       this.states = new KeyStates(bounds, clues, steps.all);
       await each(steps.all, (step) => this.states.visit(step));
     }

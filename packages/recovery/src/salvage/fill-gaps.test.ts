@@ -89,6 +89,21 @@ test('a put that an alarm or a missing lease has refused gives no value', async 
   assert.deepEqual([values.b, values.c, doubts.b, doubts.c], ['value', 'value', undefined, undefined]);
 });
 
+test('a put that has succeeded before a change of users shows that the other puts of root were allowed', async () => {
+  const story = await Story.begin();
+  story.enableAuth();
+  for (const key of ['old0', 'old1']) story.put(key, 'old');
+  story.purgeLog();
+  for (const key of ['first', 'second']) story.put(key, 'value');
+  // The number of revisions does not show whether the put or the transaction has failed.
+  const lost = story.put('lost', 'value');
+  story.swap('old1', 'fails', 2);
+  story.addUser('ann');
+  for (const key of ['old1', 'last']) story.put(key, 'value');
+  await story.compact();
+  await expectAll(story, { lost: [revisions(lost)] });
+});
+
 test('of two creations that can both have made the only lost revision, none is applied, and both are named', async () => {
   const story = await purged();
   story.put('first', 'value');

@@ -8,6 +8,7 @@ import {
   EntryChecks,
   type Lessor,
   leaseTtlSecondsMax,
+  rootName,
 } from '@quorate/state-machine';
 import { type Backend, BucketId } from '@quorate/storage';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
@@ -47,13 +48,10 @@ export async function readSteps(
   const quiet = { logger: silentLogger, metrics: noMetrics, passwords: deps.passwords };
   const cluster = new Cluster({ backend }, { learnersMax: config.learnersMax });
   const leases = config.openLessor(quiet, cluster, backend);
-  const rules = new Rules(config.openAuth(quiet, cluster, leases, backend), new AlarmStore(backend), leases);
-  await visit((request, index) => rules.noteChange(request, index));
   const areLost = [...authBucketIds, BucketId.alarm].some((id) => damagedBuckets.has(id));
-  await visit((request, index) => {
-    const { isGranted, rules: text } = rules.judge(request, index);
-    steps.add(index, request, { isGranted: isGranted && !areLost, rules: text });
-  });
+  const rules = new Rules(config.openAuth(quiet, cluster, leases, backend), new AlarmStore(backend), leases, areLost);
+  await visit((request, index) => rules.noteChange(request, index));
+  await visit((request, index) => steps.add(index, request, rules.judge(request, index)));
   return steps;
 }
 
@@ -62,13 +60,17 @@ class Rules {
   private readonly auth: AuthStore;
   private readonly leases: Lessor;
   private readonly checks: EntryChecks;
+  /** The users or the alarms of the checkpoint are damaged. */
+  private readonly areLost: boolean;
   private lastChange = 0;
+  private lastSwitch = 0;
   private changes = 0;
   private readonly lastGrants = new Map<bigint, number>();
-  /** These leases exist at the entry that was judged last. */
-  private readonly granted = new Set<bigint>();
+  /** These leases exist at the entry that was judged last, certainly or unless these rules refuse all puts. */
+  private readonly granted = new Map<bigint, true | string>();
 
-  constructor(auth: AuthStore, alarms: AlarmStore, leases: Lessor) {
+  constructor(auth: AuthStore, alarms: AlarmStore, leases: Lessor, areLost: boolean) {
+    this.areLost = areLost;
     this.auth = auth;
     this.leases = leases;
     this.checks = new EntryChecks({ auth, alarms });
@@ -77,6 +79,7 @@ class Rules {
   /** Call it for all entries before the first call of {@link judge}. */
   noteChange(request: Request, index: number): void {
     const switchesAuth = (request.authEnable ?? request.authDisable) !== undefined;
+    if (switchesAuth) this.lastSwitch = index;
     // Users mean nothing while authentication is off.
     if (request.alarm?.action || switchesAuth || (this.auth.isEnabled && changesAuth(request))) this.lastChange = index;
     if (request.leaseGrant !== undefined) this.lastGrants.set(request.leaseGrant.id, index);
@@ -86,20 +89,29 @@ class Rules {
   judge(request: Request, index: number): Permission {
     const { auth, granted } = this;
     const { header: identity = anonymous, leaseGrant, leaseRevoke } = request;
-    if (request.alarm?.action || changesAuth(request)) this.changes++;
+    const { username, authRevision } = identity;
+    const isOpen = !this.areLost && !auth.isEnabled && index > this.lastSwitch;
+    if (request.alarm?.action || (!isOpen && changesAuth(request))) this.changes++;
+    const rules = isOpen ? `${this.changes}` : `${this.changes} ${authRevision} ${username}`;
     const used = writesOf(request).puts.flatMap(({ lease }) => (lease === 0n ? [] : [lease]));
-    const exists = (id: bigint) => granted.has(id) || (this.leases.has(id) && (this.lastGrants.get(id) ?? 0) < index);
+    const exists = (id: bigint) =>
+      granted.get(id) === true || (this.leases.has(id) && (this.lastGrants.get(id) ?? 0) < index);
     // Other users need a permission for each key that the lease had then.
     const mayUseLeases = () =>
-      !auth.isEnabled ||
-      (auth.permissions.checkAdmin(identity) === undefined && identity.authRevision >= auth.revision);
+      !auth.isEnabled || (auth.permissions.checkAdmin(identity) === undefined && authRevision >= auth.revision);
     const isGranted =
+      !this.areLost &&
       index > this.lastChange &&
       this.checks.check(request, identity) === undefined &&
       used.every(exists) &&
       ((used.length === 0 && leaseRevoke === undefined) || mayUseLeases());
+    // The user root has all permissions, and an anonymous put succeeds only without authentication.
+    const isAllOrNone =
+      (isOpen || username === rootName || username === '') &&
+      used.every((id) => exists(id) || granted.get(id) === rules);
     if (leaseRevoke !== undefined) granted.delete(leaseRevoke.id);
-    if (isGranted && leaseGrant?.id && leaseGrant.ttl <= leaseTtlSecondsMax) granted.add(leaseGrant.id);
-    return { isGranted, rules: `${this.changes} ${identity.authRevision} ${identity.username}` };
+    if (leaseGrant?.id && leaseGrant.ttl <= leaseTtlSecondsMax && (isGranted || isAllOrNone))
+      granted.set(leaseGrant.id, isGranted || rules);
+    return { isGranted, rules, isAllOrNone };
   }
 }

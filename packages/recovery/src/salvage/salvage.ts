@@ -91,7 +91,8 @@ async function* routesOf(deps: Deps, sources: Sources): AsyncGenerator<Route> {
     checkpoint.damagedBuckets.size === 0 &&
     history.gaps(0, checkpoint.revision).length === 0;
   const routes = best.map(routeOf);
-  yield* routes.filter((route) => route.checkpoint?.isVerified === true && isWhole(route));
+  for (const route of routes.filter((one) => one.checkpoint?.isVerified === true && isWhole(one)))
+    yield { ...route, hasNewer: routes.some((other) => isWhole(other) && (other.index ?? 0) > (route.index ?? 0)) };
   if (emptyReach === reach && reach > 0) yield { checkpoint: undefined, index: 0, history: historyOf() };
   const hasRules = ({ checkpoint }: Route) => checkpoint?.damagedBuckets.size === 0;
   for (const route of routes.filter(hasRules)) {

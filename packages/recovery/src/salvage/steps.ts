@@ -56,6 +56,8 @@ export interface Step {
   readonly isRevocation: boolean;
   /** Of two steps with the same permit, the later one is refused if the earlier one is refused. */
   readonly permit: string | undefined;
+  /** No step of a group is refused if one of them has put a key. */
+  readonly group: string | undefined;
   /** The outcomes that are still possible. */
   outcomes: number;
   /** The step has made a revision. It is undefined while that is unknown. */
@@ -68,6 +70,8 @@ export interface Permission {
   readonly isGranted: boolean;
   /** Equal texts mean the same user and the same rules. */
   readonly rules: string;
+  /** These rules have refused all puts or no request, and the leases of the request have existed in the second case. */
+  readonly isAllOrNone: boolean;
 }
 
 /** A deletion of a range, or a revocation. */
@@ -80,7 +84,7 @@ export class Steps {
   private readonly wide: WideWrite[] = [];
   private writeCount = 0;
 
-  add(index: number, request: Request, { isGranted, rules }: Permission): void {
+  add(index: number, request: Request, { isGranted, rules, isAllOrNone }: Permission): void {
     const { txn, leaseRevoke } = request;
     const { puts, deletes } = writesOf(request);
     if (puts.length + deletes.length === 0 && leaseRevoke === undefined) return;
@@ -107,6 +111,7 @@ export class Steps {
       isRevocation: leaseRevoke !== undefined,
       // A NOSPACE alarm refuses only puts.
       permit: isGranted || mayFail || usesLease || !isOfOneKey(request) ? undefined : `${puts.length} ${rules}`,
+      group: isAllOrNone && !mayFail ? rules : undefined,
       outcomes: bitsOf(branches) | (isGranted && !mayFail ? 0 : Outcome.refused),
       changes: undefined,
     };
