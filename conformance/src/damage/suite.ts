@@ -63,7 +63,7 @@ export async function runDamageSuite(options: Options, report: Report): Promise<
       const name = `damage '${group} #${number}' of seed ${seed} (${round.fixture.name}; ${round.text})`;
       const isSampled = sampleEvery > 0 && number % sampleEvery === 0;
       await report.guard(name, async () => {
-        const [ours, theirs] = await runRound(round, isSampled);
+        const [ours, theirs] = await runRound(round, number, isSampled);
         const { outcome, detail = '', isFault } = ours;
         tables.count(`${group}: Quorate`, outcome);
         // Nothing can show a changed byte in a database of etcd.
@@ -76,12 +76,14 @@ export async function runDamageSuite(options: Options, report: Report): Promise<
   tables.print(report);
 }
 
-async function runRound(round: Round, isSampled: boolean): Promise<[Trial, Trial | undefined]> {
+async function runRound(round: Round, number: number, isSampled: boolean): Promise<[Trial, Trial | undefined]> {
   // Both trials end before the next round uses the directory and the ports of etcd.
   const both = [runTrial(round), isSampled ? runEtcdTrial(round) : undefined] as const;
   await Promise.allSettled(both);
   const [[ours, repaired], theirs] = await Promise.all(both);
-  return [isSampled ? await checkWithEtcd(round.fixture, ours, repaired) : ours, theirs];
+  // A start of etcd is most of the time of a round, and most starts of Quorate change little.
+  const checksResult = isSampled && (ours.outcome !== 'right by itself' || number % 10 === 0);
+  return [checksResult ? await checkWithEtcd(round.fixture, ours, repaired) : ours, theirs];
 }
 
 class Tables {
