@@ -8,6 +8,9 @@ import { clientOf, readKeys, rootPassword } from './workload.ts';
 /** `bbolt check` names one damaged page at a time. */
 const clearedPagesMax = 4;
 
+/** etcd exits on most damage. A shorter time would count a busy machine against etcd. */
+const startTimeoutMs = 20_000;
+
 export const etcdFor = ({ options: { kind } }: Fixture): ServerKind => (kind === 'quorate' ? 'etcd37' : kind);
 
 function writeFiles(fixture: Fixture, files: Files): void {
@@ -24,7 +27,7 @@ export function startEtcd(fixture: Fixture, files: Files | undefined): Promise<R
   const { options } = fixture;
   if (files !== undefined) writeFiles(fixture, files);
   const extraArgs = [...fastFlags, ...walFlags(fixture, options.dataDir)];
-  return launch({ ...options, kind: etcdFor(fixture), extraArgs, startTimeoutMs: 5000 });
+  return launch({ ...options, kind: etcdFor(fixture), extraArgs, startTimeoutMs });
 }
 
 /** Starts etcd on the files, and reads its keys. @returns the error if it does not serve */

@@ -69,7 +69,9 @@ export async function runDamageSuite(options: Options, report: Report): Promise<
         // Nothing can show a changed byte in a database of etcd.
         if (isFault || (kind === 'quorate' && outcome === 'unreported loss or wrong value')) report.fail(name, detail);
         else report.pass(`${name}: ${outcome}${detail && `\n${indent(detail)}`}`);
-        if (theirs !== undefined) tables.compare(group, number, round, ours, theirs);
+        if (theirs === undefined) return;
+        tables.compare(group, number, round, ours, theirs);
+        if (options.verbose) report.note(indent(`etcd: ${theirs.outcome} ${theirs.detail ?? ''}`));
       });
     }
   }

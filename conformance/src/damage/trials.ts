@@ -125,6 +125,10 @@ async function startOrRecover(machine: Machine, given: Fixture, running: Exercis
   return { outcome, served, detail: [detail, ...differences.slice(0, 5)].join('\n').trim() };
 }
 
+/** Returns the first line of an error, and the line of etcd's log that says why it has ended. */
+const reasonOf = ({ message }: Error): string =>
+  [message.split('\n')[0], /^(panic|fatal).*|"(fatal|panic)".*/m.exec(message)?.[0].slice(0, 300)].join(' ');
+
 /** The tools of bbolt name no lost key, so each loss counts as unreported. They run only on a young member. */
 export async function runEtcdTrial({ fixture, files, script }: Round): Promise<Trial> {
   const running = script && (await exerciseEtcd(fixture, fixture.files, script));
@@ -132,7 +136,7 @@ export async function runEtcdTrial({ fixture, files, script }: Round): Promise<T
   const served = first instanceof Error && !fixture.isMature ? await serveAfterSurgery(fixture, files) : first;
   const found = { ...(running && { running }), ...(!(served instanceof Error) && { served }) };
   if (hasServedWrongKeys(fixture, running)) return { ...found, outcome: 'unreported loss or wrong value' };
-  if (served instanceof Error) return { ...found, outcome: 'refused' };
+  if (served instanceof Error) return { ...found, outcome: 'refused', detail: reasonOf(first as Error) };
   const outcome = judgeStart(truthOf(fixture, running, served), served);
   return {
     ...found,
