@@ -282,7 +282,13 @@ export const disks = [
     name: 'a lost write hides a damaged value',
     why: 'The report does not say that the key may never have had its value.',
     test: salvageTest,
-    edits: [edit('salvage/doubts.js', 'if (hasRevision(this.unchecked,', 'if (!this.lostWrites.has(key) && hasRevision(this.unchecked,')],
+    edits: [
+      edit(
+        'salvage/doubts.js',
+        'if (hasRevision(this.unchecked,',
+        'if (!this.lostWrites.has(key) && hasRevision(this.unchecked,',
+      ),
+    ],
   },
   {
     name: 'healing ignores the checksums of a lost database',
