@@ -1,6 +1,14 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { bboltProgram, commandOf, launch, type RunningServer, run, type ServerKind } from '@quorate/harness';
+import {
+  bboltProgram,
+  commandOf,
+  type RunningServer,
+  run,
+  type ServerKind,
+  spawnServer,
+  waitUntil,
+} from '@quorate/harness';
 import { type Files, type Fixture, fastFlags, placeOf, walFlags } from './fixtures.ts';
 import type { Served } from './machine.ts';
 import { clientOf, readKeys, rootPassword } from './workload.ts';
@@ -9,7 +17,9 @@ import { clientOf, readKeys, rootPassword } from './workload.ts';
 const clearedPagesMax = 4;
 
 /** etcd exits on most damage. A shorter time would count a busy machine against etcd. */
-const startTimeoutMs = 20_000;
+const electionTimeoutMs = 20_000;
+/** With a log that ends before its database, etcd becomes the leader, and then never serves. */
+const startTimeoutMs = 1500;
 
 export const etcdFor = ({ options: { kind } }: Fixture): ServerKind => (kind === 'quorate' ? 'etcd37' : kind);
 
@@ -23,11 +33,17 @@ function writeFiles(fixture: Fixture, files: Files): void {
 }
 
 /** Without files, etcd starts on those of its last run. */
-export function startEtcd(fixture: Fixture, files: Files | undefined): Promise<RunningServer> {
+export async function startEtcd(fixture: Fixture, files: Files | undefined): Promise<RunningServer> {
   const { options } = fixture;
   if (files !== undefined) writeFiles(fixture, files);
   const extraArgs = [...fastFlags, ...walFlags(fixture, options.dataDir)];
-  return launch({ ...options, kind: etcdFor(fixture), extraArgs, startTimeoutMs });
+  const server = spawnServer({ ...options, kind: etcdFor(fixture), extraArgs, startTimeoutMs });
+  const { child } = server;
+  const isDecided = () => child.exit !== undefined || child.log.includes('became leader');
+  // The next call reports the failure, and ends the process.
+  await waitUntil('etcd to lead', electionTimeoutMs, isDecided, options.pollMs).catch(() => {});
+  await server.waitHealthy();
+  return server;
 }
 
 /** Starts etcd on the files, and reads its keys. @returns the error if it does not serve */

@@ -127,7 +127,7 @@ async function startOrRecover(machine: Machine, given: Fixture, running: Exercis
 
 /** Returns the first line of an error, and the line of etcd's log that says why it has ended. */
 const reasonOf = ({ message }: Error): string =>
-  [message.split('\n')[0], /^(panic|fatal).*|"(fatal|panic)".*/m.exec(message)?.[0].slice(0, 300)].join(' ');
+  [message.split('\n')[0], /^(panic|fatal).*|"(fatal|panic)".*?(?=,"stacktrace)/m.exec(message)?.[0]].join(' ');
 
 /** The tools of bbolt name no lost key, so each loss counts as unreported. They run only on a young member. */
 export async function runEtcdTrial({ fixture, files, script }: Round): Promise<Trial> {
