@@ -10,17 +10,17 @@ export interface Round {
   readonly run: (site: Site, host: Host) => Promise<void>;
 }
 
-/** Fills the volume, and makes the log grow with a request that a member accepts on a full disk too. */
-function press({ volume, server }: Host): void {
-  volume.fill();
+/** Makes the log grow with a request that a member accepts on a full disk too. */
+function growLog({ server }: Host): void {
   void succeeds(server.post('kv/deleterange', { key: btoa('d'.repeat(30_000)) }));
 }
 
-/** Fills the volume until the member has given up its reserve. */
+/** Fills the volume once, so that the member keeps the space of its reserve. */
 async function fill(host: Host): Promise<void> {
+  host.volume.fill();
   await eventually('the disk to be full', async () => {
     if ((await host.metric('quorate_disk_full')) === 1) return true;
-    press(host);
+    growLog(host);
     return false;
   });
 }
@@ -30,7 +30,8 @@ async function exhaust(host: Host): Promise<void> {
   await fill(host);
   const before = await host.metric('quorate_disk_no_space_total');
   await eventually('a change to wait', async () => {
-    press(host);
+    host.volume.fill();
+    growLog(host);
     return ((await host.metric('quorate_disk_no_space_total')) ?? 0) > (before ?? 0);
   });
 }
@@ -64,7 +65,7 @@ export const rounds: readonly Round[] = [
       const leader = await site.leader();
       const host = site.hosts.find((one) => one !== leader) as Host;
       await host.stop('SIGKILL');
-      for (let i = 0; i < 120; i++) await leader.server.put('probe', '');
+      for (let i = 0; i < 4; i++) await Promise.all(Array.from({ length: 30 }, () => leader.server.put('probe', '')));
       host.volume.fill(1024 * 1024);
       host.start();
       // After a recent snapshot the leader still has the entries.

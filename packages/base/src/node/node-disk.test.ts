@@ -13,7 +13,7 @@ import {
   skipWithout,
   spawnServer,
 } from '@quorate/harness';
-import { hasCode, utf8FromBytes, utf8ToBytes } from '../index.ts';
+import { hasCode, lacksSpace, utf8FromBytes, utf8ToBytes } from '../index.ts';
 import { NodeRandom } from './index.ts';
 import { NodeDisk } from './node-disk.ts';
 
@@ -98,6 +98,26 @@ test('errors have the codes of the interface', async () => {
     await assert.rejects(full.write([utf8ToBytes('x')], 0), (error) => hasCode(error, 'disk/no-space'));
     await full.close();
   }
+});
+
+test('a write without space may be repeated, unless a second descriptor shows that the system has dropped data', async (t) => {
+  const file = await new NodeDisk().open(`${root}/full`, { ...create, syncsWrites: true, survivesNoSpace: true });
+  const descriptors = new Set<unknown>();
+  const noSpace = (...args: unknown[]) => {
+    descriptors.add(args[0]);
+    (args.at(-1) as (error: Error) => void)(Object.assign(new Error('quota exceeded'), { code: 'EDQUOT' }));
+  };
+  const isFailedSync = (error: unknown) => hasCode(error, 'disk/no-space') && !lacksSpace(error);
+  const write = () => file.writeAndDatasync([utf8ToBytes('x')], 0);
+  t.mock.method(fs, 'write', noSpace);
+  await assert.rejects(write(), lacksSpace);
+  // Linux reports a failed write-back only once to each descriptor.
+  t.mock.method(fs, 'fdatasync', noSpace, { times: 1 });
+  await assert.rejects(write(), isFailedSync);
+  await assert.rejects(write(), isFailedSync);
+  await assert.rejects(file.datasync(), isFailedSync);
+  assert.equal(descriptors.size, 2);
+  await file.close();
 });
 
 test('locksOf() returns the locks of one file from /proc/locks', () => {
