@@ -10,20 +10,34 @@ export interface Round {
   readonly run: (site: Site, host: Host) => Promise<void>;
 }
 
+const reserveBytesMax = 5 * 1024 * 1024;
+
 /** Makes the log grow with a request that a member accepts on a full disk too. */
 function growLog({ server }: Host): void {
   void succeeds(server.post('kv/deleterange', { key: btoa('d'.repeat(30_000)) }));
 }
 
-/** Fills the volume once, so that the member keeps the space of its reserve. */
+/** Fills the volume, but leaves the member the space of its reserve. */
 async function fill(host: Host): Promise<void> {
-  host.volume.fill();
+  if ((await host.metric('quorate_disk_full')) === 0) host.volume.fill();
   await eventually('the disk to be full', async () => {
     if ((await host.metric('quorate_disk_full')) === 1) return true;
+    if (host.volume.availableBytes > reserveBytesMax) host.volume.fill();
     growLog(host);
     return false;
   });
 }
+
+/** A member may free space and resume at any time, for example when it deletes a replaced database. */
+function whileFull(host: Host, what: string, condition: () => Promise<boolean>): Promise<unknown> {
+  return eventually(what, () => fill(host).then(condition));
+}
+
+const failsWith = (call: Promise<unknown>, message: RegExp): Promise<boolean> =>
+  call.then(
+    () => false,
+    (error: Error) => message.test(error.message),
+  );
 
 /** Takes the space of the reserve too, until a change of the member waits. */
 async function exhaust(host: Host): Promise<void> {
@@ -40,10 +54,10 @@ async function exhaust(host: Host): Promise<void> {
 async function checkService(site: Site, host: Host): Promise<void> {
   if (site.hosts.length === 1) {
     await site.verify(host);
-    await assert.rejects(host.server.put('refused', ''), /the disk of the member is full/);
+    await whileFull(host, 'a refusal', () => failsWith(host.server.put('refused', ''), /disk of the member is full/));
     return;
   }
-  await eventually('another leader', async () => (await site.leader()) !== host);
+  await whileFull(host, 'another leader', async () => (await site.leader()) !== host);
   const count = site.acknowledged.length;
   await eventually('further writes', () => site.acknowledged.length > count + 3);
 }
@@ -82,7 +96,7 @@ export const rounds: readonly Round[] = [
         key: btoa('probe'),
       });
       await host.server.post('kv/compaction', { revision: header.revision, physical: true });
-      assert.match(await doctor(host), /"disk-full"/);
+      await whileFull(host, 'the finding', async () => (await doctor(host)).includes('"disk-full"'));
     },
   },
   {
@@ -100,8 +114,10 @@ export const rounds: readonly Round[] = [
     isQuick: true,
     async run(site, host) {
       const defragment = () => host.server.post('maintenance/defragment', {});
-      host.volume.fill(2 * 1024 * 1024);
-      await assert.rejects(defragment(), /no space left/);
+      await eventually('a defragmentation without room', () => {
+        host.volume.fill(2 * 1024 * 1024);
+        return failsWith(defragment(), /no space left/);
+      });
       await fill(host);
       await checkService(site, host);
       host.volume.empty();

@@ -35,11 +35,15 @@ export class SmallVolume {
     return new SmallVolume(holder, mountPoint);
   }
 
+  get availableBytes(): number {
+    const { bavail, bsize } = statfsSync(this.path);
+    return bavail * bsize;
+  }
+
   /** Takes the free space, as another program would. */
   fill(leftBytes = 0): void {
     mkdirSync(`${this.path}/other`, { recursive: true });
-    const { bavail, bsize } = statfsSync(this.path);
-    const bulkBytes = bavail * bsize - Math.max(leftBytes, mebibyte);
+    const bulkBytes = this.availableBytes - Math.max(leftBytes, mebibyte);
     if (bulkBytes > 0) spawnSync('fallocate', ['-l', `${bulkBytes}`, `${this.path}/other/${this.fillers++}`]);
     if (leftBytes > 0) return;
     for (const size of [64 * 1024, 4096]) {
