@@ -130,12 +130,15 @@ export class DiskSpace {
     if (mustWait()) await delay(clock, snapshotWait.pauseMs);
     if (mustWait()) throw new CodedError('disk/no-space', 'the disk is full');
     this.shortage &&= { ...this.shortage, sinceMs: clock.nowMs() };
+    const measure = async () => (await this.disk.space(directory))?.availableBytes ?? 0;
+    const bytesBefore = await measure();
     try {
       await save();
       this.shortage = undefined;
     } catch (error) {
       if (findNoSpace(error) === undefined) throw error;
-      const availableBytes = (await this.disk.space(directory))?.availableBytes ?? 0;
+      // Space may have been freed since the failure.
+      const availableBytes = Math.min(bytesBefore, await measure());
       this.shortage = { availableBytes, sinceMs: clock.nowMs() };
       this.becomeFull({ path: directory, error: messageOf(error) });
       throw error;
