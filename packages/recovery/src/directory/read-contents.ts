@@ -107,6 +107,8 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const record = await readInstanceRecord(disk, layout);
   const ids = log?.metadata ? { clusterId: log.metadata.clusterId, memberId: log.metadata.nodeId } : record;
   const isLogUsable = intactLog !== undefined && !damages.some(({ place }) => place === 'log');
+  // A hole in the middle of the log gives the same error, but the log is not usable then.
+  const isTorn = isLogUsable && hasCode(log?.error, 'wal/unexpected-eof');
   const committedIndex = Math.max(appliedIndex, log?.state.commit ?? 0);
   const later = (log?.confChanges ?? []).filter(({ index }) => index > appliedIndex);
   const members = later.reduce((list, entry) => membersAfter(list, entry, committedIndex), database?.members ?? []);
@@ -126,7 +128,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
     hasWrites: (database?.revision ?? 1) > 1 || (log?.lastWriteIndex ?? 0) > appliedIndex,
     hasWholeLog: isLogUsable && snapshotIndex === 0 && log?.entries?.first === 1,
     mayLackEntries: status === 'lost' || status === 'recovering' || status === 'stale',
-    isLogCut: hasCode(log?.error, 'wal/unexpected-eof') || (hasLog && (await hasCutLastSegment(disk, layout))),
+    isLogCut: isTorn || (hasLog && (await hasCutLastSegment(disk, layout))),
     members,
     peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls],
     damage: damages.find(({ kind }) => kind !== 'unusable') ?? damages[0],

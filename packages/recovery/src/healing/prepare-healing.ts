@@ -91,7 +91,8 @@ export async function tryHealing(
     const index = Math.max(end.lastIndex, contents.database.appliedIndex);
     const last = { index, term: end.termAt(index) ?? contents.database.appliedTerm };
     const committedIndex = Math.max(contents.committedIndex, end.hardState?.commit ?? 0);
-    return { ...contents, damage: undefined, last, committedIndex };
+    const isLogCut = contents.isLogCut === true || files.log.isTorn;
+    return { ...contents, damage: undefined, last, committedIndex, isLogCut };
   } catch (error) {
     // A start gives up after any other failure of a healing.
     if (hasCode(error, 'io/stopped') || isNoSpace(error)) throw error;

@@ -307,9 +307,7 @@ export class MemberRecovery {
         throw new CodedError('disk/no-space', text, { cause: error });
       },
     );
-    return healed === undefined
-      ? own
-      : { ...own, contents: { ...healed, isLogCut: contents.isLogCut === true }, healable: contents.damage };
+    return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
   }
 
   private async lock(): Promise<void> {

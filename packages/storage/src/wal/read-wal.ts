@@ -213,7 +213,7 @@ export async function repairWal(deps: ReadDeps, directory: string): Promise<bool
   }
 }
 
-/** Nothing reads the copy, so it must neither stop a start nor take the space that the member needs. */
+/** No start needs the copy, so it must neither stop a start nor take the space that the member needs. */
 async function keepCopy({ disk, logger }: ReadDeps, path: string, sizeBytes: number): Promise<void> {
   const copy = `${path}.broken`;
   const space = await disk.space?.(path);
