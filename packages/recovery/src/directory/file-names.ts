@@ -7,6 +7,7 @@ import { type DataDirectoryLayout, instanceFileName, layoutOf } from '@quorate/s
 //     member/quorate.repairs              the history of the autopilot's repairs
 //     member/snap.aside-TIME              a database that is set aside, or snap/aside-TIME on a volume of its own
 //     member/wal.aside-TIME               a log that is set aside, or WAL-DIR/aside-TIME
+//     member/wal/aside-TIME               the segments from before a recovery has raised the revision
 //     member/salvage.tmp-TIME             a new database that no member uses yet
 //     member/salvage-TIME.jsonl           the report of a salvage
 //     member/salvage-TIME.automatic       empty; the member itself has set the files of this time aside

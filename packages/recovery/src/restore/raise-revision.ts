@@ -1,13 +1,26 @@
-import { CleanupStack, latin1ToBytes } from '@quorate/base';
+import { CleanupStack, type Disk, latin1ToBytes } from '@quorate/base';
 import { createEntry, EntryType, emptyBytes, type MemoryStorage } from '@quorate/raft';
 import { encodeV2Store } from '@quorate/state-machine';
-import { type Backend, BucketId, encodeRevisionKey, MetaKey, type SnapshotStore, type Wal } from '@quorate/storage';
+import {
+  type Backend,
+  BucketId,
+  type DataDirectory,
+  encodeRevisionKey,
+  MetaKey,
+  type SnapshotStore,
+  type Wal,
+} from '@quorate/storage';
+import { asideWithin } from '../directory/file-names.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
+import { unusedTime } from '../directory/set-aside.ts';
 import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
 
+type RaiseDeps = LogReplayDeps & { readonly disk: Disk };
+
 /** The open files of a member whose entries are all committed. */
 export interface ForcedFiles {
+  readonly directory: Pick<DataDirectory, 'layout'>;
   readonly backend: Backend;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
@@ -23,7 +36,7 @@ const sliceBytes = 1024 * 1024;
  * healing, would apply the old entries and get the old revisions.
  */
 export async function raiseRevision(
-  deps: LogReplayDeps,
+  deps: RaiseDeps,
   config: RepairConfig,
   storage: ForcedFiles,
   revision: number,
@@ -49,7 +62,20 @@ export async function raiseRevision(
   await wal.saveSnapshot(metadata);
   // A release keeps the segment before the one that begins at its index.
   await wal.release(index + 1);
-  await wal.purge(1);
+  await setReleasedAside(deps, storage);
+}
+
+/** The oldest segment moves first, so that the log never has a gap. */
+async function setReleasedAside({ disk, clock }: RaiseDeps, { wal, directory }: ForcedFiles): Promise<void> {
+  const { layout } = directory;
+  const aside = asideWithin(layout.wal, await unusedTime(disk, layout, clock.wallMs()));
+  await disk.makeDirectory(aside);
+  await disk.syncDirectory(layout.wal);
+  for (const name of await disk.list(layout.wal)) {
+    if (!name.endsWith('.wal') || wal.segments.some((segment) => segment.name === name)) continue;
+    await disk.rename(`${layout.wal}/${name}`, `${aside}/${name}`);
+    for (const changed of [aside, layout.wal]) await disk.syncDirectory(changed);
+  }
 }
 
 /** The entries must be applied at the old revisions, because transactions compare with them. */
