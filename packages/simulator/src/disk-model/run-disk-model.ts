@@ -187,7 +187,9 @@ class DiskModel {
       'a member has failed, although the cache has the right pages',
     );
     for (const node of disks.scrubs ? running : []) {
-      disks.check('scrubber', !isUsedPageHit(databaseIn(filesOf(node))), `${node.name} still has a damaged page`);
+      // A member keeps a page that nothing can repair, and says so.
+      const isHandled = node.member?.serving.keepsDamage === true || !isUsedPageHit(databaseIn(filesOf(node)));
+      disks.check('scrubber', isHandled, `${node.name} still has a damaged page, and does not report it`);
       this.starts.of(node).isScrubbed = target === '.wal';
     }
     await this.stopAndRestart(running);
