@@ -38,7 +38,13 @@ dashboardSuite('a cluster of three members', {
       await button(page, 'Add member…').click();
       await page.getByLabel('Peer addresses').fill('http://127.0.0.1:1');
       await assertAccessible(page);
-      await button(page, 'Add').click();
+      // The cluster accepts a member only when its members have been connected for five seconds.
+      const isAccepted = async () => {
+        const response = page.waitForResponse(/member\/add$/);
+        await button(page, 'Add').click();
+        return (await response).ok();
+      };
+      await waitUntil('the new member', 20_000, isAccepted, 500);
       const learner = member(page, 'Learner');
       await learner.getByRole('button', { name: /^Promote/ }).waitFor();
       await learner.getByRole('button', { name: /^Remove/ }).click();
