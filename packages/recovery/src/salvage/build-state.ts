@@ -8,26 +8,14 @@ import { LogReplay, type LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import { Doubts } from './doubts.ts';
-import type { Rewind } from './find-rewind.ts';
 import type { History } from './history.ts';
 import { pairsOf, plainBucketIds } from './plain-buckets.ts';
 import { appendRevisions, mainOf, subOf } from './positions.ts';
 import type { SourceDeps, Sources } from './read-sources.ts';
 import type { StoredRecord } from './record-leaves.ts';
 import { findFilling, writeRestored } from './restore-records.ts';
+import type { Route } from './route.ts';
 import { EntryChain, requestOf, wrongRoute } from './salvaged-log.ts';
-
-/** One way to the newest state. */
-export interface Route {
-  /** The leases, the users and the index come from it. Without it, they are empty or lost. */
-  readonly checkpoint: Checkpoint | undefined;
-  readonly history: History;
-  /** The route applies the entries after this index. Without it, the route uses no log. */
-  readonly index: number | undefined;
-  readonly rewind?: Rewind | undefined;
-  /** A newer checkpoint has all its records too, but no checksums. */
-  readonly hasNewer?: boolean;
-}
 
 /** What a route has written. */
 export interface BuiltState {

@@ -4,12 +4,12 @@ import { Slice } from '@quorate/bbolt';
 import { type Backend, subMax } from '@quorate/storage';
 import type { LogReplayDeps } from '../healing/log-replay.ts';
 import type { RepairConfig } from '../repair-config.ts';
-import type { Route } from './build-state.ts';
 import { type Filling, fillGaps, type RestoredRecord } from './fill-gaps.ts';
 import { revisionsOf } from './positions.ts';
 import type { SourceDeps, Sources } from './read-sources.ts';
 import { readSteps } from './read-steps.ts';
 import { fingerprintOf, writesOf } from './requests.ts';
+import type { Route } from './route.ts';
 import { EntryChain, requestOf, type SalvagedLog } from './salvaged-log.ts';
 
 /**

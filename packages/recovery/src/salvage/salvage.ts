@@ -8,7 +8,7 @@ import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
 import type { RepairConfig } from '../repair-config.ts';
-import { type BuiltState, buildState, type Route } from './build-state.ts';
+import { type BuiltState, buildState } from './build-state.ts';
 import type { Checkpoint } from './checkpoints.ts';
 import { describeSalvage, type SalvageFacts } from './describe-salvage.ts';
 import { hasEarlierUsers } from './earlier-users.ts';
@@ -17,6 +17,7 @@ import { readEvidence, removeAlarms, reportLine, settleKeys } from './finish-sta
 import { History } from './history.ts';
 import { valueIn } from './plain-buckets.ts';
 import { readSources, type SalvageInput, type SourceDeps, type Sources } from './read-sources.ts';
+import type { Route } from './route.ts';
 import { EntryChain } from './salvaged-log.ts';
 import { secureAuth } from './secure-auth.ts';
 

@@ -1,10 +1,14 @@
 import {
   backoffMs,
+  type Clock,
   CodedError,
   type Counter,
+  type Disk,
   delay,
   type Gauge,
+  type Logger,
   lacksSpace,
+  type Metrics,
   messageOf,
   RateLimitedLogger,
   type Timer,
@@ -12,12 +16,19 @@ import {
 } from '@quorate/base';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import type { MemberDeps } from '../member/member-deps.ts';
 import { findNoSpace } from './find-no-space.ts';
 import { Reserve, reserveBytesFor } from './reserve.ts';
 import { WaitingDisk } from './waiting-disk.ts';
 
-export type DiskSpaceDeps = Pick<MemberDeps, 'clock' | 'disk' | 'logger' | 'metrics' | 'checkWanted'>;
+export interface DiskSpaceDeps {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** Throws if the start has been cancelled. */
+  readonly checkWanted?: () => void;
+}
+
 export type DiskSpaceOptions = Pick<MemberConfig, 'dataDir' | 'walDir' | 'unsafeNoFsync'>;
 
 const mebibyte = 1024 * 1024;

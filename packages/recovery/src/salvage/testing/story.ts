@@ -14,7 +14,7 @@ import { AuthStore, Lessor, type MvccStore } from '@quorate/state-machine';
 import { bucketNames, createMemoryBackend, type PlainBucketId } from '@quorate/storage';
 import { LogReplay } from '../../healing/log-replay.ts';
 import type { RepairConfig } from '../../repair-config.ts';
-import { buildState, type Route } from '../build-state.ts';
+import { buildState } from '../build-state.ts';
 import type { Checkpoint } from '../checkpoints.ts';
 import { findRewind } from '../find-rewind.ts';
 import { readEvidence, settleKeys } from '../finish-state.ts';
@@ -23,6 +23,7 @@ import { plainBucketIds } from '../plain-buckets.ts';
 import { after, earlier, later, mainOf, positionOf, type Revisions } from '../positions.ts';
 import type { SourceDeps, Sources } from '../read-sources.ts';
 import type { StoredRecord } from '../record-leaves.ts';
+import type { Route } from '../route.ts';
 import type { Request, SalvagedLog } from '../salvaged-log.ts';
 
 const { Compare, CompareTarget, DeleteRangeRequest, InternalRaftRequest, PutRequest, RangeRequest, RequestOp } =
