@@ -258,11 +258,13 @@ class DiskModel {
   private async recover(): Promise<boolean> {
     const { disks, nodes, starts } = this;
     const hasGivenUp = (node: SimulatedNode) => starts.of(node).hasGivenUp;
-    await disks.until(() => nodes.every((node) => node.member !== undefined || hasGivenUp(node)), startMs);
-    for (const node of nodes) {
-      node.disk.plannedFaults.length = 0;
+    const haveStarted = () => nodes.every((node) => node.member !== undefined || hasGivenUp(node));
+    await disks.until(haveStarted, startMs);
+    for (const node of nodes) node.disk.plannedFaults.length = 0;
+    // A planned crash may have ended a start just now.
+    if (nodes.some((node) => !node.isAlive && !hasGivenUp(node))) await disks.until(haveStarted, startMs);
+    for (const node of nodes)
       if (node.member === undefined && starts.of(node).memberId !== undefined) starts.refused(node, 'it waits');
-    }
     const usable = nodes.filter((node) => !hasGivenUp(node) && !starts.of(node).hasLostInstance);
     if (usable.length <= nodes.length / 2 || disks.afterSilentLoss !== undefined) {
       disks.count('end: without a majority or after a silent loss');
