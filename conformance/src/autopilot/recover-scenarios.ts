@@ -189,6 +189,21 @@ async function loseMajority(site: Site, setup: Setup): Promise<void> {
   await expectValue([first, second, third], 'last');
 }
 
+async function moveAll(site: Site, setup: Setup): Promise<void> {
+  const former = await found(site, setup);
+  await stopAll(former);
+  const machines = await site.addThree();
+  const cluster = `--initial-cluster=${machines.map(({ peerUrl }, i) => `${former[i]?.name}=${peerUrl}`)}`;
+  for (const [i, machine] of machines.entries()) {
+    const old = former[i] as Machine;
+    machine.hasConfigFile = old.hasConfigFile;
+    machine.flags = [...old.flags, `--name=${old.name}`, cluster];
+    renameSync(old.dataDir, machine.dataDir);
+  }
+  assert.match(await recoverAndStart(machines[0]), /The member m1 moves from/);
+  await follow(machines, 'real');
+}
+
 async function keepOwnHistory(site: Site, setup: Setup): Promise<void> {
   const machines = await found(site, setup);
   const [first] = machines;
@@ -284,6 +299,7 @@ const cases: Readonly<Record<string, (site: Site, setup: Setup) => Promise<void>
     }),
   'a member from an old image rejoins': startOldImage,
   'a cluster continues from its last member': loseMajority,
+  'a cluster continues at new addresses': moveAll,
   'of two histories the own one stays': keepOwnHistory,
   'of two histories that of the others stays': keepTheirHistory,
   'of two directories the other one stays': keepOtherDirectory,
