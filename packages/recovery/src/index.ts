@@ -1,10 +1,18 @@
 export { type Changed, canResume, carryOut, findFormerFiles, type RecoverySteps } from './command/carry-out.ts';
 export { describeFindings } from './command/describe-findings.ts';
-export { type Choice, type Copy, damageOf, type Findings, memberAt, type OtherMember } from './command/findings.ts';
+export {
+  type Choice,
+  type Copy,
+  damageOf,
+  type Findings,
+  memberAt,
+  type OtherMember,
+  repairFindingsOf,
+} from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
-export { checkSpace, spaceOf } from './directory/check-space.ts';
+export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
 export {
   checkDatabase,
@@ -13,8 +21,16 @@ export {
   noDatabaseError,
   staleLogError,
 } from './directory/damage-errors.ts';
-export { type DatabaseOverview, describeDatabase, readRevision } from './directory/database-overview.ts';
-export { listHealings, namesIn, salvageReportPath, stagingIn } from './directory/file-names.ts';
+export { type DatabaseOverview, describeDatabase } from './directory/database-overview.ts';
+export {
+  isOptionalFile,
+  listHealings,
+  logReservePath,
+  namesIn,
+  reservePath,
+  salvageReportPath,
+  stagingIn,
+} from './directory/file-names.ts';
 export {
   bootstrapTerm,
   type DirectoryState,
@@ -25,6 +41,7 @@ export {
 export { replaceFiles } from './directory/journaled-move.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
+export { checkOwnLog } from './directory/log-pair.ts';
 export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
 export { findPlacedSnapshot, placedSnapshotError } from './directory/placed-snapshot.ts';
 export { type Contents, type NewestKeys, readContents, readSavedSnapshot } from './directory/read-contents.ts';
@@ -33,7 +50,7 @@ export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-h
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';
 export { readRequiredIndex } from './directory/required-index.ts';
 export { isNoSpace } from './directory/retention.ts';
-export { removeStagings, type Salvaged } from './directory/salvage-files.ts';
+export { removeStagings } from './directory/salvage-files.ts';
 export { checkSetAside, findCopy, listCopies, removeFiles } from './directory/set-aside.ts';
 export { storageVersion, storageVersionKey } from './directory/storage-version.ts';
 export { TolerantDisk } from './directory/tolerant-disk.ts';
@@ -43,6 +60,8 @@ export { incompleteLogGauge, reportIncompleteLog } from './healing/incomplete-lo
 export { loadKeys } from './healing/load-keys.ts';
 export type { LogReplayDeps } from './healing/log-replay.ts';
 export { tryHealing } from './healing/prepare-healing.ts';
+export { type Permissions, planRepair, type RepairFindings, type RepairPlan } from './plan/plan-repair.ts';
+export { readEarlierRevision, trySalvage } from './plan/try-salvage.ts';
 export type { RepairConfig } from './repair-config.ts';
 export { type NewMember, type NewMemberDeps, startLog, writeMembership } from './restore/new-member.ts';
 export { raiseRevision } from './restore/raise-revision.ts';
@@ -55,5 +74,4 @@ export {
 export { hasEarlierUsers } from './salvage/earlier-users.ts';
 export type { SalvageInput } from './salvage/read-sources.ts';
 export { type SalvageResult, salvage } from './salvage/salvage.ts';
-export { healablePlaceOf } from './start/plan-repair.ts';
 export { StartRepair } from './start/start-repair.ts';

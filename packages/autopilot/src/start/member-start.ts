@@ -1,6 +1,13 @@
 import { CodedError, type Damage, hasCode, messageOf } from '@quorate/base';
-import { type DirectoryState, hasLog, inspectDirectory, recoverAdvice, withAdvice } from '@quorate/recovery';
-import { checkLogPair, readInstanceRecord } from '@quorate/storage';
+import {
+  checkOwnLog,
+  type DirectoryState,
+  hasLog,
+  inspectDirectory,
+  recoverAdvice,
+  withAdvice,
+} from '@quorate/recovery';
+import { readInstanceRecord } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
 import { AutopilotClient } from '../protocol.ts';
 import { Diagnosis, type FailedMember } from './diagnosis.ts';
@@ -55,7 +62,7 @@ export class MemberStart {
     const state = await this.finishRepair(found);
     await this.showLastRepair();
     // A repair would move both directories aside.
-    if (state.kind === 'damaged' && state.hasLog) await checkLogPair(deps.disk, options.layout);
+    if (state.kind === 'damaged' && state.hasLog) await checkOwnLog(deps, options.layout);
     if (options.forceNewCluster && hasLog(state)) {
       await this.checkForce();
       if (state.kind === 'damaged') await files.remember({ damage: undefined });

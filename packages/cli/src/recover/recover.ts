@@ -2,7 +2,14 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { attempt, CleanupStack, hasCode, silentLogger } from '@quorate/base';
-import { describeFindings, type Findings, type Plan, planRecovery, type Verdict } from '@quorate/recovery';
+import {
+  describeFindings,
+  describeSpace,
+  type Findings,
+  type Plan,
+  planRecovery,
+  type Verdict,
+} from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
@@ -59,6 +66,7 @@ export async function recover(invocation: Invocation): Promise<void> {
       throw new SilentExit(exitCodes.failure);
     }
     say(...planLines(verdict), '');
+    await recovery.checkSpace(verdict);
     if (options.isDryRun === true) return say('Nothing was changed, because of --dry-run.');
     if (!flags.isOn('yes')) await confirm(program, recovery, verdict);
     const { aside, report } = await recovery.carryOut(findings, verdict);
@@ -80,9 +88,10 @@ async function examine(recovery: MemberRecovery, waitMs: number): Promise<[Findi
   }
 }
 
-const planLines = ({ summary, losses }: Plan): string[] => [
+const planLines = ({ summary, losses, space }: Plan): string[] => [
   `Plan: ${summary}.`,
   ...(losses.length === 0 ? ['No write is lost.'] : losses).map((loss) => `  - ${loss}`),
+  ...(space === undefined ? [] : describeSpace(space)).map((line) => `  - ${line}`),
 ];
 
 /** Members may start or stop while the person thinks, so the plan must still be the same after the answer. */

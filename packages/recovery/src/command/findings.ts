@@ -2,19 +2,22 @@ import type { MemberInfo } from '@quorate/api';
 import { type Damage, quorumOf } from '@quorate/base';
 import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { DataDirectoryLayout, Instance } from '@quorate/storage';
-import type { DirectoryState } from '../directory/inspect-directory.ts';
+import type { Space } from '../directory/check-space.ts';
+import { type DirectoryState, hasLog } from '../directory/inspect-directory.ts';
 import type { Contents } from '../directory/read-contents.ts';
-import type { Salvaged } from '../directory/salvage-files.ts';
+import type { RepairFindings } from '../plan/plan-repair.ts';
+import type { SalvageResult } from '../salvage/salvage.ts';
 
 /** The files of one member. */
 export interface Copy {
   readonly layout: DataDirectoryLayout;
   readonly state: DirectoryState;
   readonly contents: Contents;
+  readonly sizes: Space;
   /** The last change of the files, by the clock of their machine. It is shown, and decides nothing. */
   readonly modifiedMs?: number | undefined;
   /** A start would heal this damage without a loss. `contents` describes the files after that. */
-  readonly healable?: Damage | undefined;
+  readonly healable?: (Damage & { readonly space: Space }) | undefined;
   /** Someone has copied a saved snapshot over the database. The text names the choices. */
   readonly placedSnapshot?: string | undefined;
 }
@@ -85,7 +88,7 @@ export interface Findings {
   /** The salvage writes this new directory, and the member's own one stays as it is. */
   readonly outputPath?: string | undefined;
   /** The result of the salvage that a verdict has asked for, or the reason why there is none. */
-  readonly salvage?: Salvaged | string | undefined;
+  readonly salvage?: SalvageResult | string | undefined;
   /** It has one of the own URLs only if a member responds there. */
   readonly others: readonly OtherMember[];
 }
@@ -95,6 +98,15 @@ export function damageOf({ state, contents }: Copy): Damage | undefined {
   const marked = state.kind === 'damaged' ? state.damage : undefined;
   return marked !== undefined && marked.kind !== 'unusable' ? marked : (contents.damage ?? marked);
 }
+
+/** Describes files that no member can use for `planRepair`. A copy has the contents from after any possible healing. */
+export const repairFindingsOf = (copy: Copy): RepairFindings => ({
+  damage: damageOf(copy) ?? { kind: 'different' },
+  databaseBytes: copy.sizes.databaseBytes,
+  hasLog: hasLog(copy.state),
+  hasOtherMembers: copy.contents.members.length > 1,
+  healing: { reason: 'no healing helps' },
+});
 
 /** Leaves out the members that have started without data and have not received any. */
 export const withData = (others: readonly OtherMember[]): RunningMember[] =>

@@ -2,6 +2,7 @@ import { listed, shellWord } from '@quorate/text-formats';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import { revisionOf } from '../directory/read-contents.ts';
 import { noChecksumsText } from '../directory/salvage-files.ts';
+import { jumpText, revisionGap } from '../plan/revision-jump.ts';
 import {
   areMajority,
   type Copy,
@@ -18,7 +19,7 @@ import {
   urlsOf,
   withData,
 } from './findings.ts';
-import { jumpText, planSalvage, revisionGap } from './plan-salvage.ts';
+import { planSalvage } from './plan-salvage.ts';
 import {
   askForChoice,
   backupText,
@@ -96,7 +97,7 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
     ...(hasAllWrites ? [] : [jumpText(revision)]),
     ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),
   ];
-  return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work });
+  return asOnlyMember(findings, copy, { summary: `continue with ${files}`, losses, work, space: source && copy.sizes });
 }
 
 /** Returns why these files must not become a cluster of their own. The operator's choice overrides a doubt. */
@@ -160,7 +161,8 @@ export function planRestore(findings: Findings, copy: Copy): Verdict {
     ...secondClusterText(findings),
   ];
   const summary = `start a new cluster with the keys in ${layout.database}`;
-  return asOnlyMember(findings, copy, { summary, losses, work: { kind: 'restore', source: layout, revisionBump } });
+  const work = { kind: 'restore', source: layout, revisionBump } as const;
+  return asOnlyMember(findings, copy, { summary, losses, work, space: { ...copy.sizes, logBytes: 0 } });
 }
 
 const secondClusterText = ({ others }: Findings): string[] =>
@@ -183,7 +185,11 @@ export function planSalvagedCluster(findings: Findings, copy: Copy): Verdict {
 }
 
 /** Completes a plan after which this member is the only one. */
-export function asOnlyMember(findings: Findings, copy: Copy, plan: Pick<Plan, 'summary' | 'losses' | 'work'>): Plan {
+export function asOnlyMember(
+  findings: Findings,
+  copy: Copy,
+  plan: Pick<Plan, 'summary' | 'losses' | 'work' | 'space'>,
+): Plan {
   const { own, others, advertisedUrls } = findings;
   const about = (members: readonly OtherMember[], text: (names: string, has: string) => string): string[] => {
     // After a change of the address, the former URL still has the name of this member.

@@ -34,7 +34,12 @@ function copy(contents: Partial<Contents> = {}, state: Copy['state'] = { kind: '
     members: listOf(5),
     peerUrls: [],
   };
-  return { layout: layoutOf('/data'), state, contents: { ...usual, ...contents } };
+  return {
+    layout: layoutOf('/data'),
+    state,
+    sizes: { databaseBytes: 50, logBytes: 7 },
+    contents: { ...usual, ...contents },
+  };
 }
 
 const running = (id: number, more: Partial<RunningMember> = {}): RunningMember => ({
@@ -210,4 +215,18 @@ test('an interrupted recovery is not finished beside a cluster that has come bac
   const own = copy({}, { kind: 'incomplete', program: 'recover', error: new CodedError('', ''), progress });
   assert.match(plan(own, [gone(2)]).text, /^plan: finish the interrupted recovery with --keep=\/old.*Key b is lost/s);
   assert.match(plan(own, [running(2, { hasMajority: true })]).text, /^refused: .*has a majority now/);
+});
+
+test('a plan needs the space of the files that it copies, heals or receives', () => {
+  const spaceOf = (...args: Parameters<typeof plan>) => {
+    const verdict = plan(...args);
+    return verdict.kind === 'plan' ? Object.values(verdict.space ?? {}) : assert.fail(verdict.text);
+  };
+  const other = { ...copy(), layout: layoutOf('/other') };
+  const healable = { kind: 'unusable', text: '', space: { databaseBytes: 3, logBytes: 0 } } as const;
+  assert.deepEqual(spaceOf(copy(), [gone(2)]), []);
+  assert.deepEqual(spaceOf({ ...copy(), healable }, [gone(2)]), [3, 0]);
+  assert.deepEqual(spaceOf(damaged, [running(2, { hasMajority: true })]), [50, 0]);
+  assert.deepEqual(spaceOf(damaged, [], { choice: { kind: 'directory', text: '', copy: other } }), [50, 7]);
+  assert.deepEqual(spaceOf(damaged, [], { choice: { kind: 'snapshot', text: '', copy: other } }), [50, 0]);
 });

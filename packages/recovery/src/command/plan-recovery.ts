@@ -1,4 +1,5 @@
 import type { Progress } from '../directory/recovery-file.ts';
+import { planRepair } from '../plan/plan-repair.ts';
 import {
   damageOf,
   type Findings,
@@ -7,6 +8,8 @@ import {
   isSameCluster,
   nameOfMember,
   ownerOf,
+  type RunningMember,
+  repairFindingsOf,
   withData,
 } from './findings.ts';
 import { asOnlyMember, planContinuation, planRestore, planSalvagedCluster } from './plan-new-cluster.ts';
@@ -17,13 +20,14 @@ import { askForChoice, backupText, keepFlag, refused, startText, type Verdict } 
 export function planRecovery(findings: Findings): Verdict {
   const verdict = chooseRecovery(findings);
   if (findings.own.healable === undefined) return verdict;
+  const { space } = findings.own.healable;
   if (verdict.kind === 'needless') {
     const summary = 'heal the files from what is intact in them, as a start of Quorate does by itself';
     const work = { kind: 'continue', rebuilds: false, forces: false } as const;
-    return { kind: 'plan', summary, losses: [], next: startText, work, heals: true, leavesFiles: true };
+    return { kind: 'plan', summary, losses: [], next: startText, work, space, heals: true, leavesFiles: true };
   }
   if (verdict.kind !== 'plan' || verdict.work.kind !== 'continue' || verdict.work.source !== undefined) return verdict;
-  return { ...verdict, summary: `heal the files, ${verdict.summary}`, heals: true };
+  return { ...verdict, summary: `heal the files, ${verdict.summary}`, space, heals: true };
 }
 
 function chooseRecovery(findings: Findings): Verdict {
@@ -64,27 +68,34 @@ function planWithoutChoice(findings: Findings): Verdict {
     return askForChoice(findings, 'There may be two histories, and only you know which one is right.');
   if (isAlive(related) && findings.wantsSalvage === true)
     return refused('The cluster has a majority, so it needs no salvage. Repeat the command without the flags for one.');
-  if (isAlive(related)) return planRejoin(findings, related);
-  if (findings.replaces) return refused('--replace needs a cluster with a majority, and none responds.');
-  if (state.kind === 'empty') {
-    return refused(
-      `${layout.root} has no data, and no cluster with a majority responds. Check the flags and the mount of the directory. ` +
-        `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText} ` +
-        'To restore a continuous backup, run "quorate backup restore".',
-    );
-  }
+  if (findings.replaces && !isAlive(related))
+    return refused('--replace needs a cluster with a majority, and none responds.');
   const isRemoved = owner === undefined && contents.members.length > 0;
-  if (
-    (damageOf(own) !== undefined || isRemoved || contents.mayLackEntries) &&
-    others.length > 0 &&
-    !findings.wantsSalvage
-  ) {
-    return refused(
-      'This member cannot start with its files, and no cluster with a majority responds. Start or recover the other members first. ' +
-        `Only if none has the data, add ${keepFlag(layout.root)} to use what is left here. ${backupText}`,
-    );
-  }
-  return planContinuation(findings, own);
+  if (state.kind !== 'empty' && (damageOf(own) !== undefined || isRemoved || contents.mayLackEntries))
+    return planForUnusable(findings, related);
+  if (isAlive(related)) return planRejoin(findings, related);
+  if (state.kind !== 'empty') return planContinuation(findings, own);
+  return refused(
+    `${layout.root} has no data, and no cluster with a majority responds. Check the flags and the mount of the directory. ` +
+      `If another member has the data, recover that member first, and then add --keep=PEER-URL here. ${backupText} ` +
+      'To restore a continuous backup, run "quorate backup restore".',
+  );
+}
+
+/** The member cannot start with its files. The operator has the same repairs as a start, with all permissions. */
+function planForUnusable(findings: Findings, related: readonly RunningMember[]): Verdict {
+  const { own, others, wantsSalvage = false } = findings;
+  const cluster = isAlive(related) ? 'intact' : { reason: 'no cluster with a majority responds' };
+  const plan = planRepair(
+    { ...repairFindingsOf(own), hasOtherMembers: others.length > 0, cluster },
+    { replaces: true, losses: 'any', leavesCluster: wantsSalvage },
+  );
+  if (plan.kind === 'replace') return planRejoin(findings, related, plan.space);
+  if (plan.kind !== 'give-up') return planContinuation(findings, own);
+  return refused(
+    `This member cannot start with its files, and ${plan.reason}. Start or recover the other members first. ` +
+      `Only if none has the data, add ${keepFlag(own.layout.root)} to use what is left here. ${backupText}`,
+  );
 }
 
 function resume(findings: Findings, progress: Progress): Verdict {

@@ -1,6 +1,7 @@
 import type { MemberInfo } from '@quorate/api';
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
+import type { Space } from '../directory/check-space.ts';
 import {
   type Copy,
   damageOf,
@@ -18,7 +19,11 @@ import {
 import { askForChoice, keepFlag, needless, refused, startText, type Verdict } from './verdict.ts';
 
 /** Plans to give up the files for the data of these members, which have a majority. */
-export function planRejoin(findings: Findings, group: readonly RunningMember[]): Verdict {
+export function planRejoin(
+  findings: Findings,
+  group: readonly RunningMember[],
+  space: Space = { ...findings.own.sizes, logBytes: 0 },
+): Verdict {
   const { own, ownUrls, advertisedUrls, name, choice, learnersMax } = findings;
   const cluster = newestOf(group) as RunningMember;
   if (isMemberOf(findings, group)) return needless(belongingText(own, cluster.url, group));
@@ -42,6 +47,7 @@ export function planRejoin(findings: Findings, group: readonly RunningMember[]):
     kind: 'plan',
     work: { kind: 'rejoin', join },
     losses: lossesOf(findings, group),
+    space,
     next: startText,
   } as const;
   const aside = own.state.kind === 'empty' ? '' : 'set the files of this member aside, and ';

@@ -1,36 +1,23 @@
 import { counted } from '@quorate/text-formats';
-import type { Salvaged } from '../directory/salvage-files.ts';
-import type { Copy, Findings } from './findings.ts';
+import { planRepair } from '../plan/plan-repair.ts';
+import { type Copy, type Findings, repairFindingsOf } from './findings.ts';
 import { backupText, type Plan, refused, type Verdict } from './verdict.ts';
-
-/** Clients may have seen revisions that no copy has. etcd's manual suggests this distance. */
-export const revisionGap = 1_000_000_000;
-
-export const jumpText = (revision: number): string =>
-  `The revision jumps to ${revision}, so that clients read all keys again.`;
-
-/** Returns the work that makes a salvaged database that of a new cluster. */
-export function salvageWork(salvaged: Salvaged, otherRevision: number): Pick<Plan, 'losses' | 'work'> {
-  const revision = revisionGap + Math.max(salvaged.highestRevision, otherRevision);
-  const revisionBump = revision - salvaged.lastRecordRevision;
-  return {
-    losses: [...salvaged.losses, jumpText(revision)],
-    work: { kind: 'restore', source: salvaged.layout, revisionBump, isSalvage: true },
-  };
-}
 
 /** Plans a new cluster with what is intact in a copy. If the salvage has not run yet, the verdict asks for it. */
 export function planSalvage(
-  { salvage }: Findings,
+  { salvage: result }: Findings,
   copy: Copy,
   otherRevision: number,
-): Pick<Plan, 'summary' | 'losses' | 'work'> | Verdict {
+): Pick<Plan, 'summary' | 'losses' | 'work' | 'space'> | Verdict {
   const { root } = copy.layout;
-  if (salvage === undefined)
-    return { kind: 'refused', reason: `${root} needs a salvage.`, mayPass: false, salvages: copy };
-  if (typeof salvage === 'string') return refused(salvage);
-  if (salvage.keys === 0)
+  if (typeof result === 'string') return refused(result);
+  const found = { ...repairFindingsOf(copy), salvage: result && { result, otherRevision } };
+  const plan = planRepair(found, { replaces: false, losses: 'any', leavesCluster: true });
+  if (plan.kind === 'give-up')
     return refused(`No key in ${root} can be salvaged, so the cluster would be empty. ${backupText}`);
-  const summary = `start a new cluster with the ${counted(salvage.keys, 'key')} that can be salvaged from ${root}`;
-  return { summary, ...salvageWork(salvage, otherRevision) };
+  if (plan.kind !== 'salvage')
+    return { kind: 'refused', reason: `${root} needs a salvage.`, mayPass: false, salvages: copy };
+  const { losses, work, space } = plan;
+  const summary = `start a new cluster with the ${counted(result?.keys ?? 0, 'key')} that can be salvaged from ${root}`;
+  return { summary, losses, work, space };
 }

@@ -1,5 +1,6 @@
 import type { MemberInfo } from '@quorate/api';
 import { shellWord } from '@quorate/text-formats';
+import type { Space } from '../directory/check-space.ts';
 import type { Progress, Work } from '../directory/recovery-file.ts';
 import { type Copy, type Findings, isSameCluster, type RunningMember, withData } from './findings.ts';
 
@@ -22,6 +23,8 @@ export interface Plan {
   /** Tells the operator what to do afterwards. */
   readonly next: string;
   readonly work: Work;
+  /** The free space that the new files need. */
+  readonly space?: Space | undefined;
   /** The own files are healed first, as a start would heal them. */
   readonly heals?: boolean;
   /** The plan only heals, or only writes another directory. */

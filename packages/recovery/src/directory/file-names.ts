@@ -15,6 +15,7 @@ import { type DataDirectoryLayout, instanceFileName, layoutOf } from '@quorate/s
 //     member/snap/db.tmp.healed           the database that a healing writes; a start removes it, in etcd too
 //     member/wal/SEGMENT.wal.TIME.broken  the log before a healing
 //     member/wal/SEGMENT.wal.broken       the torn end that a start has cut off, as in etcd; `storage/wal` writes it
+//     member/quorate.reserve              the space for a full disk, with WAL-DIR/quorate.reserve.tmp
 //     copy.tmp, aside.tmp                 an unfinished copy, and the test whether a directory is writable
 //
 // TIME is in milliseconds since 1970. `storage/datadir/layout` has the names that a running member needs too.
@@ -36,6 +37,16 @@ export const brokenPathOf = (path: string, timeMs: number): string => `${path}.$
 export const healedPath = ({ database }: Layout): string => `${database}.tmp.healed`;
 export const unfinishedCopyIn = (directory: string): string => `${directory}/copy.tmp`;
 export const probeIn = (directory: string): string => `${directory}/aside.tmp`;
+export const reservePath = ({ member }: Layout): string => `${member}/quorate.reserve`;
+/** etcd accepts only a few suffixes in the directory of the log. */
+export const logReservePath = ({ wal }: Layout): string => `${wal}/quorate.reserve.tmp`;
+
+/**
+ * A member can do without these files: a snapshot that it receives, the copy of a defragmentation, the entries for a
+ * slow follower, the copy of a torn segment, the trial of a repair, and the reserve.
+ */
+export const isOptionalFile = (path: string): boolean =>
+  /\/(?:tmp\d+|db\.tmp[^/]*|[^/]*\.wal\.broken|salvage\.tmp-\d+(?:\/.*)?|quorate\.reserve(?:\.tmp)?)$/.test(path);
 
 /** These files in `member` describe the database and the log. */
 export const recordNames: readonly string[] = [instanceFileName, 'quorate.log-status', 'quorate.repairs'];

@@ -5,7 +5,6 @@ import { ConfChangeType, decodeConfChange, type Entry } from '@quorate/raft';
 import { LogStatusFile } from '@quorate/replica/core';
 import { decodeMember } from '@quorate/state-machine';
 import {
-  checkLogPair,
   type DataDirectoryLayout,
   databaseName,
   hasMemberData,
@@ -22,6 +21,7 @@ import { type DatabaseOverview, describeDatabase } from './database-overview.ts'
 import { namesIn } from './file-names.ts';
 import type { InspectionDeps } from './inspect-directory.ts';
 import { describeLog, type EntrySample, type LogOverview } from './log-overview.ts';
+import { checkOwnLog } from './log-pair.ts';
 import { RepairHistory } from './repair-history.ts';
 import { readRequiredIndex } from './required-index.ts';
 import { TolerantDisk } from './tolerant-disk.ts';
@@ -92,7 +92,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
   const [unreadable] = disk.failures.keys();
   if (unreadable !== undefined) damages.unshift(unreadableDamage(unreadable, layout.database));
   const snapshotIndex = Math.max(0, ...(log?.snapshots ?? []).map(({ index }) => index));
-  if (hasLog) await attempt(() => checkLogPair(disk, layout, { isReadOnly: true }));
+  if (hasLog) await attempt(() => checkOwnLog(deps, layout, { isReadOnly: true }));
   // The start installs a database that the leader has sent.
   const isInstalling = await disk.exists(`${layout.snap}/${databaseName(snapshotIndex)}`);
   if (damages.length === 0 && !isInstalling) {

@@ -1,5 +1,6 @@
-import { hasCode, isUnreadable, silentLogger } from '@quorate/base';
+import { hasCode, isUnreadable, messageOf, silentLogger } from '@quorate/base';
 import { type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
+import { type Space, sizeOf } from '../directory/check-space.ts';
 import { listHealings } from '../directory/file-names.ts';
 import { checkDatabaseVersion } from '../directory/newer-data.ts';
 import { type Contents, damageShownBy, readContents } from '../directory/read-contents.ts';
@@ -68,7 +69,7 @@ export async function prepareHealing(
 
 /**
  * Prepares a healing in `staged`, and deletes it again.
- * @returns the contents that the files would have, or undefined if a start would not heal them
+ * @returns the contents that the files would have, or the reason why a start would not heal them
  * @throws CodedError disk/no-space, which says nothing about the files
  */
 export async function tryHealing(
@@ -76,27 +77,29 @@ export async function tryHealing(
   config: RepairConfig,
   request: HealingRequest,
   staged: DataDirectoryLayout,
-): Promise<Contents | undefined> {
+): Promise<{ readonly contents: Contents; readonly space: Space } | { readonly reason: string }> {
   const deps = tolerating({ ...given, logger: silentLogger });
   const { layout } = request;
   try {
     await touchDirectory(deps.disk, staged.snap);
     const { files, plan, rebuilt } = await prepareHealing(deps, config, request, staged.database);
     const { end } = files.log;
+    if (plan.kind === 'impossible') return plan;
     // After the installation, a damaged log would need a second healing, which only the changed files can show.
-    if (plan.kind === 'impossible' || (plan.kind === 'install' && end.errors.length > 0)) return undefined;
+    if (plan.kind === 'install' && end.errors.length > 0) return { reason: 'the log is damaged too' };
     const database = plan.kind === 'install' ? plan.path : (rebuilt === undefined ? layout : staged).database;
     const contents = await readContents(deps, { ...layout, database });
-    if (contents.database === undefined) return undefined;
+    if (contents.database === undefined) return { reason: 'the healed database does not open' };
     const index = Math.max(end.lastIndex, contents.database.appliedIndex);
     const last = { index, term: end.termAt(index) ?? contents.database.appliedTerm };
     const committedIndex = Math.max(contents.committedIndex, end.hardState?.commit ?? 0);
     const isLogCut = contents.isLogCut === true || files.log.isTorn;
-    return { ...contents, damage: undefined, last, committedIndex, isLogCut };
+    const space = { databaseBytes: await sizeOf(deps.disk, staged.database), logBytes: 0 };
+    return { contents: { ...contents, damage: undefined, last, committedIndex, isLogCut }, space };
   } catch (error) {
     // A start gives up after any other failure of a healing.
     if (hasCode(error, 'io/stopped') || isNoSpace(error)) throw error;
-    return undefined;
+    return { reason: messageOf(error) };
   } finally {
     await deps.disk.removeAll(staged.root);
   }

@@ -21,7 +21,6 @@ export interface SalvageFacts {
   /** The state comes from a log of etcd alone, which may have begun on a database with keys. */
   readonly mayLackBeginning: boolean;
   readonly hadCorruptAlarm: boolean;
-  readonly notes: readonly string[];
 }
 
 const rangesMax = 5;
@@ -48,7 +47,6 @@ export function describeSalvage(facts: SalvageFacts): string[] {
   const keys = (count: number) => counted(count, 'key');
   const lacksUsers = authBucketIds.some((id) => damagedBuckets.has(id));
   const sentences = [
-    ...facts.notes,
     endTexts[end](revision),
     facts.mayLackBeginning &&
       'The state comes from the log alone. If etcd once started on a database without its log, the keys and users of that database are lost.',
@@ -75,6 +73,5 @@ export function describeSalvage(facts: SalvageFacts): string[] {
     facts.hadCorruptAlarm && 'The salvage removes a CORRUPT alarm. The keys may differ from those of other members.',
     facts.lacksChecksums && noChecksumsText,
   ];
-  const found = sentences.filter((sentence) => typeof sentence === 'string');
-  return found.length > facts.notes.length ? found : [...found, 'No write that these files had is lost.'];
+  return sentences.filter((sentence) => typeof sentence === 'string');
 }

@@ -2,8 +2,8 @@ import { CleanupStack, CodedError, noMetrics, SequentialWriter, silentLogger } f
 import { checksumPathOf } from '@quorate/bbolt';
 import { type Backend, BucketId, type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
 import { counted } from '@quorate/text-formats';
+import { sizeOf } from '../directory/check-space.ts';
 import { salvageReportPath } from '../directory/file-names.ts';
-import type { Salvaged } from '../directory/salvage-files.ts';
 import { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { LogReplay } from '../healing/log-replay.ts';
 import type { RebuildDeps } from '../healing/rebuild-database.ts';
@@ -24,7 +24,18 @@ import { secureAuth } from './secure-auth.ts';
 export type SalvageDeps = RebuildDeps;
 type Deps = SalvageDeps & SourceDeps;
 
-export interface SalvageResult extends Salvaged {
+/** A database that a salvage has written, and that no member uses yet. */
+export interface SalvageResult {
+  readonly layout: DataDirectoryLayout;
+  readonly databaseBytes: number;
+  /** The sentences that say what is lost or uncertain. */
+  readonly losses: readonly string[];
+  /** It is false if all keys, leases and users are proven to be as they were. */
+  readonly losesWrites: boolean;
+  readonly keys: number;
+  readonly lastRecordRevision: number;
+  /** The highest revision that the damaged files show. */
+  readonly highestRevision: number;
   readonly facts: SalvageFacts;
   /** The id of the member whose log was read first. */
   readonly memberId: bigint | undefined;
@@ -132,7 +143,7 @@ async function follow(
     await backend.defragment();
     await opened.close();
     for (const directory of [staged.snap, staged.member]) await disk.syncDirectory(directory);
-    return { ...result, layout: staged };
+    return { ...result, layout: staged, databaseBytes: await sizeOf(disk, staged.database) };
   } catch (error) {
     await opened.closeAll(() => {});
     throw error;
@@ -147,7 +158,11 @@ interface Built {
   readonly report: SequentialWriter;
 }
 
-async function finish(deps: Deps, config: RepairConfig, built: Built): Promise<Omit<SalvageResult, 'layout'>> {
+async function finish(
+  deps: Deps,
+  config: RepairConfig,
+  built: Built,
+): Promise<Omit<SalvageResult, 'layout' | 'databaseBytes'>> {
   const { sources, route, state, backend, report } = built;
   const { doubts } = state;
   const end = endOf(sources, state);
@@ -178,15 +193,17 @@ async function finish(deps: Deps, config: RepairConfig, built: Built): Promise<O
     lacksChecksums,
     mayLackBeginning,
     hadCorruptAlarm,
-    notes: sources.notes,
   };
-  const losses = describeSalvage(facts);
+  const found = describeSalvage(facts);
+  const losesWrites = found.length > 0;
+  const losses = [...sources.notes, ...(losesWrites ? found : ['No write that these files had is lost.'])];
   for (const { first, last } of doubts.lost) await report.append(reportLine({ kind: 'revisions', first, last }));
   const summary = { keys: counts.live, revision, end, hasChecksums: !lacksChecksums, losses };
   await report.append(reportLine({ kind: 'summary', ...summary, rootPassword: auth.password }));
   return {
     facts,
     losses,
+    losesWrites,
     keys: counts.live,
     lastRecordRevision: counts.lastRecord,
     highestRevision: Math.max(

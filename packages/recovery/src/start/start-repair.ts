@@ -1,32 +1,40 @@
 import { assert, CodedError, findDamage, isUnreadable, messageOf, silentLogger } from '@quorate/base';
-import { type DataDirectoryLayout, hasMemberData, hasSeparateLog, readInstanceRecord } from '@quorate/storage';
+import { type DataDirectoryLayout, hasMemberData, hasSeparateLog } from '@quorate/storage';
 import { changeFiles, type RecoverySteps } from '../command/carry-out.ts';
 import { recoverAdvice } from '../directory/advice.ts';
-import { checkSpace, spaceOf } from '../directory/check-space.ts';
-import { readRevision } from '../directory/database-overview.ts';
+import { checkSpace, sizeOf } from '../directory/check-space.ts';
 import { automaticMarkPath, stagingIn } from '../directory/file-names.ts';
 import { damageShownBy } from '../directory/read-contents.ts';
 import { type Progress, RecoveryFile } from '../directory/recovery-file.ts';
 import { isNoSpace, purgeCopies } from '../directory/retention.ts';
 import { removeStagings } from '../directory/salvage-files.ts';
-import { listCopies, unusedTime } from '../directory/set-aside.ts';
-import { TolerantDisk } from '../directory/tolerant-disk.ts';
+import { unusedTime } from '../directory/set-aside.ts';
 import { withLock } from '../directory/with-lock.ts';
 import { type HealingDeps, healDirectory } from '../healing/heal-directory.ts';
 import type { DamagedPlace } from '../healing/plan-healing.ts';
+import { type Permissions, planRepair, type RepairFindings } from '../plan/plan-repair.ts';
+import { trySalvage } from '../plan/try-salvage.ts';
 import type { RepairConfig } from '../repair-config.ts';
-import { salvage } from '../salvage/salvage.ts';
-import { type Permissions, planRepair, type RepairFindings } from './plan-repair.ts';
 
-export type StartRepairDeps = HealingDeps & Pick<RecoverySteps, 'beginCluster'>;
+export type StartRepairDeps = HealingDeps &
+  Pick<RecoverySteps, 'beginCluster'> & {
+    /** Gives up the space that the member keeps for a full disk. */
+    readonly releaseReserve: () => Promise<void>;
+  };
 
 export interface StartRepairOptions extends Permissions {
+  /** The autopilot asks the other members after these repairs have failed. */
+  readonly replaces: false;
   readonly layout: DataDirectoryLayout;
   readonly config: RepairConfig;
+  readonly hasOtherMembers: boolean;
 }
 
 /** Either the member may open its files again, or this error is the end of them. */
 export type RepairOutcome = { readonly kind: 'repaired' } | { readonly kind: 'failed'; readonly error: unknown };
+
+/** A start stops at the first damage, so it may meet that of the log and that of the database one after the other. */
+const healingsMax = 2;
 
 /** It stands in place of `--keep` in the journal, so that a start knows its own interrupted work. */
 const flag = '--continue-after-damage';
@@ -45,13 +53,13 @@ export class StartRepair {
   /** Finishes the salvage that a crash has interrupted. It leaves the work of `quorate recover` alone. */
   async finishInterrupted(): Promise<void> {
     const { deps } = this;
-    const { layout, salvages } = this.options;
+    const { layout } = this.options;
     const load = async () => {
       const record = await new RecoveryFile(deps.disk, layout).load();
       if (record?.kind !== 'working' || record.keep !== flag || record.work.kind === 'replace') return undefined;
       return { ...record, work: record.work };
     };
-    if (!salvages || (await load()) === undefined) return;
+    if ((await load()) === undefined) return;
     const finish = async () => {
       const progress = await load();
       if (progress !== undefined) await this.install(progress);
@@ -70,32 +78,58 @@ export class StartRepair {
     let error = failure;
     if (damage === undefined) return { kind: 'failed', error };
     let findings = await this.examine(damage);
-    let plan = planRepair(findings, options);
-    if (plan.kind === 'heal') {
-      const finding = findDamage(failure)?.text ?? messageOf(failure);
-      const reason = await this.heal(plan.place, finding);
-      if (reason === undefined) return { kind: 'repaired' };
-      deps.logger.warn('cannot heal the files', { reason });
-      const text = `${finding}: ${reason}. ${recoverAdvice.repair}`;
-      if (isUnreadable(failure)) error = new CodedError((failure as CodedError).code, text, { cause: failure });
-      findings = { ...(await this.examine(damage)), hasHealingFailed: true };
-      plan = planRepair(findings, options);
+    for (;;) {
+      // A trial that succeeds has written the new database, so the repair continues with that file.
+      const step = planRepair(findings, options);
+      if (step.kind === 'try-healing') {
+        const finding = findDamage(failure)?.text ?? messageOf(failure);
+        const reason = await this.heal(step.place, finding);
+        if (reason === undefined) return { kind: 'repaired' };
+        deps.logger.warn('cannot heal the files', { reason });
+        const text = `${finding}: ${reason}. ${recoverAdvice.repair}`;
+        if (isUnreadable(failure)) error = new CodedError((failure as CodedError).code, text, { cause: failure });
+        findings = { ...(await this.examine(damage)), healing: { reason } };
+      } else if (step.kind === 'try-salvage') {
+        const salvage = () => this.withReserve(() => this.salvage(findings));
+        const reason = await withLock(deps, options.layout, salvage, 'change').catch(messageOf);
+        if (reason === undefined) return { kind: 'repaired' };
+        findings = { ...findings, salvage: { reason } };
+      } else {
+        assert(step.kind === 'give-up', 'only a trial leads to a repair');
+        if (options.losses !== 'none' || findings.salvage !== undefined)
+          deps.logger.warn('cannot continue after the damage', { reason: step.reason });
+        return { kind: 'failed', error };
+      }
     }
-    let reason = plan.kind === 'give-up' ? plan.reason : undefined;
-    if (plan.kind === 'try-salvage') {
-      reason = await withLock(deps, options.layout, () => this.salvage(findings), 'change').catch(messageOf);
-      if (reason === undefined) return { kind: 'repaired' };
-    }
-    if (reason !== undefined) deps.logger.warn('cannot continue after the damage', { reason });
-    return { kind: 'failed', error };
   }
 
   private async examine(damage: RepairFindings['damage']): Promise<RepairFindings> {
-    const { deps } = this;
-    const { layout } = this.options;
+    const { deps, done } = this;
+    const { layout, hasOtherMembers } = this.options;
     const hasLog = await hasMemberData(deps, layout);
-    const mayLackVolume = hasSeparateLog(layout) && !(hasLog && (await deps.disk.exists(layout.database)));
-    return { ...this.done, damage, hasLog, mayLackVolume, hasHealingFailed: false };
+    return {
+      damage,
+      hasLog,
+      hasOtherMembers,
+      databaseBytes: await sizeOf(deps.disk, layout.database),
+      mayLackVolume: hasSeparateLog(layout) && !(hasLog && (await deps.disk.exists(layout.database))),
+      healing: done.healings < healingsMax ? undefined : { reason: 'the healed files do not open' },
+      // A second salvage would only lose more.
+      salvage: done.hasSalvaged ? { reason: 'the salvaged files do not open' } : undefined,
+    };
+  }
+
+  /** A member that cannot start has no other use for its reserve. */
+  private async withReserve<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      // Only the journal may continue work that has moved files.
+      const journal = new RecoveryFile(this.deps.disk, this.options.layout);
+      if (!isNoSpace(error) || (await journal.load())?.kind === 'working') throw error;
+      await this.deps.releaseReserve();
+      return work();
+    }
   }
 
   /** @returns the reason if the files cannot be healed */
@@ -105,7 +139,8 @@ export class StartRepair {
     deps.logger.warn('found damaged files; trying to heal them', { place, error: finding });
     deps.onStartStep?.('healing damaged files');
     this.done.healings++;
-    return withLock(deps, layout, () => healDirectory(deps, config, layout, place).catch(reasonOf));
+    const heal = () => healDirectory(deps, config, layout, place);
+    return withLock(deps, layout, () => this.withReserve(heal).catch(reasonOf));
   }
 
   /** @returns the reason if the member must not continue */
@@ -116,25 +151,23 @@ export class StartRepair {
     deps.onStartStep?.('healing damaged files');
     await removeStagings(disk, layout.member);
     const timeMs = await unusedTime(disk, layout, clock.wallMs());
-    await purgeCopies(deps, layout, 'salvage', timeMs);
+    const purge = () => purgeCopies(deps, layout, 'salvage', timeMs);
+    // The trial may need the room. Without the flag, most trials lead to no salvage, and must delete nothing.
+    if (options.losses !== 'none') await purge();
     try {
-      const result = await salvage(deps, config, [{ kind: 'directory', layout }], stagingIn(layout.member, timeMs));
-      const reading = { ...deps, disk: new TolerantDisk(disk) };
-      const record = await readInstanceRecord(reading.disk, layout);
-      let earlierRevision = 0;
-      for (const { database } of await listCopies(disk, layout))
-        earlierRevision = Math.max(earlierRevision, await readRevision(reading, database));
-      const plan = planRepair({ ...findings, salvage: { result, record, earlierRevision } }, options);
-      assert(plan.kind === 'continue' || plan.kind === 'give-up', 'a salvage settles the plan');
-      if (plan.kind === 'give-up') return plan.reason ?? 'no salvage is allowed';
-      const { work, losses } = plan;
-      await checkSpace(disk, layout, await spaceOf(disk, work));
+      const salvage = await trySalvage(deps, config, layout, stagingIn(layout.member, timeMs));
+      const plan = planRepair({ ...findings, salvage }, options);
+      assert(plan.kind === 'salvage' || plan.kind === 'give-up', 'a salvage settles the plan');
+      if (plan.kind === 'give-up') return plan.reason;
+      const { work, losses, space } = plan;
+      await purge();
+      await checkSpace(disk, layout, space, salvage.result.databaseBytes);
       await (await disk.open(automaticMarkPath(layout, timeMs), { write: true, create: true })).close();
       await this.install({ work, losses, keep: flag, timeMs, isSetAside: false });
       this.done = { healings: 0, hasSalvaged: true };
       return undefined;
     } finally {
-      if ((await new RecoveryFile(disk, layout).load()) === undefined) await removeStagings(disk, layout.member);
+      if ((await new RecoveryFile(disk, layout).load())?.kind !== 'working') await removeStagings(disk, layout.member);
     }
   }
 

@@ -1,4 +1,5 @@
 import { type Clock, Deferred, type Gauge, type Logger, type Metrics, messageOf, PeriodicTask } from '@quorate/base';
+import type { RepairPlan } from '@quorate/recovery';
 import { findKeysInHoles, type MvccStore } from '@quorate/state-machine';
 import type { MemberPart } from '../member/member-part.ts';
 import type { ServingState } from '../member/serving-state.ts';
@@ -11,10 +12,8 @@ export interface DamageMonitorDeps {
   readonly store: () => MvccStore;
   /** Returns false if the member has started again so often that its process would end. */
   readonly mayRestart: () => Promise<boolean>;
-  /** Finds out whether the next start would repair the files without other members. */
-  readonly canRepair: (isStopped: () => boolean) => Promise<boolean>;
-  /** Finds out whether the autopilot would replace this member with intact data of the others. */
-  readonly canBeReplaced: () => Promise<boolean>;
+  /** Finds out how the next start would repair the files. It ends early when `stopped` resolves. */
+  readonly predictRepair: (stopped: Promise<void>) => Promise<RepairPlan['kind']>;
   /** Tells whether the cluster can do without this member now. */
   readonly hasWorkingMajority: () => boolean;
   readonly isFollowing: () => boolean;
@@ -109,7 +108,7 @@ export class DamageMonitor implements MemberPart {
   }
 
   private async examine(error: Error): Promise<void> {
-    const { clock, store, mayRestart, canRepair, canBeReplaced } = this.deps;
+    const { clock, store, mayRestart, predictRepair } = this.deps;
     const { backend } = store();
     const { protection } = backend;
     if (protection === undefined) return;
@@ -123,8 +122,9 @@ export class DamageMonitor implements MemberPart {
       // for an entry that a stop leaves unfinished.
       await Promise.race([backend.commit(), this.stopped.promise]);
       if (this.isStopped || !(await mayRestart())) return;
-      if (await canRepair(() => this.isStopped)) this.restart(error);
-      else isReplaceable = (await Promise.race([canBeReplaced(), this.stopped.promise])) === true;
+      const repair = await predictRepair(this.stopped.promise);
+      if (repair === 'heal' || repair === 'salvage') this.restart(error);
+      isReplaceable = repair === 'replace';
     } finally {
       if (!this.isStopped) protection.holdKeptCommits(false);
       // A failed examination must not be repeated at once either.

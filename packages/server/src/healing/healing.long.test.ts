@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, Deferred, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
-import { listHealings, restoreSnapshot } from '@quorate/recovery';
+import { listHealings, reservePath, restoreSnapshot } from '@quorate/recovery';
 import { makeBootstrap } from '@quorate/state-machine';
-import { copyFile, layoutOf, openBackend } from '@quorate/storage';
+import { copyFile, layoutOf, openBackend, writeFileDurably } from '@quorate/storage';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
@@ -82,12 +82,12 @@ class Machine {
     }
   }
 
-  async expectKeys(): Promise<void> {
+  async expectKeys(revisionJump = 0): Promise<void> {
     const member = await this.start();
     const values = await Promise.all(Array.from({ length: this.keys }, (_, i) => read(member, `k${i}`)));
     const revision = member.revision();
     await member.stop();
-    assert.deepEqual([values, revision], [values.map((_, i) => textOf(i)), this.keys + 1]);
+    assert.deepEqual([values, revision], [values.map((_, i) => textOf(i)), this.keys + 1 + revisionJump]);
   }
 
   async expectHealing(how: RegExp): Promise<void> {
@@ -128,7 +128,7 @@ test('a member refuses damage that all checkpoints share, if its log is not comp
   await machine.expectRefusal(/no checkpoint of the database is intact/);
 });
 
-test('a member does not rebuild from the log of a restore, which lacks the restored content', async () => {
+test('a member does not rebuild from the log of a restore, but salvages what loses no write', async () => {
   const machine = new Machine();
   const deps = memberDeps(machine.disk);
   const bootstrap = makeBootstrap(deps.sha1, [{ name: 'default', peerUrls: ['http://localhost:2380'] }], 'token');
@@ -136,8 +136,13 @@ test('a member does not rebuild from the log of a restore, which lacks the resto
   const createDatabase = async (path: string) => (await openBackend(deps, path, deps)).close();
   await restoreSnapshot(deps, { layout, member, bumpRevision: 0, walSegmentBytes: 32_768, createDatabase });
   await machine.write(130);
-  await machine.flip('database', 1);
-  await machine.expectRefusal(/no checkpoint of the database is intact/);
+  const running = await machine.start();
+  await machine.flip('database', 30);
+  await assert.rejects(read(running, 'k30'), { code: 'bbolt/corrupt' });
+  await assert.rejects(machine.failure.promise, { code: 'member/needs-repair' });
+  await running.stop();
+  await machine.expectKeys(1e9);
+  assert.match(machine.lines.join('\n'), /no checkpoint of the database is intact/);
 });
 
 test('a member replays the log on an older copy of its database, but not on the database of another history', async () => {
@@ -261,6 +266,18 @@ test('a healing that lacks room deletes the oldest damaged files, and no more th
   await machine.expectKeys();
   const left = await listHealings(machine.disk, layout);
   assert.deepEqual([left.length, left[0]], [2, newer]);
+});
+
+test('a healing that lacks room gets the space of the reserve', async () => {
+  const machine = await new Machine().write(30);
+  await writeFileDurably(machine.disk, reservePath(layout), new Uint8Array(4096));
+  let isFull = true;
+  machine.disk.onOperation = (operation, path) => {
+    if (operation === 'truncate' && path === reservePath(layout)) isFull = false;
+    return isFull && operation === 'write' && path.includes('healed') ? 'no-space' : undefined;
+  };
+  await machine.flip('database', 2);
+  await machine.expectHealing(/healed the database/);
 });
 
 test('a healing that lacks room keeps the damaged database if it is the only one', async () => {

@@ -1,12 +1,12 @@
 import type { Unusable } from '@quorate/autopilot';
 import { noMetrics, silentLogger } from '@quorate/base';
-import { type DirectoryState, StartRepair } from '@quorate/recovery';
+import { type DirectoryState, logReservePath, reservePath, StartRepair } from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
-import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { beginCluster } from '../recovery/begin-cluster.ts';
-import { repairConfigOf } from '../recovery/repair-config.ts';
+import { namesOtherMembers, permissionsOf, repairConfigOf } from '../recovery/repair-config.ts';
+import { Reserve } from '../space/reserve.ts';
 import type { MemberDeps } from './member-deps.ts';
 
 /** The steps of a start with the autopilot. */
@@ -22,7 +22,7 @@ export interface Pilot<Opened> {
 
 /**
  * Opens a member, and repairs its files on the way. Each repair runs only if the one before it cannot help: a healing,
- * which loses nothing, a salvage with `--continue-after-damage`, and the autopilot's replacement from the cluster.
+ * the salvage of a single member, and the autopilot's replacement from the cluster.
  */
 export async function bootstrap<Opened>(
   deps: MemberDeps,
@@ -63,13 +63,17 @@ async function inspectForPilot(deps: MemberDeps, config: MemberConfig): Promise<
 function makeRepair(deps: MemberDeps, config: MemberConfig): StartRepair {
   const layout = layoutOf(config.dataDir, config.walDir);
   const quiet = { ...deps, logger: silentLogger, metrics: noMetrics };
+  const releaseReserve = async () => {
+    for (const path of [reservePath(layout), logReservePath(layout)]) await new Reserve(deps.disk, path).release();
+  };
   return new StartRepair(
-    { ...deps, beginCluster: (bump) => beginCluster(quiet, config, layout, bump) },
+    { ...deps, releaseReserve, beginCluster: (bump) => beginCluster(quiet, config, layout, bump) },
     {
       layout,
       config: repairConfigOf(config),
-      salvages: config.continuesAfterDamage === true,
-      namesOtherMembers: otherPeerUrls(config).length > 0 || (config.autopilot?.joinUrls.length ?? 0) > 0,
+      ...permissionsOf(config),
+      replaces: false,
+      hasOtherMembers: namesOtherMembers(config),
     },
   );
 }

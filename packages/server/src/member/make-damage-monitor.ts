@@ -1,13 +1,11 @@
-import { isNoSpace, listHealings, removeStagings, stagingIn, tryHealing } from '@quorate/recovery';
+import { listHealings } from '@quorate/recovery';
 import { DamageMonitor } from '../healing/damage-monitor.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
-import { RunningFiles } from '../healing/running-files.ts';
 import { fetchPeerHashes } from '../maintenance/peer-hashes.ts';
-import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { mendedPagesCounter } from '../membership/bootstrap/open-database.ts';
-import { repairConfigOf } from '../recovery/repair-config.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { PartContext } from './part-context.ts';
+import { predictRepair } from './predict-repair.ts';
 
 /** Another member hashes its keys at least this fast. */
 const hashedBytesPerMsMin = 10_000;
@@ -33,8 +31,8 @@ export function makeDamageMonitor(
   };
   const isMajority = (ids: readonly bigint[]) => ids.length > replica.configuration.voters.length / 2;
   const hasWorkingMajority = () => isMajority(others().filter((id) => replica.isWorking(id)));
-  const canBeReplaced = async () => {
-    if (config.autopilot === undefined || !hasWorkingMajority()) return false;
+  const hasIntactMajority = async () => {
+    if (!hasWorkingMajority()) return false;
     // A hash reads all keys. The replacement needs a majority that can do so, and two damaged members must not leave.
     const timeoutMs = requestTimeoutMs + state.backend.sizeInUse() / hashedBytesPerMsMin;
     const peers = { logger, peerClient, cluster: state.cluster, memberId, clusterId };
@@ -54,8 +52,7 @@ export function makeDamageMonitor(
       serving,
       store: () => state.store,
       mayRestart,
-      canRepair: (isStopped) => canRepair(context, isStopped),
-      canBeReplaced,
+      predictRepair: (stopped) => predictRepair(context, hasIntactMajority, stopped),
       hasWorkingMajority,
       isFollowing: () => !replica.isLeader && replica.leader !== 0n,
       avoidLeadership,
@@ -63,25 +60,4 @@ export function makeDamageMonitor(
     },
     config.electionMs,
   );
-}
-
-async function canRepair({ deps, config, storage, state }: PartContext, isStopped: () => boolean): Promise<boolean> {
-  const isAlone = state.cluster.members.length === 1 && otherPeerUrls(config).length === 0;
-  // The operator has allowed the losses of a salvage.
-  if (config.continuesAfterDamage === true && isAlone && !config.autopilot?.joinUrls.length) return true;
-  const { clock, random, passwords, logger } = deps;
-  const { wal, directory } = storage;
-  const { layout } = directory;
-  const disk = new RunningFiles({ disk: deps.disk, layout, wal, isStopped });
-  await removeStagings(disk, layout.member);
-  const staged = stagingIn(layout.member, clock.wallMs());
-  const trial = { disk, clock, random, passwords, logger };
-  const segments = () => disk.list(layout.wal).then((names) => names.filter((name) => name.endsWith('.wal')));
-  const [first] = await segments();
-  const request = { layout, place: 'database', makesRoom: true } as const;
-  const healed = await tryHealing(trial, repairConfigOf(config), request, staged).catch((error: unknown) => {
-    if (!isNoSpace(error)) throw error;
-  });
-  // The member may have purged a segment that the trial has read.
-  return healed !== undefined && (await segments())[0] === first;
 }

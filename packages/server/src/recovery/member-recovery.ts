@@ -13,25 +13,27 @@ import {
   findFormerFiles,
   findPlacedSnapshot,
   hasLog,
-  healablePlaceOf,
   healDirectory,
   inspectDirectory,
   isNoSpace,
   listCopies,
   loadKeys,
+  measureFiles,
   namesIn,
   type Plan,
   planRecovery,
+  planRepair,
   RecoveryFile,
   type RecoverySteps,
   raiseRevision,
   readContents,
-  readRevision,
+  readEarlierRevision,
   readSavedSnapshot,
   removeStagings,
+  repairFindingsOf,
   salvage,
   salvageReportPath,
-  spaceOf,
+  sizeOf,
   stagingIn,
   TolerantDisk,
   tryHealing,
@@ -182,10 +184,22 @@ export class MemberRecovery {
     };
   }
 
+  /**
+   * Checks that the files which the plan copies fit. A healing makes room by itself, and a member that rejoins waits
+   * for room, which the deletion of its former files gives.
+   * @throws CodedError disk/no-space
+   */
+  async checkSpace({ space, work, heals }: Plan): Promise<void> {
+    const { deps, layout, options, salvaged } = this;
+    if (space === undefined || heals === true || work.kind === 'rejoin' || options.outputPath !== undefined) return;
+    const isStaged = this.mayChange && typeof salvaged === 'object';
+    await checkSpace(deps.disk, layout, space, isStaged ? salvaged.databaseBytes : 0);
+  }
+
   async carryOut(findings: Findings, plan: Plan): Promise<Changed> {
     const { deps, config, layout } = this;
     if (findings.outputPath !== undefined) return this.writeOutput(layoutOf(findings.outputPath), plan);
-    if (plan.progress === undefined) await checkSpace(deps.disk, layout, await spaceOf(deps.disk, plan.work));
+    await this.checkSpace(plan);
     await deps.prepare?.(plan);
     if (this.directory === undefined) {
       await touchDirectory(deps.disk, layout.member, 'member');
@@ -294,20 +308,22 @@ export class MemberRecovery {
   private async afterHealing(own: Copy): Promise<Copy> {
     const { deps, config, layout } = this;
     const { state, contents } = own;
-    const place = healablePlaceOf(contents.damage);
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
-    if (!mayHeal || this.wantsSalvage || place === undefined) return own;
-    const request = { layout, place, makesRoom: false };
+    if (!mayHeal || this.wantsSalvage || contents.damage === undefined) return own;
+    const step = planRepair({ ...repairFindingsOf(own), healing: undefined }, { replaces: true, losses: 'any' });
+    if (step.kind !== 'try-healing') return own;
+    const request = { layout, place: step.place, makesRoom: false };
     const healed = await tryHealing(deps, repairConfigOf(config), request, await this.makeStaging()).catch(
       (error: unknown) => {
         if (!isNoSpace(error)) throw error;
         // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
-        if (this.options.keep !== undefined || this.options.replaces === true) return undefined;
+        if (this.options.keep !== undefined || this.options.replaces === true) return { reason: messageOf(error) };
         const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
         throw new CodedError('disk/no-space', text, { cause: error });
       },
     );
-    return healed === undefined ? own : { ...own, contents: healed, healable: contents.damage };
+    if ('reason' in healed) return own;
+    return { ...own, contents: healed.contents, healable: { ...contents.damage, space: healed.space } };
   }
 
   private async lock(): Promise<void> {
@@ -340,8 +356,7 @@ export class MemberRecovery {
       choice = { ...keep, ...(isRepeated ? { copy: own } : await this.readSnapshot(keep.path)) };
     else choice = keep;
     const copies = await listCopies(deps.disk, layout);
-    let earlierRevision = 0;
-    for (const { database } of copies) earlierRevision = Math.max(earlierRevision, await readRevision(deps, database));
+    const earlierRevision = await readEarlierRevision(deps, layout);
     return { own, compared, choice, earlierCopies: copies.map(({ root }) => root), earlierRevision };
   }
 
@@ -373,7 +388,13 @@ export class MemberRecovery {
     const { deps } = this;
     const state = await this.inspect(layout);
     const contents = await loadKeys(deps, repairConfigOf(this.config), layout, await readContents(deps, layout));
-    return { layout, state, contents, modifiedMs: await deps.modifiedMs?.(layout) };
+    return {
+      layout,
+      state,
+      contents,
+      sizes: await measureFiles(deps.disk, layout),
+      modifiedMs: await deps.modifiedMs?.(layout),
+    };
   }
 
   private async readSnapshot(path: string): Promise<{ copy: Copy; lacksChecksum: boolean }> {
@@ -392,6 +413,7 @@ export class MemberRecovery {
     this.hasWrongDigest = damage !== undefined && found.damage === undefined;
     const contents = { ...found, damage: found.damage ?? damage };
     const modifiedMs = await deps.modifiedMs?.(layout);
-    return { copy: { layout, state: { kind: 'complete' }, contents, modifiedMs }, lacksChecksum };
+    const sizes = { databaseBytes: await sizeOf(deps.disk, path), logBytes: 0 };
+    return { copy: { layout, state: { kind: 'complete' }, contents, sizes, modifiedMs }, lacksChecksum };
   }
 }

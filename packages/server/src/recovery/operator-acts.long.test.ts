@@ -143,3 +143,20 @@ test('the alarm NOSPACE outlasts a restart, but not a restore', async () => {
   await machine.recover(keepSnapshot);
   assert.deepEqual(await alarmsAfterStart(), []);
 });
+
+test('a separate log needs no instance file if it has the last request of the database', async () => {
+  const [machine, other] = [new Machine('--wal-dir=/log'), new Machine('--wal-dir=/log')];
+  await machine.run((client) => client.put([['key', 'own']]));
+  await other.run((client) => client.put([['key', 'other']]));
+  for (const path of ['/log/quorate.instance', '/data/member/quorate.instance']) {
+    for (const lose of [() => machine.disk.remove(path), () => machine.write(path, new Uint8Array(200))]) {
+      await lose();
+      assert.match(await machine.recover(), /The files are usable/);
+      assert.deepEqual((await machine.read()).values, { key: 'own' });
+    }
+  }
+  await other.disk.removeAll('/log');
+  await copyTree(machine.disk, other.disk, '/log', '/log');
+  await other.disk.remove('/log/quorate.instance');
+  await assert.rejects(other.read(), { code: 'datadir/foreign-log' });
+});

@@ -1,7 +1,8 @@
-import type { RepairConfig } from '@quorate/recovery';
+import type { Permissions, RepairConfig } from '@quorate/recovery';
 import type { MemberConfig } from '../config/config.ts';
 import { openAuth } from '../member/member-auth.ts';
 import { openLessor } from '../member/member-state.ts';
+import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
 
 /** Returns what a repair needs to know about this member. */
@@ -12,3 +13,12 @@ export const repairConfigOf = (config: MemberConfig): RepairConfig => ({
   openLessor: (deps, cluster, backend) => openLessor(deps, config, cluster, backend),
   openAuth,
 });
+
+/** Returns the repairs that a member with these settings may make without an operator. */
+export const permissionsOf = ({ autopilot, continuesAfterDamage }: MemberConfig): Permissions => ({
+  replaces: autopilot !== undefined,
+  losses: continuesAfterDamage === true ? 'named' : 'none',
+});
+
+export const namesOtherMembers = (config: MemberConfig): boolean =>
+  otherPeerUrls(config).length > 0 || (config.autopilot?.joinUrls.length ?? 0) > 0;

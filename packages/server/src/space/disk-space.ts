@@ -14,6 +14,7 @@ import {
   type Timer,
   type VolumeSpace,
 } from '@quorate/base';
+import { isOptionalFile, logReservePath, reservePath } from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { findNoSpace } from './find-no-space.ts';
@@ -46,13 +47,6 @@ const snapshotWait = { growthBytes: mebibyte, pauseMs: 1_000, retryMs: 30_000, f
 const lateReserve = { afterMs: 60_000, availableBytesMin: 1024 * mebibyte };
 /** The space is low without room for a copy of the database and this much log, but not above this share. */
 const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
-
-/**
- * The member can do without these files: a snapshot that it receives, the copy of a defragmentation, the entries for a
- * slow follower, the copy of a torn segment, and the reserve. Waiting for them would keep their space from the log.
- */
-const isOptional = (path: string): boolean =>
-  /\/(?:tmp\d+|db\.tmp[^/]*|[^/]*\.wal\.broken|quorate\.reserve(?:\.tmp)?)$/.test(path);
 
 /** The data directory, or a log directory that may be on another volume. */
 interface Volume {
@@ -101,22 +95,21 @@ export class DiskSpace {
       'quorate_disk_no_space_total',
       'The attempts to change a file that have found no space.',
     );
-    const { member, wal } = layoutOf(options.dataDir, options.walDir);
+    const layout = layoutOf(options.dataDir, options.walDir);
     this.volumes = [
-      this.makeVolume('data', member, 'quorate.reserve'),
-      // etcd accepts only a few suffixes in the directory of the log.
-      ...(options.walDir ? [this.makeVolume('log', wal, 'quorate.reserve.tmp')] : []),
+      this.makeVolume('data', layout.member, reservePath(layout)),
+      ...(options.walDir ? [this.makeVolume('log', layout.wal, logReservePath(layout))] : []),
     ];
   }
 
-  private makeVolume(label: string, directory: string, reserveName: string): Volume {
+  private makeVolume(label: string, directory: string, path: string): Volume {
     const gauge = (name: string, help: string) => this.deps.metrics.gauge(name, help, { directory: label });
     const gauges = {
       available: gauge('quorate_disk_available_bytes', 'The free space on the volume of the directory.'),
       wanted: gauge('quorate_disk_wanted_bytes', 'The free space below which the member warns; 0 if it is unknown.'),
       reserve: gauge('quorate_disk_reserve_bytes', 'The size of the file that the member gives up on a full disk.'),
     };
-    return { directory, gauges, reserve: new Reserve(this.disk, `${directory}/${reserveName}`), isLow: false };
+    return { directory, gauges, reserve: new Reserve(this.disk, path), isLow: false };
   }
 
   /** Begins the regular checks. */
@@ -168,7 +161,8 @@ export class DiskSpace {
   private async waitForSpace<Result>(path: string, error: unknown, repeat: () => Promise<Result>): Promise<Result> {
     const { clock } = this.deps;
     this.failures.add(1);
-    if (isOptional(path)) {
+    // Waiting for such a file would keep its space from the log.
+    if (isOptionalFile(path)) {
       this.warnings.warn('', 'the disk is too full for a temporary file', { path, error: messageOf(error) });
       throw error;
     }

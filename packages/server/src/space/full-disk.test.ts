@@ -43,5 +43,5 @@ test('a single member serves reads on a full disk, stops without a failure, and 
     operation === 'write' && path.endsWith('.broken') ? 'no-space' : undefined;
   assert.deepEqual((await machine.read()).values, { key: 'acknowledged' });
   assert.ok(machine.warnings.some((text) => text.includes('no room for a copy of the segment')));
-  assert.equal((await machine.disk.list('/data/member/wal')).length, 1);
+  assert.equal((await machine.disk.readFile(`${await machine.logPath()}.broken`)).length, 0);
 });

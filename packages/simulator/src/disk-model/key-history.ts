@@ -44,6 +44,14 @@ export class KeyHistory {
     return change?.value === undefined ? undefined : change;
   }
 
+  /** Tells whether these are the newest keys, except for one change by each unapplied entry up to this index. */
+  leadsTo(pairs: readonly mvccpb.KeyValue[], lastIndex: number): boolean {
+    const values = new Map(pairs.map(({ key, value }) => [latin1FromBytes(key), latin1FromBytes(value)]));
+    const keys = [...new Set([...this.changes.keys(), ...values.keys()])];
+    const changed = keys.filter((key) => this.at(key, this.revision)?.value !== values.get(key));
+    return changed.length <= Math.max(0, lastIndex - this.index);
+  }
+
   /** Tells whether these are exactly the keys of a revision. */
   matches(pairs: readonly mvccpb.KeyValue[], revision: number): boolean {
     const count = [...this.changes.keys()].filter((key) => this.at(key, revision) !== undefined).length;

@@ -1,3 +1,4 @@
+import { etcdserverpb, mvccpb } from '@quorate/api';
 import { equalBytes, type InspectedFile, latin1FromBytes } from '@quorate/base';
 import type { Entry, Message } from '@quorate/raft';
 import { DurableMessages } from '../checkers/durable-messages.ts';
@@ -166,7 +167,9 @@ export class StartChecks implements NodeObserver {
     const state = this.of(node);
     const { start } = state;
     const id = node.member?.memberId;
-    if (id !== (state.memberId ?? id)) {
+    const hasNewId = id !== (state.memberId ?? id);
+    if (hasNewId && this.disks.cluster.nodes.length === 1) this.checkSalvage(node);
+    else if (hasNewId) {
       this.refused(node, 'the autopilot has replaced it');
       this.disks.count('replaced by the autopilot');
       this.forget(node);
@@ -178,6 +181,19 @@ export class StartChecks implements NodeObserver {
     }
     this.of(node).memberId = id;
     this.claims.opened(node);
+  }
+
+  /** A salvage without the flag must have every write. The checkers cannot follow the new cluster any further. */
+  private checkSalvage(node: SimulatedNode): void {
+    const { disks } = this;
+    const log = this.of(node).start?.verdict.log;
+    this.refused(node, 'it has salvaged its files');
+    const all = Uint8Array.of(0);
+    const result = node.member?.store.range(etcdserverpb.RangeRequest.create({ key: all, rangeEnd: all }));
+    const pairs = typeof result === 'object' ? result.kvs.map((record) => mvccpb.KeyValue.decode(record)) : [];
+    const hasAll = log?.looksTorn === true || disks.keys.leadsTo(pairs, log?.written.lastIndex ?? 0);
+    disks.check('salvage', hasAll, `${node.name} has lost a write in a salvage`);
+    disks.endPromises('salvaged without a loss');
   }
 
   private checkKept(node: SimulatedNode, before: Files): void {

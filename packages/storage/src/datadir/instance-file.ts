@@ -70,11 +70,14 @@ const checksumOf = (text: string): number => crc32c(0, utf8ToBytes(text));
 export async function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
   // An operator or a recovery may have removed the file on purpose.
   if (!(await disk.exists(instancePath(layout)))) return undefined;
-  const record = await readFile(disk, instancePath(layout)).catch((error: unknown) => {
-    if (!isUnreadable(error)) throw error;
-  });
-  return record ?? readFile(disk, sparePath(layout));
+  return (await readIfReadable(disk, instancePath(layout))) ?? readFile(disk, sparePath(layout));
 }
+
+const readIfReadable = (disk: Disk, path: string): Promise<InstanceRecord | undefined> =>
+  readFile(disk, path).catch((error: unknown) => {
+    if (!isUnreadable(error)) throw error;
+    return undefined;
+  });
 
 async function writeWithSpare(disk: Disk, layout: DataDirectoryLayout, record: InstanceRecord): Promise<void> {
   await writeFile(disk, sparePath(layout), record);
@@ -125,15 +128,16 @@ export async function unpairLog(
  * Makes sure that an existing log on a volume of its own has the history of the database. The ids of members cannot
  * show that, because they are hashes of flags. The data directory then gets the record of the log, which may have
  * continued without it.
+ * @param provesPair tells whether the contents belong together, if one of the two records is lost
  * @throws CodedError datadir/foreign-log
  */
 export async function checkLogPair(
   disk: Disk,
   layout: DataDirectoryLayout,
-  { isReadOnly = false } = {},
+  { isReadOnly = false, provesPair = async (_: InstanceRecord): Promise<boolean> => false } = {},
 ): Promise<void> {
   if (!hasSeparateLog(layout)) return;
-  const [own, copy] = [await readInstanceRecord(disk, layout), await readFile(disk, copyPath(layout))];
+  const [own, copy] = [await readInstanceRecord(disk, layout), await readIfReadable(disk, copyPath(layout))];
   if (own?.pairId === '' || (own?.pairId === undefined && copy === undefined)) return;
   const isPair = own?.pairId === copy?.pairId;
   const isSameId = own?.instance.id === copy?.instance.id;
@@ -145,6 +149,11 @@ export async function checkLogPair(
     await touchDirectory(disk, layout.member, 'member');
     return writeWithSpare(disk, layout, copy);
   }
+  // A restored directory may have a request of the old log too, but it has no spare.
+  const left = own ?? (await readIfReadable(disk, sparePath(layout)));
+  const isOneLost = copy === undefined || (own === undefined && left?.pairId === copy.pairId);
+  if (left !== undefined && isOneLost && (await provesPair(left)))
+    return isReadOnly ? undefined : writeInstanceRecord(disk, layout, copy ?? left);
   const paths = [instancePath(layout), copyPath(layout)];
   const [from, to] = copy === undefined ? paths : paths.reverse();
   throw new CodedError(

@@ -225,6 +225,13 @@ async function keepCopy({ disk, logger }: ReadDeps, path: string, sizeBytes: num
     await disk.removeAll(copy);
   }
   logger.warn('the disk has no room for a copy of the segment with the torn record', { path });
+  // An empty file takes no block, and still tells `quorate recover` that the log was cut.
+  await disk.open(copy, { write: true, create: true }).then(
+    (file) => file.close(),
+    (error: unknown) => {
+      if (!hasCode(error, 'disk/no-space')) throw error;
+    },
+  );
 }
 
 function throwIfDamaged({ error }: ReadEnd): void {

@@ -8,6 +8,7 @@ import {
   checkLogVersion,
   checkMark,
   checkNewerChecksums,
+  checkOwnLog,
   findPlacedSnapshot,
   hasEarlierUsers,
   noDatabaseError,
@@ -35,7 +36,6 @@ import {
 } from '@quorate/state-machine';
 import {
   type Backend,
-  checkLogPair,
   DataDirectory,
   type DataDirectoryLayout,
   decodeWalMetadata,
@@ -192,7 +192,7 @@ function rewind(backend: Backend, entries: readonly Entry[], isWholeLog: boolean
 
 async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
-  await checkLogPair(deps.disk, layout);
+  await checkOwnLog(deps, layout);
   // etcd and its tools lock only the database, so none of their files is read or changed before it is open.
   const existing = await openExistingDatabase(deps, config, files);
   await files.snapshots.removeLeftovers();

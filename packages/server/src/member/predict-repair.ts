@@ -1,0 +1,73 @@
+import { messageOf } from '@quorate/base';
+import {
+  checkSpace,
+  isNoSpace,
+  planRepair,
+  type RepairFindings,
+  type RepairPlan,
+  removeStagings,
+  stagingIn,
+  tryHealing,
+  trySalvage,
+} from '@quorate/recovery';
+import { findKeysInHoles } from '@quorate/state-machine';
+import { RunningFiles } from '../healing/running-files.ts';
+import { namesOtherMembers, permissionsOf, repairConfigOf } from '../recovery/repair-config.ts';
+import type { PartContext } from './part-context.ts';
+
+/** Makes the plan that the next start would make for the damaged database of a running member. */
+export async function predictRepair(
+  context: PartContext,
+  hasIntactMajority: () => Promise<boolean>,
+  stopped: Promise<void>,
+): Promise<RepairPlan['kind']> {
+  const { deps, config, storage } = context;
+  const { clock, random, passwords, logger } = deps;
+  const { layout } = storage.directory;
+  let isStopped = false;
+  void stopped.then(() => {
+    isStopped = true;
+  });
+  const disk = new RunningFiles({ disk: deps.disk, layout, wal: storage.wal, isStopped: () => isStopped });
+  const [trial, repairConfig] = [{ disk, clock, random, passwords, logger }, repairConfigOf(config)];
+  const firstSegment = async () => (await disk.list(layout.wal)).find((name) => name.endsWith('.wal'));
+  const [first, staged] = [await firstSegment(), stagingIn(layout.member, clock.wallMs())];
+  await removeStagings(disk, layout.member);
+  let findings = await examine(context);
+  try {
+    for (;;) {
+      const step = planRepair(findings, permissionsOf(config));
+      if (step.kind === 'try-healing') {
+        const request = { layout, place: step.place, makesRoom: true };
+        findings = { ...findings, healing: await tryHealing(trial, repairConfig, request, staged) };
+      } else if (step.kind === 'try-salvage') {
+        const salvage = trySalvage(trial, repairConfig, layout, staged).finally(() => disk.removeAll(staged.root));
+        findings = { ...findings, salvage: await salvage };
+      } else if (step.kind === 'ask-members') {
+        const isIntact = await Promise.race([hasIntactMajority(), stopped]);
+        findings = { ...findings, cluster: isIntact === true ? 'intact' : { reason: 'no majority is intact' } };
+      } else {
+        if (step.kind !== 'give-up') await checkSpace(deps.disk, layout, step.space);
+        // The member may have purged a segment that a trial has read.
+        return step.kind === 'replace' || (await firstSegment()) === first ? step.kind : 'give-up';
+      }
+    }
+  } catch (error) {
+    if (!isNoSpace(error)) throw error;
+    logger.warn('the disk has no room to repair the database', { error: messageOf(error) });
+    return 'give-up';
+  }
+}
+
+async function examine({ config, state: { store, cluster } }: PartContext): Promise<RepairFindings> {
+  const hasOtherMembers = cluster.members.length > 1 || namesOtherMembers(config);
+  // The search reads all pages, and matters only for a salvage.
+  const holes = hasOtherMembers ? undefined : await store.backend.protection?.findHoles();
+  return {
+    damage: { kind: 'unusable', place: 'database' },
+    databaseBytes: store.backend.sizeInUse(),
+    hasLog: true,
+    hasOtherMembers,
+    servesAllKeys: holes !== undefined && (await findKeysInHoles(store, holes, store.currentRevision)).length === 0,
+  };
+}
