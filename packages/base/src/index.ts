@@ -30,6 +30,7 @@ export { PeriodicTask } from './periodic-task.ts';
 export { majorityValue, quorumOf } from './quorum.ts';
 export * from './random.ts';
 export { RateLimitedLogger } from './rate-limited-logger.ts';
+export { type LimitName, lastRefusalMetric, limitRemedies, Refusals, type RefusalsDeps } from './refusals.ts';
 export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';
 export { type SlowMember, slowMembersOf } from './slow-members.ts';

@@ -1,6 +1,6 @@
 import type { MemberCertificate } from '@quorate/api';
 import type { JoinToken } from '@quorate/autopilot';
-import type { Clock, Disk, Logger, Random, SliceScheduler } from '@quorate/base';
+import type { Clock, Disk, Logger, Random, Refusals, SliceScheduler } from '@quorate/base';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
 import type { GuardedDisk } from '@quorate/replica/core';
 import type { WalOptions } from '@quorate/storage';
@@ -26,6 +26,8 @@ export interface MemberDeps {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  /** The listeners share this object with the member. By default the member creates its own. */
+  readonly refusals?: Refusals;
   /**
    * Creates the network to the other members. Their requests go to `source`. The member calls this function once,
    * before it starts raft.

@@ -1,4 +1,4 @@
-import { CleanupStack, type Clock, findDamage, hasCode, type Logger, SliceScheduler } from '@quorate/base';
+import { CleanupStack, type Clock, findDamage, hasCode, type Logger, Refusals, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
 import { recoverAdvice, withAdvice } from '@quorate/recovery';
@@ -44,6 +44,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly clock: Clock;
   readonly slices: SliceScheduler;
   readonly logger: Logger;
+  readonly refusals: Refusals;
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly streams: OpenStreams;
@@ -77,6 +78,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.clock = deps.clock;
     this.slices = deps.slices;
     this.logger = deps.logger;
+    this.refusals = deps.refusals ?? new Refusals(deps);
     this.spans = deps.spans;
     this.serving = new ServingState(deps.logger);
     this.observeRange = rangeObserver(deps.metrics);

@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import type { Clock, Logger, SliceScheduler } from '@quorate/base';
+import type { Clock, Logger, Refusals, SliceScheduler } from '@quorate/base';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { ServingState } from '../member/serving-state.ts';
 import type { Access } from './access.ts';
@@ -67,6 +67,7 @@ export interface MemberContext {
   /** Divides the time of the event loop among all long operations. */
   readonly slices: SliceScheduler;
   readonly logger: Logger;
+  readonly refusals: Refusals;
   readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly streams: OpenStreams;

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk } from '@quorate/base';
+import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk, Refusals } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom, sha1, sha256, usesV8 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
@@ -59,7 +59,8 @@ async function openDisk({ inMemory, unsafeNoFsync, dataDir }: MemberConfig): Pro
 async function startOnce(disk: Disk, config: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const { logger } = options;
   options.signal?.throwIfAborted();
-  const platform: Platform = { clock: new NodeClock(), disk, logger, metrics: new MetricsRegistry() };
+  const [clock, metrics] = [new NodeClock(), new MetricsRegistry()];
+  const platform: Platform = { clock, disk, logger, metrics, refusals: new Refusals({ clock, logger, metrics }) };
   const cleanup = new CleanupStack();
   try {
     return await openAndServe(platform, cleanup, config, options);
@@ -218,6 +219,7 @@ interface Platform {
   readonly disk: Disk;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
+  readonly refusals: Refusals;
 }
 
 function clientUrlsOf(config: MemberConfig): readonly MemberUrl[] {

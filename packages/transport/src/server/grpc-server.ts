@@ -1,4 +1,13 @@
-import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer, TurnQueue } from '@quorate/base';
+import {
+  type Clock,
+  type Counter,
+  type Logger,
+  type Metrics,
+  noMetrics,
+  type Refusals,
+  type Timer,
+  TurnQueue,
+} from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -20,6 +29,7 @@ export interface GrpcServerDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
+  readonly refusals?: Refusals | undefined;
 }
 
 /** The maximum time between two checks of the time limits. */
