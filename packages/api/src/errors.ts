@@ -151,7 +151,10 @@ const otherErrors = {
   ),
   /** The Go client of etcd sends a write again, to its next endpoint, only after this text. */
   MemberStalled: row(GrpcStatus.Unavailable, 'there is no connection available'),
-  MemoryFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the member has no memory for more keys or leases'),
+  MemoryFull: row(
+    GrpcStatus.ResourceExhausted,
+    'etcdserver: the member has no memory for more keys or leases; compact the history, or raise the memory limit',
+  ),
   DiskFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the disk of the member is full'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),
@@ -222,6 +225,8 @@ const symbolByMessage: ReadonlyMap<string, ErrorSymbol> = new Map(
 
 /** Returns the symbol of the error with exactly this message. Like etcd's client, the function ignores the status. */
 export function errorSymbolOf(message: string): ErrorSymbol | undefined {
+  // Members of older builds send this error without its advice.
+  if (message === 'etcdserver: the member has no memory for more keys or leases') return 'MemoryFull';
   return symbolByMessage.get(message);
 }
 

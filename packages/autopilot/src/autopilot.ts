@@ -11,6 +11,7 @@ import { awaitPromotion } from './members/await-promotion.ts';
 import { HashComparison } from './members/hash-comparison.ts';
 import { missingVoters } from './members/working-majority.ts';
 import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
+import type { Usage } from './space/decide-compaction.ts';
 import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
 
@@ -20,6 +21,8 @@ const unsyncedWarning =
 export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly member: PilotedMember;
   readonly quota: Quota;
+  /** The memory of the key index. */
+  readonly index: Usage;
   /** It is undefined if the operator has configured the retention. */
   readonly history: HistorySize | undefined;
 }

@@ -11,6 +11,8 @@ export class HistorySize {
   private readonly clients = new ClientCompactions();
   /** The last compaction whose pages are free. */
   private settled: { readonly store: MvccStore; readonly revision: number; readonly bytes: number } | undefined;
+  /** The last compaction that has left the key index. Its pages may still be in use. */
+  private finished: { readonly store: MvccStore; readonly revision: number } | undefined;
 
   constructor(clock: Clock, currentStore: () => MvccStore) {
     this.clock = clock;
@@ -20,6 +22,12 @@ export class HistorySize {
   /** Returns the revision of the last compaction whose pages are known to be free. */
   get settledRevision(): number {
     return this.settled?.store === this.currentStore() ? this.settled.revision : -1;
+  }
+
+  /** Tells whether the key index may still have revisions that are compacted. */
+  get isCompacting(): boolean {
+    const store = this.currentStore();
+    return this.finished?.store !== store || this.finished.revision !== store.compactRevision;
   }
 
   get clientCompacts(): boolean {
@@ -49,6 +57,11 @@ export class HistorySize {
     if (samples.length > 1 && samples.at(-1)?.revision === samples.at(-2)?.revision) samples.pop();
     samples.push(now);
     while (now.timeMs - (samples[1]?.timeMs ?? now.timeMs) >= retentionMs) samples.shift();
+  }
+
+  /** The compaction at this revision has freed its memory in the key index. */
+  finish(store: MvccStore, revision: number): void {
+    this.finished = { store, revision };
   }
 
   /**

@@ -19,7 +19,8 @@ test('the keeper decides once in an election timeout, but in each step near the 
   };
   const history = new HistorySize(clock, () => store as unknown as MvccStore);
   history.settle(0, 0);
-  const deps = { clock, member: { store: () => store, alarmedIds: () => [] }, quota: { bytes: 1_000 } };
+  const index = { inUseBytes: 0, historyBytes: 0, limitBytes: 100 };
+  const deps = { clock, member: { store: () => store, alarmedIds: () => [] }, quota: { bytes: 1_000 }, index };
   const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
   await keeper.compact(history);
   clock.advance(999);
@@ -34,4 +35,36 @@ test('the keeper decides once in an election timeout, but in each step near the 
   assert.equal(keeper.mayCompact(history), false);
   store.compactRevision = 3;
   assert.equal(keeper.mayCompact(history), true);
+});
+
+test('a follower compacts for its own key index, also while a snapshot keeps the pages of the last compaction', async () => {
+  const clock = new ManualClock();
+  const store = {
+    currentRevision: 801,
+    compactRevision: 0,
+    clientCompactions: 0,
+    liveId: () => 0,
+    whenCompacted: async () => {},
+    superseded: { bytes: 1 },
+    backend: { sizeInUse: () => 0, openReads: () => 2 },
+  };
+  const history = new HistorySize(clock, () => store as unknown as MvccStore);
+  const revisions: number[] = [];
+  const member = {
+    store: () => store,
+    alarmedIds: () => [],
+    raft: { isLeader: false },
+    catchUp: async () => true,
+    compact: async (revision: number) => void revisions.push(revision),
+  };
+  const index = { inUseBytes: 900, historyBytes: 800, limitBytes: 1_000 };
+  const deps = { clock, member, index, quota: { bytes: 1_000 }, log: { record() {} }, isStopped: () => false };
+  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 } as AutopilotOptions);
+  for (const expected of [[], [801 - (980 - 100) / 4]]) {
+    const step = keeper.compact(history);
+    await new Promise(setImmediate);
+    clock.advance(1_000);
+    await step;
+    assert.deepEqual(revisions, expected);
+  }
 });

@@ -4,13 +4,22 @@ import type { MvccStore, Quota } from '@quorate/state-machine';
 import { isWorthShrinking } from '@quorate/storage';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract.ts';
-import { type Compaction, calmShare, decideCompaction, freeShare, isFull } from './decide-compaction.ts';
+import {
+  type Compaction,
+  calmShare,
+  decideCompaction,
+  decideIndexCompaction,
+  freeShare,
+  isFull,
+  type Usage,
+} from './decide-compaction.ts';
 import type { HistorySize } from './history-size.ts';
 
 export interface SpaceKeeperDeps extends AutopilotDeps {
   readonly member: PilotedMember;
   readonly log: ActionLog;
   readonly quota: Quota;
+  readonly index: Usage;
   /** It is undefined if the operator has configured the retention. */
   readonly history: HistorySize | undefined;
   readonly isStopped: () => boolean;
@@ -20,7 +29,10 @@ export interface SpaceKeeperDeps extends AutopilotDeps {
 const compactionPauseMs = 300_000;
 const mergePauseMs = 60_000;
 
-/** Keeps the database of this member within its quota. Each method is one step of a periodic task. */
+/**
+ * Keeps the database of this member within its quota, and its key index within its memory. Each method is one step of a
+ * periodic task.
+ */
 export class SpaceKeeper {
   private readonly deps: SpaceKeeperDeps;
   private readonly options: AutopilotOptions;
@@ -48,14 +60,24 @@ export class SpaceKeeper {
     return (
       compactRevision !== history.settledRevision ||
       backend.sizeInUse() >= calmShare * quota.bytes ||
+      this.isIndexNear ||
       this.dueSinceMs !== undefined ||
       clock.nowMs() - this.decidedMs >= this.options.electionMs
     );
   }
 
+  private get isIndexNear(): boolean {
+    const { index } = this.deps;
+    return index.inUseBytes >= calmShare * index.limitBytes;
+  }
+
   async compact(history: HistorySize): Promise<void> {
-    const { clock, member, quota, log, isStopped } = this.deps;
-    if (member.store().compactRevision !== history.settledRevision) return this.settle(history);
+    const { clock, member, quota, index, log, isStopped } = this.deps;
+    if (member.store().compactRevision !== history.settledRevision) {
+      await this.settle(history);
+      // The index cannot wait until an open snapshot has released the pages of the last compaction.
+      if (isStopped() || !this.isIndexNear) return;
+    }
     let compaction = this.decide(history);
     const nowMs = clock.nowMs();
     this.decidedMs = nowMs;
@@ -70,7 +92,9 @@ export class SpaceKeeper {
     if (compaction === undefined) return;
     const { revision, isEarly } = compaction;
     if (isEarly) {
-      const inUse = `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quota.bytes)} are in use`;
+      const inUse = compaction.isForIndex
+        ? `the key index uses ${humanBytes(index.inUseBytes)} of its ${humanBytes(index.limitBytes)} of memory`
+        : `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quota.bytes)} are in use`;
       const reason = history.clientCompacts ? `${inUse}, so writes cannot wait for the compaction of a client` : inUse;
       log.record('compact-early', reason, { revision });
     } else {
@@ -84,14 +108,16 @@ export class SpaceKeeper {
   }
 
   private decide(history: HistorySize): Compaction | undefined {
-    const { member, quota } = this.deps;
+    const { member, quota, index } = this.deps;
     const { compactRevision, superseded, backend } = member.store();
     history.sample();
     // Compactions fail while the alarm CORRUPT is active.
-    if (compactRevision !== history.settledRevision || member.alarmedIds('CORRUPT').length > 0) return undefined;
+    if (member.alarmedIds('CORRUPT').length > 0) return undefined;
     const { samples, clientCompacts } = history;
     const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes: quota.bytes };
-    return decideCompaction({ samples, clientCompacts, compactRevision, superseded, ...sizes });
+    const view = { samples, clientCompacts, compactRevision, superseded, ...sizes };
+    const forIndex = history.isCompacting ? undefined : decideIndexCompaction(view, index);
+    return forIndex ?? (compactRevision === history.settledRevision ? decideCompaction(view) : undefined);
   }
 
   /**
@@ -103,8 +129,9 @@ export class SpaceKeeper {
     const store = member.store();
     const { compactRevision, backend } = store;
     const { compactedBytes } = store.superseded;
-    this.dueSinceMs = undefined;
+    if (history.isCompacting) this.dueSinceMs = undefined;
     await store.whenCompacted();
+    history.finish(store, compactRevision);
     await delay(clock, this.options.electionMs / 10);
     if (isStopped() || store !== member.store() || backend.openReads() > 1) return;
     await backend.commit();

@@ -8,3 +8,14 @@ test('a key index that approaches its share of the memory limit is a warning, an
   assert.deepEqual([codesAt(49e6), codesAt(5e9, 0)], [[], []]);
   assert.deepEqual([codesAt(50e6), codesAt(96e6)], [['warning memory-near 3'], ['critical memory-near 3']]);
 });
+
+test('the first step is a compaction, unless the autopilot compacts', () => {
+  const firstStep = (compacts: boolean) => {
+    const { findings } = examine(
+      withThird({ indexBytes: 96, indexLimitBytes: 100, compactRevision: 1, autopilot: { compacts } }),
+    );
+    return JSON.stringify(findings.find(({ code }) => code === 'memory-near')?.steps[0]);
+  };
+  assert.match(firstStep(false), /compaction --physical \d+/);
+  assert.match(firstStep(true), /higher memory limit/);
+});

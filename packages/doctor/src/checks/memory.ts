@@ -2,6 +2,7 @@ import { humanBytes } from '@quorate/base';
 import { type Finding, step } from '../finding.ts';
 import { metricsOf } from '../observations.ts';
 import type { Context } from './context.ts';
+import { compactStep } from './space.ts';
 
 /** A member that installs a snapshot has two indexes. */
 const warningShare = 0.5;
@@ -9,9 +10,16 @@ const warningShare = 0.5;
 const criticalShare = 0.95;
 
 /** Reports the members whose key index approaches its share of their memory limit. */
-export function checkMemory({ view, command }: Context): Finding[] {
+export function checkMemory(context: Context): Finding[] {
+  const { view, command } = context;
   return view.responders.flatMap(({ now }): Finding[] => {
-    const { indexBytes = 0, indexLimitBytes = 0, memoryLimitBytes = 0 } = metricsOf(now) ?? {};
+    const {
+      indexBytes = 0,
+      indexLimitBytes = 0,
+      memoryLimitBytes = 0,
+      compactRevision = 0,
+      autopilot,
+    } = metricsOf(now) ?? {};
     if (indexLimitBytes === 0 || indexBytes < warningShare * indexLimitBytes) return [];
     const isCritical = indexBytes >= criticalShare * indexLimitBytes;
     const use = `The keys and leases of ${view.nameOf(now.id)} take ${humanBytes(indexBytes)} of the ${humanBytes(indexLimitBytes)} that its memory limit of ${humanBytes(memoryLimitBytes)} leaves for them.`;
@@ -19,6 +27,7 @@ export function checkMemory({ view, command }: Context): Finding[] {
       ? 'At that size the member refuses new keys and leases.'
       : 'The member needs twice as much while it installs a snapshot.';
     const endpoints = view.endpointsWithout();
+    const compactsFirst = autopilot?.compacts !== true && compactRevision < now.revision;
     return [
       {
         code: 'memory-near',
@@ -26,8 +35,9 @@ export function checkMemory({ view, command }: Context): Finding[] {
         summary: `${use} ${risk}`,
         members: [now.id],
         steps: [
+          ...(compactsFirst ? [compactStep(context, now.revision)] : []),
           step(
-            'Restart the members one at a time with a higher memory limit, for their containers or in --memory-limit.',
+            `${compactsFirst ? 'If that is not enough, restart' : 'Restart'} the members one at a time with a higher memory limit, for their containers or in --memory-limit.`,
           ),
           step('Or delete keys that you do not need:', command(endpoints, 'del --prefix <prefix>')),
           step(

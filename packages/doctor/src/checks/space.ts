@@ -149,7 +149,7 @@ function freeSpaceStep({ view, command }: Context, alarmed: readonly bigint[]): 
   return step(text, command(view.endpointsWithout(), 'free-space'));
 }
 
-function compactStep({ view, command }: Context, revision: number): Step {
+export function compactStep({ view, command }: Context, revision: number): Step {
   const compact = command(view.endpointsWithout(), `compaction --physical ${revision}`, { isSlow: true });
   return step('Delete the history; watches and reads of older revisions then fail:', compact);
 }

@@ -1,4 +1,5 @@
-import type { Logger } from '@quorate/base';
+import type { HistorySize } from '@quorate/autopilot';
+import { type Logger, limitRemedies } from '@quorate/base';
 import type { Lessor, MvccStore } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { MemoryBudget } from '../config/memory-budget.ts';
@@ -10,6 +11,8 @@ export interface IndexMemoryDeps {
   readonly metrics: MetricsRegistry;
   readonly store: () => MvccStore;
   readonly lessor: Pick<Lessor, 'size'>;
+  /** It is undefined unless the autopilot compacts. */
+  readonly history: Pick<HistorySize, 'isCompacting'> | undefined;
 }
 
 const leaseBytes = 400;
@@ -44,11 +47,19 @@ export class IndexMemory implements MemberPart {
       )
       .set(orZero(budget.indexBytes));
     const used = metrics.gauge('quorate_memory_index_bytes', 'The estimated memory of the key index and the leases.');
-    metrics.onScrape(() => used.set(this.bytes));
+    metrics.onScrape(() => used.set(this.inUseBytes));
   }
 
-  private get bytes(): number {
+  get inUseBytes(): number {
     return this.deps.store().indexBytes + this.deps.lessor.size * leaseBytes;
+  }
+
+  get historyBytes(): number {
+    return this.deps.store().index.historyBytes;
+  }
+
+  get limitBytes(): number {
+    return this.budget.indexBytes;
   }
 
   start(): void {
@@ -58,25 +69,36 @@ export class IndexMemory implements MemberPart {
   entriesApplied(): void {
     const { indexBytes, limitBytes } = this.budget;
     if (!Number.isFinite(indexBytes)) return;
-    const { bytes } = this;
-    const isAbove = (share: number, wasAbove: boolean) => bytes >= indexBytes * share * (wasAbove ? endShare : 1);
-    const isHigh = isAbove(warningShare, this.level !== 'normal');
-    const level = isAbove(1, this.level === 'full') ? 'full' : isHigh ? 'high' : 'normal';
+    const bytes = this.inUseBytes;
+    const lastingBytes = this.deps.history === undefined ? bytes : bytes - this.historyBytes;
+    const threshold = (share: number, wasAbove: boolean) => indexBytes * share * (wasAbove ? endShare : 1);
+    const isHigh = bytes >= threshold(warningShare, this.level !== 'normal');
+    const level = lastingBytes >= threshold(1, this.level === 'full') ? 'full' : isHigh ? 'high' : 'normal';
     if (level === this.level) return;
     this.level = level;
     const { logger } = this.deps;
     const fields = { 'index-bytes': bytes, 'index-limit-bytes': indexBytes, 'memory-limit-bytes': limitBytes };
-    const hint = 'raise the memory limit, or delete keys and compact';
+    const hint =
+      this.deps.history === undefined ? limitRemedies['key-index'] : 'Raise the memory limit, or delete keys.';
     if (level === 'full') logger.error('the key index has used up its memory; refusing new keys', { ...fields, hint });
     else if (level === 'high') logger.warn('the key index uses more than half of its memory', { ...fields, hint });
     else logger.info('the key index has enough memory again', fields);
   }
 
-  /** Returns whether a request would add a key or a lease for which there is no memory. */
-  refuses(field: number, request: Uint8Array): boolean {
+  /** Tells whether there is memory for new keys: now, after a compaction of the autopilot, or not at all. */
+  availability(): 'available' | 'after-compaction' | 'none' {
+    if (this.level === 'normal') return 'available';
     // A compaction frees the memory after its entry is applied.
     if (this.level === 'full') this.entriesApplied();
-    if (this.level !== 'full') return false;
+    if (this.level === 'full') return 'none';
+    const { history, store } = this.deps;
+    if (history === undefined || this.inUseBytes < this.limitBytes) return 'available';
+    // No compaction frees the keys that the newest revision has deleted, so another write must come first.
+    return history.isCompacting || store().superseded.bytes > 0 ? 'after-compaction' : 'available';
+  }
+
+  /** Returns whether a request would add a key or a lease. */
+  growsBy(field: number, request: Uint8Array): boolean {
     const { index } = this.deps.store();
     return addsData(field, request, (key) => index.find(key) === 0);
   }

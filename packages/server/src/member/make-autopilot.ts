@@ -4,6 +4,7 @@ import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quor
 import { isSecure } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import { alarmCalls } from '../maintenance/alarm-request.ts';
+import type { IndexMemory } from '../maintenance/index-memory.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { proposeCompaction } from '../replica/proposals.ts';
@@ -14,6 +15,7 @@ interface AutopilotParts {
   readonly replica: MemberReplica;
   readonly changes: MembershipChanges;
   readonly quota: Quota;
+  readonly index: IndexMemory;
   readonly history: HistorySize | undefined;
   readonly appliedIndex: () => number;
 }
@@ -21,7 +23,7 @@ interface AutopilotParts {
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
   { deps, config, storage, state, instance }: PartContext,
-  { replica, changes, quota, history, appliedIndex }: AutopilotParts,
+  { replica, changes, quota, index, history, appliedIndex }: AutopilotParts,
 ): Autopilot | undefined {
   if (config.autopilot === undefined) return undefined;
   const { memberId, clusterId, cluster } = storage;
@@ -45,7 +47,7 @@ export function makeAutopilot(
     learnersMax: config.learnersMax,
     clusterToken: clusterTokenDigest(deps, config),
   };
-  return new Autopilot({ ...deps, member, quota, history }, options);
+  return new Autopilot({ ...deps, member, quota, index, history }, options);
 }
 
 /** Members compare their tokens without showing them, because discovery uses a token as a secret. */

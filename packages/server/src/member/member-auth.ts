@@ -33,7 +33,7 @@ export function openAccess(
   config: MemberConfig,
   auth: AuthStore,
   replica: MemberReplica,
-  parts: Pick<AccessDeps, 'gate' | 'indexMemory' | 'lacksSpaceFor' | 'limits' | 'appliedIndex'>,
+  parts: Pick<AccessDeps, 'gate' | 'indexAdmission' | 'lacksSpaceFor' | 'limits' | 'appliedIndex'>,
 ): Access {
   const committedIndex = () => replica.committedIndex;
   const fingerprint = (token: string) => {

@@ -7,6 +7,7 @@ import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { DamageMonitor } from '../healing/damage-monitor.ts';
 import { WriteLimits } from '../limits/write-limits.ts';
 import { addsData } from '../maintenance/adds-data.ts';
+import { IndexAdmission } from '../maintenance/index-admission.ts';
 import { IndexMemory } from '../maintenance/index-memory.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuotas } from '../maintenance/make-quota.ts';
@@ -96,7 +97,8 @@ export function makeParts(context: PartContext): MemberParts {
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
-  const indexMemory = new IndexMemory({ ...deps, store, lessor }, memoryBudgetOf(config));
+  const indexMemory = new IndexMemory({ ...deps, store, lessor, history }, memoryBudgetOf(config));
+  const indexAdmission = new IndexAdmission({ clock, memory: indexMemory }, memoryBudgetOf(config));
   const { space } = deps;
   // While another member leads, the entries reach this member in any case. An election must fail no request.
   const mayOtherLead = () =>
@@ -105,7 +107,7 @@ export function makeParts(context: PartContext): MemberParts {
     space.isFull && !mayOtherLead() && addsData(field, request);
   const access = openAccess(deps, config, state.auth, replica, {
     gate,
-    indexMemory,
+    indexAdmission,
     lacksSpaceFor,
     limits,
     appliedIndex,
@@ -125,7 +127,7 @@ export function makeParts(context: PartContext): MemberParts {
   });
   for (const [index, divergence] of context.storage.doubtfulEntries ?? []) reports.entryDiverged(divergence, index);
   const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
-  const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
+  const autopilot = makeAutopilot(context, { replica, changes, quota, index: indexMemory, history, appliedIndex });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
   const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
@@ -213,6 +215,7 @@ export function makeParts(context: PartContext): MemberParts {
     releases,
     reports,
     indexMemory,
+    indexAdmission,
     ...optional,
   ];
   const spaceChecks: MemberPart = { start: () => space.start(() => state.backend.sizeInUse()) };

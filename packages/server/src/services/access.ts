@@ -4,7 +4,7 @@ import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine
 import type { Call } from '@quorate/transport';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { WriteLimits } from '../limits/write-limits.ts';
-import type { IndexMemory } from '../maintenance/index-memory.ts';
+import type { IndexAdmission } from '../maintenance/index-admission.ts';
 import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
 import { connectionOf } from './call-address.ts';
 import type { ProposalGate } from './proposal-gate.ts';
@@ -15,7 +15,7 @@ export interface AccessDeps {
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
   readonly gate: Pick<ProposalGate, 'inspects' | 'pass' | 'revokerOf'>;
-  readonly indexMemory: Pick<IndexMemory, 'refuses'>;
+  readonly indexAdmission: Pick<IndexAdmission, 'isOpen' | 'admit'>;
   /** It is undefined unless limits are configured. */
   readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
@@ -109,11 +109,19 @@ export class Access {
     request: Uint8Array,
     outcome: Outcome,
   ): void {
-    const { limits, proposals, gate, indexMemory } = this.deps;
-    if (indexMemory.refuses(field, request)) {
-      failCall(call, 'MemoryFull');
-      return;
-    }
+    const { indexAdmission } = this.deps;
+    if (indexAdmission.isOpen) this.proposeNow(identity, call, field, outcome, request);
+    else indexAdmission.admit(call, field, request, this.proposeNow.bind(this, identity, call, field, outcome));
+  }
+
+  private proposeNow(
+    identity: Identity | undefined,
+    call: Call,
+    field: number,
+    outcome: Outcome,
+    request: Uint8Array,
+  ): void {
+    const { limits, proposals, gate } = this.deps;
     if (this.deps.lacksSpaceFor?.(field, request) === true) {
       failCall(call, 'DiskFull');
       return;

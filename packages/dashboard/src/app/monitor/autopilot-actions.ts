@@ -15,7 +15,7 @@ const texts: Readonly<Record<string, string>> = {
   add: 'Added a learner',
   promote: 'Promoted a learner',
   compact: 'Compacted history older than an hour',
-  'compact-early': 'Compacted younger history, because the quota was near',
+  'compact-early': 'Compacted younger history, because the quota or the memory limit was near',
   shrink: 'Shrank the database file',
   disarm: 'Cleared the alarm NOSPACE',
   'disarm-corrupt': 'Cleared the alarm CORRUPT of a removed member',

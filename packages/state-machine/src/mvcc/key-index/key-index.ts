@@ -39,6 +39,8 @@ export class KeyIndex {
   private readonly batchHashes = new Int32Array(restoreBatchMax);
   private readonly batchFound = new Int32Array(restoreBatchMax);
   private batchCount = 0;
+  /** The total length of the keys that are deleted and not yet compacted. */
+  private deletedKeyBytes = 0;
   /** {@link findAt} sets these fields to the newest revision of the key at the requested revision. */
   foundMain = 0;
   foundSub = 0;
@@ -62,6 +64,11 @@ export class KeyIndex {
   /** Estimates the memory that is in use. */
   get bytes(): number {
     return this.keyCount * bytesPerKey + this.records.keyBytes + this.history.usedBytes;
+  }
+
+  /** Returns the part of {@link bytes} that older revisions and deleted keys take. */
+  get historyBytes(): number {
+    return (this.keyCount - this.liveCount) * bytesPerKey + this.deletedKeyBytes + this.history.usedBytes;
   }
 
   /** Returns a number that is greater than all ids. See {@link compactIds}. */
@@ -233,7 +240,9 @@ export class KeyIndex {
     let count = 0;
     for (let id = 1; id < records.idEnd; id++) {
       if (id % 65_536 === 0) yield;
-      if (records.isUsed(id)) ids[count++] = id;
+      if (!records.isUsed(id)) continue;
+      ids[count++] = id;
+      if (!records.isLive(id)) this.deletedKeyBytes += records.keyLength(id);
     }
     const scratch = new Uint32Array(records.idEnd);
     yield* sortIds(records, ids, scratch, (sorted) => onProgress(sorted / count / 2));
@@ -380,12 +389,15 @@ export class KeyIndex {
   verify(): void {
     this.tree.verify();
     let used = 0;
+    let deletedKeyBytes = 0;
     for (let id = 1; id < this.records.idEnd; id++) {
       if (!this.records.isUsed(id)) continue;
       used += 1;
+      if (!this.isLive(id)) deletedKeyBytes += this.keyLength(id);
       assert(this.find(this.keyBytes(id)) === id, 'key not found by hash');
     }
     assert(used === this.hash.count, 'key count');
+    assert(deletedKeyBytes === this.deletedKeyBytes, 'length of the deleted keys');
   }
 
   private compactId(
@@ -414,6 +426,7 @@ export class KeyIndex {
     const ref = this.records.int(id, RecordInt.keyRef);
     const start = slab.positionOf(ref);
     this.tree.remove(slab.chunkOf(ref), start, start + this.keyLength(id));
+    this.deletedKeyBytes -= this.keyLength(id);
     this.hash.remove(id);
     this.records.release(id);
   }
@@ -469,5 +482,6 @@ export class KeyIndex {
     const ref = this.records.int(id, RecordInt.keyRef);
     const start = slab.positionOf(ref);
     this.tree.adjustLive(slab.chunkOf(ref), start, start + this.keyLength(id), delta);
+    this.deletedKeyBytes -= delta * this.keyLength(id);
   }
 }

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { errorSymbolOf } from '@quorate/api';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import type { Call } from '@quorate/transport';
+import { RequestField } from '../replica/proposals.ts';
+import { IndexAdmission, type IndexAdmissionDeps } from './index-admission.ts';
+
+function start(waitingWritesBytes: number) {
+  const clock = new ManualClock();
+  let isCompacted = false;
+  const memory: IndexAdmissionDeps['memory'] = {
+    availability: () => (isCompacted ? 'available' : 'after-compaction'),
+    growsBy: (_, request) => utf8FromBytes(request).startsWith('new'),
+  };
+  const admission = new IndexAdmission({ clock, memory }, { waitingWritesBytes });
+  const results: unknown[] = [];
+  const write = (text: string, peer = {}, field: number = RequestField.put) => {
+    const call = { peer, cancelled: false, fail: (_: number, message: string) => results.push(errorSymbolOf(message)) };
+    const request = utf8ToBytes(text);
+    admission.admit(call as unknown as Call, field, request, (bytes) => results.push(utf8FromBytes(bytes)));
+    request.fill(0);
+    return call;
+  };
+  const compact = () => {
+    isCompacted = true;
+    clock.advance(20);
+  };
+  return { clock, admission, results, write, compact };
+}
+
+test('a new key and the later writes of its connection wait for the compaction, and other writes pass', () => {
+  const { results, write, compact } = start(100_000);
+  const peer = {};
+  write('new key', peer);
+  write('later', peer);
+  write('new lease', peer, RequestField.leaseGrant);
+  write('other');
+  write('new and cancelled').cancelled = true;
+  assert.deepEqual(results.splice(0), ['new lease', 'other']);
+  compact();
+  assert.deepEqual(results, ['new key', 'later']);
+});
+
+test('a write fails if the queue is full, if no compaction comes for a minute, and if the member stops', () => {
+  const { clock, admission, results, write } = start(1);
+  write('new');
+  write('new');
+  clock.advance(60_000);
+  write('new');
+  admission.stop();
+  assert.deepEqual(results, ['ErrGRPCRequestTooManyRequests', 'MemoryFull', 'ErrGRPCStopped']);
+});
