@@ -104,9 +104,9 @@ test('a verified password is not hashed again unless the user, the password or t
 
 test('the cache of verified passwords is limited', async () => {
   const { deferred, passwords, verify } = startDeferred();
-  for (let i = 0; i <= 1_000; i++) await verify(`u${i}`, 'p', 'hash of p');
+  for (let i = 0; i <= 4_000; i++) await verify(`u${i}`, 'p', 'hash of p');
   const before = deferred.compared;
-  await passwords.verify('u1000', 'p', 'hash of p');
+  await passwords.verify('u4000', 'p', 'hash of p');
   assert.equal(deferred.compared, before);
   await verify('u0', 'p', 'hash of p');
   assert.equal(deferred.compared, before + 1);
@@ -114,13 +114,13 @@ test('the cache of verified passwords is limited', async () => {
 
 test('at most two hashes are in progress at a time, and the number of waiting ones is limited', async () => {
   const { deferred, passwords } = startDeferred();
-  const results = Array.from({ length: 1_002 }, (_, i) => passwords.verify(`u${i}`, 'p', 'hash of p'));
+  const results = Array.from({ length: 4_002 }, (_, i) => passwords.verify(`u${i}`, 'p', 'hash of p'));
   assert.equal(deferred.pending.length, 2);
   assert.equal(await passwords.verify('late', 'p', 'hash of p'), 'ErrGRPCRequestTooManyRequests');
   assert.equal(await passwords.hash('p'), 'ErrGRPCRequestTooManyRequests');
   await deferred.finish();
   assert.ok((await Promise.all(results)).every((result) => result === true));
-  assert.equal(deferred.compared, 1_002);
+  assert.equal(deferred.compared, 4_002);
 });
 
 test('a very long password does not wait for a free worker', async () => {
@@ -128,4 +128,19 @@ test('a very long password does not wait for a free worker', async () => {
   const long = 'x'.repeat(100_000);
   const results = await Promise.all([long, 'a', long, 'b'].map((password) => passwords.verify('u', password, '')));
   assert.deepEqual(results, [false, false, 'ErrGRPCRequestTooManyRequests', false]);
+});
+
+test('concurrent logins share a comparison only if the user, the password and the hash are the same', async () => {
+  const { deferred, passwords } = startDeferred();
+  const crowd = Array.from({ length: 4_001 }, () => passwords.verify('a', 'p', 'hash of p'));
+  const others = [
+    passwords.verify('a', 'p', 'hash of p'),
+    passwords.verify('a', 'wrong', 'hash of p'),
+    passwords.verify('a', 'p', 'hash of changed'),
+    passwords.verify('b', 'p', 'hash of p'),
+  ];
+  await deferred.finish();
+  assert.deepEqual(new Set(await Promise.all(crowd)), new Set([true]));
+  assert.deepEqual(await Promise.all(others), ['ErrGRPCRequestTooManyRequests', false, false, true]);
+  assert.equal(deferred.compared, 4);
 });

@@ -14,18 +14,23 @@ export interface PasswordHashing {
 
 /** The number of tasks in progress: one runs in the worker thread, and the next one waits there. */
 const workersMax = 2;
-/** The limit of tasks that wait. */
-const waitingMax = 1_000;
+/** The limit of tasks that wait. After a restart, all clients log in at once. */
+const waitingMax = 4_000;
+/** The limit of logins that wait for the comparison of another login. */
+const sharingMax = 4_000;
 /** A longer password does not wait, because the queue would keep it. bcrypt reads only 72 bytes. */
-const waitingLengthMax = 4096;
+const waitingLengthMax = 1024;
 /** The limit of cached digests of verified passwords. */
-const verifiedMax = 1_000;
+const verifiedMax = 4_000;
+
+type Verification = boolean | 'ErrGRPCRequestTooManyRequests';
 
 export type HashResult = { readonly hash: string } | 'ErrGRPCRequestTooManyRequests';
 
 /**
  * Hashes and verifies passwords, a few at a time. A verified password is cached, so that the next verification needs no
- * bcrypt hash.
+ * bcrypt hash. Concurrent verifications of the same user, password and hash share one comparison. A wrong password is
+ * never cached.
  */
 export class Passwords {
   private readonly hashing: PasswordHashing;
@@ -33,6 +38,9 @@ export class Passwords {
   private readonly waiting: (() => void)[] = [];
   /** Digests of user, password and hash that match, in the order of their last use. */
   private readonly verified = new Set<string>();
+  /** The comparisons that wait or run, by the same digests. */
+  private readonly comparisons = new Map<string, Promise<Verification>>();
+  private sharing = 0;
 
   constructor(hashing: PasswordHashing) {
     this.hashing = hashing;
@@ -53,13 +61,26 @@ export class Passwords {
     return this.hashing.hashNow(password);
   }
 
-  async verify(username: string, password: string, hash: string): Promise<boolean | 'ErrGRPCRequestTooManyRequests'> {
+  async verify(username: string, password: string, hash: string): Promise<Verification> {
     const digest = this.hashing.digest(JSON.stringify([username, password, hash]));
     if (this.verified.delete(digest)) {
       this.verified.add(digest);
       return true;
     }
     if (password.length > waitingLengthMax && this.running >= workersMax) return 'ErrGRPCRequestTooManyRequests';
+    // The digest has a secret key, so the time of this lookup tells nothing about the password of another login.
+    const shared = password.length > waitingLengthMax ? undefined : this.comparisons.get(digest);
+    if (shared !== undefined) {
+      if (this.sharing >= sharingMax) return 'ErrGRPCRequestTooManyRequests';
+      this.sharing++;
+      return shared.finally(() => this.sharing--);
+    }
+    const comparison = this.compare(digest, password, hash).finally(() => this.comparisons.delete(digest));
+    this.comparisons.set(digest, comparison);
+    return comparison;
+  }
+
+  private async compare(digest: string, password: string, hash: string): Promise<Verification> {
     const isMatch = await this.runLimited(() => this.hashing.compare(password, hash));
     if (isMatch === undefined) return 'ErrGRPCRequestTooManyRequests';
     if (isMatch) {

@@ -12,7 +12,7 @@ export interface PendingListenerLimits {
   readonly pendingKeptMs?: number;
 }
 
-const defaultLimits: PendingListenerLimits = { connectionsMax: Number.POSITIVE_INFINITY, pendingMax: 1024 };
+const defaultLimits: PendingListenerLimits = { connectionsMax: Number.POSITIVE_INFINITY, pendingMax: 8192 };
 
 /** Binds an address before there is a server for its connections. They wait unread until then. */
 export class PendingListener {

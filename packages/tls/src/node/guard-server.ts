@@ -25,7 +25,13 @@ export interface GuardOptions {
   readonly resolver?: Resolver;
 }
 
-const limits = { activeMax: 16, stallMs: 50, pendingMax: 1024, timeoutMs: handshakeTimeoutMs + 1_000 };
+const limits = {
+  activeMax: 16,
+  stallMs: 50,
+  startedMax: 1024,
+  pendingMax: 8192,
+  timeoutMs: handshakeTimeoutMs + 1_000,
+};
 const pauseMs = 2;
 /**
  * A member on Node.js sends no alert if it rejects the server's certificate, so that looks like any lost connection.

@@ -9,7 +9,7 @@ function socket(): Socket {
   return new Duplex({ read() {}, write: (_, __, done) => done() }) as unknown as Socket;
 }
 
-function make(limits: { readonly activeMax: number; readonly pendingMax: number }) {
+function make(limits: { readonly activeMax: number; readonly pendingMax: number; readonly startedMax?: number }) {
   const started: Socket[] = [];
   const rejected: Socket[] = [];
   const time = { nowMs: 0 };
@@ -22,7 +22,7 @@ function make(limits: { readonly activeMax: number; readonly pendingMax: number 
       pause: () => turn(),
       nowMs: () => time.nowMs,
     },
-    { ...limits, stallMs: 5, timeoutMs: 10 },
+    { startedMax: limits.pendingMax, ...limits, stallMs: 5, timeoutMs: 10 },
   );
   return { queue, started, rejected, time, prepared: () => prepared };
 }
@@ -88,4 +88,17 @@ test('connections above the limit are rejected until handshakes have ended', asy
   queue.add(socket());
   await turn();
   assert.deepEqual([started.length, queue.pending], [4, 1]);
+});
+
+test('a connection waits while too many handshakes are unfinished, until they time out', async () => {
+  const { queue, started, rejected, time } = make({ activeMax: 2, startedMax: 2, pendingMax: 10 });
+  for (let i = 0; i < 3; i++) queue.add(socket());
+  const counts: number[] = [];
+  for (const nowMs of [0, 6, 11]) {
+    time.nowMs = nowMs;
+    await turn();
+    await turn();
+    counts.push(started.length);
+  }
+  assert.deepEqual([counts, rejected], [[2, 2, 3], []]);
 });

@@ -8,6 +8,8 @@ export interface HandshakeLimits {
    * would delay the others.
    */
   readonly stallMs: number;
+  /** The number of unfinished handshakes, including the stalled ones. They take more memory than waiting sockets. */
+  readonly startedMax: number;
   /** The number of connections that wait or are in a handshake. Further ones are closed. */
   readonly pendingMax: number;
   /** The time after which a handshake counts as ended in any case. */
@@ -68,7 +70,9 @@ export class HandshakeQueue {
     this.isRunning = true;
     while (this.waiting.length > 0) {
       await this.deps.prepare();
-      const capacity = this.limits.activeMax - this.active();
+      this.removeExpired();
+      const { activeMax, startedMax } = this.limits;
+      const capacity = Math.min(activeMax - this.active(), startedMax - this.startTimes.length);
       for (const socket of this.waiting.splice(0, Math.max(0, capacity))) this.start(socket);
       if (this.waiting.length > 0) await this.deps.pause();
     }
