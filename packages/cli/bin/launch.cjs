@@ -1,6 +1,6 @@
 // Starts the commands that package managers install, as the shell script `quorate` does. Yarn and Windows need a script for Node.js, and
 // pnpm needs a file for each command, because it hides the name under which the command was called.
-const { existsSync } = require('node:fs');
+const { existsSync, readFileSync } = require('node:fs');
 const { basename, join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { plainCommands, serverOptions } = require('./v8-options.cjs');
@@ -32,7 +32,22 @@ exports.launch = (name) => {
 /** The shell script explains why the allocator must know. @param {string[]} args */
 function hasSmallMemoryLimit(args) {
   if (process.env.ETCD_MEMORY_LIMIT || args.some((arg) => arg.includes('-memory-limit'))) return true;
-  return (process.constrainedMemory?.() || Number.POSITIVE_INFINITY) <= 2 ** 30;
+  const hidden = /^hierarchical_memory_limit (\d+)/m.exec(readOrEmpty('/sys/fs/cgroup/memory/memory.stat'))?.[1];
+  const limits = [process.constrainedMemory?.(), hidden];
+  for (const [, v1, group] of readOrEmpty('/proc/self/cgroup').matchAll(/^\d+:(memory)?:(.*)$/gm)) {
+    for (const names = group.split('/'); names.length > 0; names.pop())
+      limits.push(readOrEmpty(join('/sys/fs/cgroup', v1 ?? '', ...names, v1 ? 'memory.limit_in_bytes' : 'memory.max')));
+  }
+  return limits.map(Number).some((bytes) => bytes > 0 && bytes <= 2 ** 30);
+}
+
+/** @param {string} path */
+function readOrEmpty(path) {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
 }
 
 /** Other runtimes have other options, and Node.js does not pass inherited files on. @param {string[]} args */
