@@ -15,6 +15,7 @@ import { checkMemory } from './checks/memory.ts';
 import { checkMove } from './checks/move.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
+import { checkRefusals } from './checks/refusals.ts';
 import { checkSpace } from './checks/space.ts';
 import { checkSpeed } from './checks/speed.ts';
 import { checkStalls } from './checks/stalls.ts';
@@ -53,6 +54,7 @@ const memberChecks: readonly Check[] = [
   checkDivergentEntries,
   checkSpace,
   checkMemory,
+  checkRefusals,
   checkFreeSpace,
   checkStalls,
   checkSpeed,

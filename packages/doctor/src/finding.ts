@@ -35,6 +35,7 @@ export const findingCodes = [
   'quota-near',
   'disk-nearly-full',
   'memory-near',
+  'clients-refused',
   'disk-damaged',
   'member-lagging',
   'member-slow',

@@ -82,6 +82,8 @@ export interface MetricsDetails {
   /** The memory of the key index and the leases. The limits are 0 or undefined if there is none. */
   readonly indexBytes?: number | undefined;
   readonly indexLimitBytes?: number | undefined;
+  /** The time at which each limit last refused a client, or 0. */
+  readonly refusedMs?: ReadonlyMap<string, number>;
   /** A disk of the member hangs, or a write would fail there. */
   readonly isUnhealthy?: boolean;
   /** A change of a file has found no space, and the member waits for more. */

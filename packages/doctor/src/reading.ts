@@ -1,5 +1,5 @@
 import { divergentEntriesMetric, type etcdserverpb, type MemberCertificate } from '@quorate/api';
-import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
+import { bucketsOf, lastRefusalMetric, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
 import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
 
 const names = {
@@ -17,6 +17,7 @@ const names = {
   authRevision: 'etcd_debugging_auth_revision',
   divergentEntries: divergentEntriesMetric,
   indexBytes: 'quorate_memory_index_bytes',
+  lastRefusal: lastRefusalMetric,
   unhealthy: 'quorate_server_unhealthy',
   diskFull: 'quorate_disk_full',
   availableBytes: 'quorate_disk_available_bytes',
@@ -145,6 +146,9 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       ...(lowVolumes.length > 0 && { lowVolumes }),
       indexLimitBytes: first('indexLimitBytes')?.value,
       memoryLimitBytes: first('memoryLimitBytes')?.value,
+      ...(first('lastRefusal') && {
+        refusedMs: new Map(samplesOf('lastRefusal').map(({ labels, value }) => [labels.limit ?? '', 1000 * value])),
+      }),
       divergentEntries: new Map(
         (samples.get(names.divergentEntries) ?? []).flatMap(({ labels: { difference = '' }, value: count }) =>
           count > 0 ? [[difference, count]] : [],

@@ -57,7 +57,7 @@ export class IndexAdmission implements MemberPart {
     const waits = keyWrites.has(field) && (lacksMemory || this.connections.has(connection));
     if (lacksMemory && availability === 'none') failCall(call, 'MemoryFull');
     else if (!waits) propose(request);
-    else if (this.bytes >= this.bytesMax) failCall(call, 'ErrGRPCRequestTooManyRequests');
+    else if (this.bytes >= this.bytesMax) failCall(call, 'ErrGRPCRequestTooManyRequests', 'key-index');
     else {
       if (this.waiting.length === 0) this.checkLater(clock.nowMs() + waitMsMax);
       this.waiting.push({ call, field, request: copyBytes(request), propose });

@@ -93,9 +93,10 @@ export class Access {
       else {
         this.identify(call, (identity) => {
           // Short requests without a user fail when they are applied, as in etcd. Long ones must not fill the log.
-          const error = (bytes.length > shortRequestBytes ? this.checkUser(identity) : undefined) ?? check(identity);
+          const refusal = bytes.length > shortRequestBytes ? this.checkUser(identity) : undefined;
+          const error = refusal ?? check(identity);
           if (error === undefined) passGate(identity, isUpToDate);
-          else failCall(call, error);
+          else failCall(call, error, refusal && 'request-without-user');
         });
       }
     };

@@ -179,7 +179,7 @@ function preparePassword(
   }
   const proposeHash = (hashed: HashResult) => {
     if (call.cancelled) return;
-    if (typeof hashed === 'string') failCall(call, hashed);
+    if (typeof hashed === 'string') failCall(call, hashed, 'passwords');
     else proposeWith({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
   };
   const hash = () => void passwords.hash(password).then(proposeHash, failUnexpectedly(call));
@@ -193,7 +193,8 @@ function serveAuthenticate(call: UnaryCall, request: Login, member: MemberContex
   const { name, password } = request;
   const respond = () => {
     authenticate(call, name, password, source).then((authenticated) => {
-      if (typeof authenticated === 'string') failCall(call, authenticated);
+      if (authenticated === 'passwords') failCall(call, 'ErrGRPCRequestTooManyRequests', 'passwords');
+      else if (typeof authenticated === 'string') failCall(call, authenticated);
       else replyToken(call, member, authenticated, source.tokens);
     }, failUnexpectedly(call));
   };
@@ -223,10 +224,12 @@ async function authenticate(
   name: string,
   password: string,
   source: AuthSource,
-): Promise<Authenticated | ErrorSymbol> {
+): Promise<Authenticated | ErrorSymbol | 'passwords'> {
   for (;;) {
     const { revision } = source.auth;
     const error = await refusePassword(name, password, source);
+    // The queue of proposals has the same error, but another remedy.
+    if (error === 'ErrGRPCRequestTooManyRequests') return 'passwords';
     if (error !== undefined) {
       if (error !== 'ErrGRPCAuthNotEnabled') {
         source.logger.warn('invalid authentication was requested', { user: name });

@@ -56,7 +56,7 @@ function serveUnary<Q extends object, A extends object>(
     if (request === undefined || refuseCall(call, member, false)) return;
     const leave = waiters?.enter(call, bytes.length);
     if (leave === 'full') {
-      failCall(call, 'ErrGRPCRequestTooManyRequests');
+      failCall(call, 'ErrGRPCRequestTooManyRequests', 'waiters');
       return;
     }
     const cancellation = new Cancellation();
@@ -82,7 +82,7 @@ function serveObserve({ member, callsFor }: Context, call: StreamCall, waiters: 
     if (request === undefined) return;
     const leave = waiters.enter(call, bytes.length);
     if (leave === 'full') {
-      failCall(call, 'ErrGRPCRequestTooManyRequests');
+      failCall(call, 'ErrGRPCRequestTooManyRequests', 'waiters');
       return;
     }
     const calls = callsFor(call);

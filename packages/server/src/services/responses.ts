@@ -9,8 +9,9 @@ import {
   type Init,
   type MessageCodec,
 } from '@quorate/api';
-import { allocateUnsafe, messageOf } from '@quorate/base';
+import { allocateUnsafe, type LimitName, messageOf } from '@quorate/base';
 import type { StreamCall, UnaryCall } from '@quorate/transport';
+import { limitOfError, reportRefusal } from './call-refusals.ts';
 
 /** A request up to this size is cheap to decode and to check, whatever it contains. */
 export const shortRequestBytes = 4096;
@@ -35,8 +36,16 @@ export function decodeRequest<M>(
   return undefined;
 }
 
-/** Fails a call with an entry of the error table. */
-export function failCall(call: { fail(code: number, message: string): void }, symbol: ErrorSymbol): void {
+/**
+ * Fails a call with an entry of the error table.
+ * @param limit the limit that refuses the call, if the error does not identify it
+ */
+export function failCall(
+  call: { fail(code: number, message: string): void },
+  symbol: ErrorSymbol,
+  limit: LimitName | undefined = limitOfError[symbol],
+): void {
+  if (limit !== undefined) reportRefusal(call, limit);
   const { sentCode, message } = errors[symbol];
   call.fail(sentCode, message);
 }

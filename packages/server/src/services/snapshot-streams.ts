@@ -2,6 +2,7 @@ import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
 import { allocateUnsafe, type Clock, copyBytes } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
+import { reportRefusal } from './call-refusals.ts';
 import { fieldLength } from './header-bytes.ts';
 import { failCall } from './responses.ts';
 
@@ -50,7 +51,7 @@ export class SnapshotStreams {
   /** Sends the database, and then its SHA-256 hash. */
   async send(call: StreamCall): Promise<void> {
     if (this.open >= this.limits.streamsMax) {
-      failCall(call, 'ErrGRPCRequestTooManyRequests');
+      failCall(call, 'ErrGRPCRequestTooManyRequests', 'snapshots');
       return;
     }
     this.open++;
@@ -98,6 +99,7 @@ export class SnapshotStreams {
     const { clock } = this.deps;
     return new Promise((resolve) => {
       const timer = clock.setTimer(this.limits.stallMs, () => {
+        reportRefusal(call, 'unread-responses');
         call.fail(GrpcStatus.DeadlineExceeded, 'the reader of the snapshot has stalled');
         resolve(false);
       });

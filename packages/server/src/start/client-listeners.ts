@@ -1,13 +1,14 @@
 import { rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
-import { type Clock, CodedError, type Logger } from '@quorate/base';
+import { type Clock, CodedError, type Logger, type Refusals } from '@quorate/base';
 import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/text-formats';
 import { guardServer, type TlsMaterial } from '@quorate/tls/node';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type SharedMemory } from '@quorate/transport';
 import {
   feedingServer,
+  type IdleConnections,
   type ListenAddress,
   type ListenOptions,
   silentConnections,
@@ -21,6 +22,7 @@ import { PendingListener } from './pending-listener.ts';
 export interface ClientListenerDeps {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly refusals?: Refusals;
   /** It is undefined if no address uses TLS. */
   readonly tls: TlsMaterial | undefined;
   /** Each listener accepts up to this number of connections, and closes further ones immediately. */
@@ -53,7 +55,7 @@ export class ClientListeners {
   private readonly deps: ClientListenerDeps;
   private readonly bound: BoundAddress[] = [];
   private readonly http: Http1Server[] = [];
-  private readonly silent = silentConnections();
+  private readonly silent: IdleConnections;
   /** Handles the HTTP/2 connections of addresses that do not serve gRPC. It has no methods. */
   private readonly emptyGrpcServer: GrpcServer;
   /** Clients can use these URLs. The URLs contain the ports that were actually bound. */
@@ -61,6 +63,7 @@ export class ClientListeners {
 
   private constructor(deps: ClientListenerDeps) {
     this.deps = deps;
+    this.silent = silentConnections(deps.refusals);
     const headBytes = deps.headerBytesMax ?? defaultHttp2Limits.headerListBytesMax;
     this.emptyGrpcServer = createGrpcServer(deps, {
       limits: { headerListBytesMax: headBytes, headerBlockBytesMax: headBytes },
@@ -97,8 +100,8 @@ export class ClientListeners {
     const [url] = urls as [MemberUrl];
     // The socket file of a member that was killed still exists, and binding would fail.
     if (isUnix(url)) rmSync(url.host, { force: true });
-    const { logger, connectionsMax } = this.deps;
-    const listener = await PendingListener.bind(addressOf(url), { connectionsMax });
+    const { logger, refusals, connectionsMax } = this.deps;
+    const listener = await PendingListener.bind(addressOf(url), { connectionsMax }, refusals);
     // Without a listener for this event the process would end.
     listener.onError((error) => logger.warn('failed to accept a connection', { error: error.message }));
     const address = { urls, traffic, listener };
@@ -147,11 +150,9 @@ export class ClientListeners {
   private makeHttpServer(handler: HttpHandler, memory?: SharedMemory): Http1Server {
     // The other connections are free for gRPC.
     const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.deps.connectionsMax / 2));
-    const http = createHttp1Server(handler, {
-      idleConnectionsMax: idleMax,
-      headBytesMax: this.deps.headerBytesMax,
-      memory,
-    });
+    const { headerBytesMax: headBytesMax, refusals } = this.deps;
+    const limits = { idleConnectionsMax: idleMax, headBytesMax, memory, refusals };
+    const http = createHttp1Server(handler, limits);
     this.http.push(http);
     return http;
   }
@@ -164,7 +165,7 @@ export class ClientListeners {
 
   /** Without TLS only gRPC uses HTTP/2, because browsers and curl then use HTTP/1. */
   private makeServer(secure: boolean, grpc: GrpcServer, httpEndpoint: HttpEndpoint | undefined): Server {
-    const { logger } = this.deps;
+    const { logger, refusals } = this.deps;
     const material = secure ? this.deps.tls : undefined;
     const options: ListenOptions = {
       silent: this.silent,
@@ -175,7 +176,7 @@ export class ClientListeners {
         : { onHttpRequest: http2Handler(httpEndpoint.handler) }),
     };
     const server = feedingServer(grpc, options);
-    if (material !== undefined) guardServer(server as TlsServer, material, { logger, endpoint: 'client' });
+    if (material !== undefined) guardServer(server as TlsServer, material, { logger, refusals, endpoint: 'client' });
     return server;
   }
 

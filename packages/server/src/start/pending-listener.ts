@@ -1,4 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
+import type { Refusals } from '@quorate/base';
 import { bindServer, IdleConnections, type ListenAddress, type Listener, tcpKeepAlive } from '@quorate/transport/node';
 
 export interface PendingListenerLimits {
@@ -30,11 +31,22 @@ export class PendingListener {
   }
 
   /** Rejects if the address cannot be bound. */
-  static async bind(address: ListenAddress, limits: Partial<PendingListenerLimits> = {}): Promise<PendingListener> {
+  static async bind(
+    address: ListenAddress,
+    limits: Partial<PendingListenerLimits> = {},
+    refusals?: Refusals,
+  ): Promise<PendingListener> {
     const { connectionsMax, pendingMax, pendingKeptMs } = { ...defaultLimits, ...limits };
     const server = createServer({ noDelay: true, pauseOnConnect: true, ...tcpKeepAlive });
     server.maxConnections = connectionsMax;
-    return new PendingListener(await bindServer(server, address), new IdleConnections(pendingMax, pendingKeptMs));
+    // A client of a unix socket has no address.
+    server.on('drop', (client) =>
+      refusals?.report('connections', client?.remoteAddress ? `${client.remoteAddress}:${client.remotePort}` : ''),
+    );
+    return new PendingListener(
+      await bindServer(server, address),
+      new IdleConnections(pendingMax, pendingKeptMs, refusals),
+    );
   }
 
   /** Passes the waiting connections, and all later ones, to a server that is not bound itself. */

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
 import type { Server, TLSSocket } from 'node:tls';
-import type { Logger } from '@quorate/base';
+import type { Logger, Refusals } from '@quorate/base';
 import {
   addressProblem,
   alternativeNames,
@@ -23,6 +23,7 @@ export interface GuardOptions {
   /** The kind of clients that the server is for, which the log mentions. */
   readonly endpoint: 'client' | 'peer';
   readonly resolver?: Resolver;
+  readonly refusals?: Refusals | undefined;
 }
 
 const limits = {
@@ -44,7 +45,7 @@ const ticketKeyBytes = 48;
  * the server's clients. The server must use the material's `serverOptions` and must not have accepted a connection yet.
  */
 export function guardServer(server: Server, material: TlsMaterial, options: GuardOptions): void {
-  const { logger, endpoint, resolver = systemResolver } = options;
+  const { logger, endpoint, refusals, resolver = systemResolver } = options;
   /** The addresses of the clients that have received the server's certificate. */
   const addresses = new WeakMap<Socket, string>();
   const rejected = (socket: Socket, error: unknown) =>
@@ -57,7 +58,10 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
     {
       prepare: () => material.refresh(),
       start: (socket) => startTls(socket),
-      onRejected: (socket) => rejected(socket, new Error('too many TLS handshakes at a time')),
+      onRejected: (socket) => {
+        if (refusals === undefined) rejected(socket, new Error('too many TLS handshakes at a time'));
+        else refusals.report('tls-handshakes', addressText(socket));
+      },
       pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),
       nowMs: () => performance.now(),
     },

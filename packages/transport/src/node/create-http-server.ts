@@ -2,8 +2,10 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions, ty
 import { createServer as createSecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
+import type { Refusals } from '@quorate/base';
 import { type HeadProblem, headProblem, originTarget } from '@quorate/transport';
 import { IdleConnections } from './idle-connections.ts';
+import { peerOfSocket } from './net-byte-stream.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
 
 export interface HttpServerSettings {
@@ -20,6 +22,7 @@ export interface HttpServerSettings {
   readonly idleKeptMs?: number;
   /** Lowers the limit for the head of a request. */
   readonly headBytesMax?: number | undefined;
+  readonly refusals?: Refusals | undefined;
   /** Serves TLS with these options. */
   readonly tls?: TlsOptions;
   readonly onRequest: (message: IncomingMessage, response: ServerResponse) => void;
@@ -49,7 +52,11 @@ const ignoredRequestsMax = 100;
  * {@link headProblem} checks each head, and a request with a chunked body is the last one of its connection.
  */
 export function createHttpServer(settings: HttpServerSettings): HttpServer {
-  const idle = new IdleConnections(settings.idleConnectionsMax ?? idleConnectionsMax, settings.idleKeptMs);
+  const idle = new IdleConnections(
+    settings.idleConnectionsMax ?? idleConnectionsMax,
+    settings.idleKeptMs,
+    settings.refusals,
+  );
   const lastRequests = new LastRequests();
   const onRequest = (message: IncomingMessage, response: ServerResponse) => {
     const { socket } = message;
@@ -67,7 +74,10 @@ export function createHttpServer(settings: HttpServerSettings): HttpServer {
     settings.onRequest(message, response);
   };
   const server = createNodeServer(settings, onRequest);
-  server.on(settings.tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => idle.opened(socket));
+  server.on(settings.tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
+    idle.opened(socket);
+    if (settings.refusals !== undefined) reportLargeHead(socket, settings.refusals);
+  });
   server.on('checkExpectation', (message: IncomingMessage, response: ServerResponse) => {
     if (message.headers.expect === '') onRequest(message, response);
     else reject(response, { status: 417, text: 'Expectation Failed' });
@@ -108,6 +118,15 @@ class LastRequests {
     if (count >= ignoredRequestsMax) socket.destroy();
     return true;
   }
+}
+
+/** Node sends the status 431 itself, and then destroys the socket with this error. */
+function reportLargeHead(socket: Socket, refusals: Refusals): void {
+  // A destroyed socket has no address.
+  const { address } = peerOfSocket(socket);
+  socket.on('error', ({ code }: NodeJS.ErrnoException) => {
+    if (code === 'HPE_HEADER_OVERFLOW') refusals.report('header-size', address);
+  });
 }
 
 function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSettings['onRequest']): Server {

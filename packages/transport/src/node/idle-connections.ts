@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
+import type { Refusals } from '@quorate/base';
+import { peerOfSocket } from './net-byte-stream.ts';
 
 /**
  * A connection is not closed before it has been idle for this time, even if there are too many. When thousands of
@@ -15,12 +17,14 @@ const keptMsDefault = 10_000;
 export class IdleConnections {
   private readonly max: number;
   private readonly keptMs: number;
+  private readonly refusals: Refusals | undefined;
   /** The time since which each connection is idle. The one that has been idle for the longest time comes first. */
   private readonly idle = new Map<Socket, number>();
   /** The number of active requests of each other connection. */
   private readonly requests = new WeakMap<Socket, number>();
 
-  constructor(max: number, keptMs: number = keptMsDefault) {
+  constructor(max: number, keptMs: number = keptMsDefault, refusals?: Refusals) {
+    this.refusals = refusals;
     this.max = max;
     this.keptMs = keptMs;
   }
@@ -61,6 +65,7 @@ export class IdleConnections {
     this.idle.set(socket, nowMs);
     for (const [oldest, sinceMs] of this.idle) {
       if (this.idle.size <= this.max || nowMs - sinceMs < this.keptMs) return;
+      this.refusals?.report('idle-connections', peerOfSocket(oldest).address);
       this.close(oldest);
     }
   }
@@ -77,6 +82,6 @@ const silentConnectionsMax = 1024;
  * Creates the list of connections that have not sent a byte yet. Proxies and browsers connect before they have a
  * request.
  */
-export function silentConnections(): IdleConnections {
-  return new IdleConnections(silentConnectionsMax);
+export function silentConnections(refusals?: Refusals): IdleConnections {
+  return new IdleConnections(silentConnectionsMax, keptMsDefault, refusals);
 }

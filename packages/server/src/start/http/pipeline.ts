@@ -1,5 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Refusals } from '@quorate/base';
+import { peerOfSocket } from '@quorate/transport/node';
 
 /** Up to this number of pipelined requests waits on a connection. A client that sends more is disconnected. */
 const queuedMax = 100;
@@ -7,6 +9,11 @@ const queuedMax = 100;
 /** Serves pipelined requests one by one, because each response may be large. Go's server does the same. */
 export class Pipeline {
   private readonly queues = new WeakMap<Socket, (() => void)[]>();
+  private readonly refusals: Refusals | undefined;
+
+  constructor(refusals?: Refusals) {
+    this.refusals = refusals;
+  }
 
   enqueue(socket: Socket, response: ServerResponse, serve: () => void): void {
     const queue = this.queues.get(socket);
@@ -22,7 +29,8 @@ export class Pipeline {
       begin();
     } else if (queue.length < queuedMax) {
       queue.push(begin);
-    } else {
+    } else if (!socket.destroyed) {
+      this.refusals?.report('pipelined-requests', peerOfSocket(socket).address);
       socket.destroy();
     }
   }
