@@ -136,6 +136,11 @@ const otherErrors = {
     GrpcStatus.ResourceExhausted,
     'etcdserver: the request was applied, but its response is too large for this member',
   ),
+  ResponseAborted: row(GrpcStatus.Unavailable, 'etcdserver: the member cannot keep the response for this slow reader'),
+  AppliedResponseAborted: row(
+    GrpcStatus.ResourceExhausted,
+    'etcdserver: the request was applied, but the member cannot keep its response for this slow reader',
+  ),
   DamagedPage: row(
     GrpcStatus.DataLoss,
     'etcdserver: the request needs a damaged page of the database of this member; use another member, or run `quorate ctl doctor` for the way out',

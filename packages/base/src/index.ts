@@ -3,6 +3,7 @@ export * from './assert.ts';
 export { backoffMs } from './backoff.ts';
 export { boundedText } from './bounded-text.ts';
 export { ByteQueue } from './byte-queue.ts';
+export { type BytePart, type ByteSource, collectBytes, JoinedSource } from './byte-source.ts';
 export * from './bytes.ts';
 export { expiryWarningMs, type Validity } from './certificate-expiry.ts';
 export { CleanupStack } from './cleanup-stack.ts';

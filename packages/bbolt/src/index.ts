@@ -10,6 +10,7 @@ export type { Hole } from './holes.ts';
 export { DatabaseImage } from './image.ts';
 export { copyCommit, type FoundCommit, findCommits } from './intact-commits.ts';
 export type { KeepOptions } from './kept-commits.ts';
+export type { StoredValue } from './locate-value.ts';
 export type { CommitMark } from './meta.ts';
 export type { SpanVisitor } from './page.ts';
 export { ReadTransaction } from './read-transaction.ts';

@@ -1,4 +1,4 @@
-import { type DiskFile, isUnreadable, readUint16LE, readUint32LE } from '@quorate/base';
+import { type DiskFile, emptyBytes, isUnreadable, readUint16LE, readUint32LE } from '@quorate/base';
 import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
 import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
@@ -23,6 +23,7 @@ export class Pager implements Pages {
   onMended: ((id: number) => void) | undefined;
   /** The slots in which a read has found damage that it could not mend. */
   readonly damagedSlots = new Set<number>();
+  private partBuffer: Uint8Array = emptyBytes;
 
   constructor(file: DiskFile, pageSize: number, highWaterMark: number, cacheBytesMax: number) {
     this.file = file;
@@ -53,6 +54,17 @@ export class Pager implements Pages {
       this.fill(id, bytes);
     }
     return parsePage(id, bytes, this.highWaterMark);
+  }
+
+  /** Reads and checks only the slots that have these bytes of a page. The result is valid until the next call. */
+  readPart(id: number, start: number, end: number): Uint8Array {
+    if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
+    const { pageSize } = this;
+    const skipped = start - (start % pageSize);
+    const size = Math.ceil(end / pageSize) * pageSize - skipped;
+    if (size > this.partBuffer.length) this.partBuffer = pageBytes(size);
+    this.fill(id + skipped / pageSize, this.partBuffer.subarray(0, size));
+    return this.partBuffer.subarray(start - skipped, end - skipped);
   }
 
   /** Reads the pages from `id` on into `target`, without checking them. @returns the number of whole pages */

@@ -1,5 +1,6 @@
 import { Bucket, type BucketPages, type ReadableBucket } from './bucket.ts';
 import { bboltError } from './errors.ts';
+import { locateValue, type StoredValue } from './locate-value.ts';
 import type { Meta } from './meta.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
@@ -70,6 +71,15 @@ export class ReadTransaction implements BucketPages {
     const single = new ScanPages(this.pager, this.highWaterMark, this.checkOpen);
     const pages = readsAhead ? new ReadAheadPages(this.pager, single, this.checkOpen) : single;
     return new Bucket(pages, { rootId: bucket.rootId, sequence: bucket.sequence }, undefined);
+  }
+
+  /**
+   * Finds a value of a bucket of this transaction, so that the caller can read parts of the value while the transaction
+   * is open. A long value does not enter the page cache.
+   */
+  locate(bucket: Bucket, key: Uint8Array): StoredValue | undefined {
+    this.checkOpen();
+    return locateValue(this.pager, bucket, key);
   }
 
   /** Closes the transaction. A second call does nothing. */

@@ -176,7 +176,7 @@ function withHeaders(response: HttpResponse, extraHeaders: HeaderList): HttpResp
   return {
     budget: response.budget,
     send: (status, headers, body) => response.send(status, [...extraHeaders, ...headers], body),
-    sendPieces: (status, headers, pieces) => response.sendPieces(status, [...extraHeaders, ...headers], pieces),
+    abort: () => response.abort(),
     begin: (status, headers) => response.begin(status, [...extraHeaders, ...headers]),
     write: (text, endsLine) => response.write(text, endsLine),
     end: () => response.end(),

@@ -43,8 +43,6 @@ export interface HttpResponse {
   readonly budget: CallBudget | undefined;
   /** Sends a complete response. */
   send(status: number, headers: HeaderList, body: string | Uint8Array): void;
-  /** Sends a complete large response in pieces of some ten KiB, as fast as the client reads them. */
-  sendPieces(status: number, headers: HeaderList, pieces: readonly Uint8Array[]): void;
   /** Sends the status and the headers. `write` and `end` send the rest. */
   begin(status: number, headers: HeaderList): void;
   /**
@@ -53,6 +51,8 @@ export interface HttpResponse {
    */
   write(text: string | Uint8Array, endsLine?: boolean): boolean;
   end(): void;
+  /** Ends a response that has begun, so that the client sees that it is incomplete. */
+  abort(): void;
   onDrain(callback: () => void): void;
   /** Calls `callback` when the client disconnects before the end of the response, or at once if it already has. */
   onClose(callback: () => void): void;

@@ -14,5 +14,4 @@ export {
 export { JsonGateway } from './json/json-gateway.ts';
 export { MetricsPage } from './metrics-page.ts';
 export { RecentCalls } from './recent-calls.ts';
-export { sendWithBackpressure } from './send-with-backpressure.ts';
 export { StaticFiles } from './static-files.ts';

@@ -1,8 +1,6 @@
 import { httpStatusOf, type MessageCodec, toJson } from '@quorate/api';
-import type { SliceScheduler } from '@quorate/base';
 import { GrpcStatus } from '@quorate/transport';
 import type { HeaderList, HttpResponse } from '../http-types.ts';
-import { type PieceSink, writeJson } from './sliced-json.ts';
 
 const jsonType = ['Content-Type', 'application/json'] as const;
 
@@ -40,15 +38,8 @@ export function resultLine(type: MessageCodec<object>, bytes: Uint8Array): strin
   return lineOf({ result: toJson(type, type.decode(bytes)) });
 }
 
-/** Converts a large message in slices, so that it does not block the event loop. */
-export function writeResultLine(
-  type: MessageCodec<object>,
-  bytes: Uint8Array,
-  slices: SliceScheduler,
-  write: PieceSink,
-): Promise<void> {
-  return writeJson(type, bytes, slices, { write, around: ['{"result":', '}\n'], escapeText: escapeLine });
-}
+/** Makes the JSON of a long message the same line as {@link resultLine}. */
+export const resultLineForm = { around: ['{"result":', '}\n'], escapeText: escapeLine } as const;
 
 export function errorLine(code: number, message: string): string {
   return lineOf({ error: { code, message } });

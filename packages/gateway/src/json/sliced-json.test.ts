@@ -4,6 +4,7 @@ import { type AnyMessageCodec, DecodeError, etcdserverpb, mvccpb, toJson } from 
 import {
   type Clock,
   concatBytes,
+  JoinedSource,
   nextBelow,
   SeededRandom,
   SliceScheduler,
@@ -15,7 +16,7 @@ import { unslicedBytesMax, writeJson } from './sliced-json.ts';
 
 async function jsonPieces(type: AnyMessageCodec, bytes: Uint8Array, slices: SliceScheduler): Promise<Uint8Array[]> {
   const pieces: Uint8Array[] = [];
-  await writeJson(type, bytes, slices, { write: (piece) => void pieces.push(piece) });
+  await writeJson(type, new JoinedSource([bytes]), slices, { write: (piece) => void pieces.push(piece) });
   return pieces;
 }
 
@@ -49,6 +50,10 @@ const cases: Readonly<Record<string, [AnyMessageCodec, object]>> = {
   'a few large values': [RangeResponse, RangeResponse.create({ header, kvs: fewLarge, count: 5 })],
   'a nested response': [TxnResponse, TxnResponse.create({ header, succeeded: true, responses })],
   'a large single field': [WatchResponse, WatchResponse.create({ header, cancelReason: 'a "b"', events })],
+  'repeated bytes': [
+    etcdserverpb.LeaseTimeToLiveResponse,
+    etcdserverpb.LeaseTimeToLiveResponse.create({ ttl: 5, keys: [huge.key, huge.value, huge.key] }),
+  ],
   'a small message': [AlarmResponse, AlarmResponse.create({ alarms: [etcdserverpb.AlarmMember.create({ alarm: 1 })] })],
   'an empty message': [RangeResponse, RangeResponse.create()],
   'an empty field': [RangeResponse, RangeResponse.create({ header: ResponseHeader.create() })],
@@ -60,17 +65,15 @@ for (const [name, [type, message]] of Object.entries(cases)) {
   });
 }
 
-test('fields may have any order, with unknown fields between them', async () => {
+test('unknown fields are skipped, and fields out of order are an error', async () => {
   const random = new SeededRandom(Number(process.env.QUORATE_SEED ?? 3));
   const { encode } = RangeResponse;
   const parts = keyValues(2000, 40).map((kv) => encode(RangeResponse.create({ kvs: [kv] })).slice());
-  for (const fields of [{ header }, { count: 4 }, { more: true }, { header: ResponseHeader.create({ raftTerm: 3 }) }]) {
-    parts.splice(nextBelow(random, parts.length), 0, encode(RangeResponse.create(fields)).slice());
-  }
   // Field 100 is first a varint and then bytes.
   parts.splice(nextBelow(random, parts.length), 0, new Uint8Array([0xa0, 6, 1]), new Uint8Array([0xa2, 6, 2, 1, 2]));
   const bytes = concatBytes(parts);
   assert.equal(await slicedText(RangeResponse, bytes), wholeText(RangeResponse, bytes));
+  await assert.rejects(slicedText(RangeResponse, concatBytes([bytes, encode(large)])), /in order/);
 });
 
 test('an invalid message is an error, in slices as in one piece', async () => {
@@ -79,7 +82,8 @@ test('an invalid message is an error, in slices as in one piece', async () => {
   // This field has an invalid wire type.
   await assert.rejects(slicedText(RangeResponse, concatBytes([bytes, new Uint8Array([0x0f])])), DecodeError);
   // One key-value in the middle ends within a field.
-  const broken = concatBytes([bytes, new Uint8Array([0x12, 2, 0x0a, 5]), bytes]);
+  const kvs = RangeResponse.encode(RangeResponse.create({ kvs: large.kvs }));
+  const broken = concatBytes([kvs, new Uint8Array([0x12, 2, 0x0a, 5]), kvs]);
   assert.throws(() => RangeResponse.decode(broken), DecodeError);
   await assert.rejects(slicedText(RangeResponse, broken), DecodeError);
 });

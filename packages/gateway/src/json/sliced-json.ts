@@ -1,6 +1,7 @@
 import {
   type AnyMessageCodec,
   cursor,
+  encodeBase64,
   type Field,
   readLength,
   readTag,
@@ -8,25 +9,18 @@ import {
   toJson,
   WireType,
 } from '@quorate/api';
-import { concatBytes, type Slice, type SliceScheduler, utf8ToBytes } from '@quorate/base';
+import { assert, type ByteSource, type SliceScheduler, type Steps, utf8ToBytes } from '@quorate/base';
+import { SourceWindow } from './source-window.ts';
 
 /** Messages up to this size are converted in one piece. */
 export const unslicedBytesMax = 64 * 1024;
-/** The amount of work between two readings of the clock, in bytes of messages or in fields. */
-const bytesPerClockCheck = 16 * 1024;
-const fieldsPerClockCheck = 512;
+/** A conversion in slices holds about this much memory, with the piece that its client has not read. */
+export const conversionBytes = 128 * 1024;
+/** A longer field is converted in parts of this size. It is a multiple of three, so that base64 needs no padding. */
+const partBytes = 24 * 1024;
 const pieceCharacters = 32 * 1024;
-
-/** The start and end positions of messages, in pairs. */
-type Spans = number[];
-
-/** The large parts of the message are separate. */
-interface SplitMessage {
-  /** The messages of repeated fields and large single messages, by field number. */
-  readonly messages: ReadonlyMap<number, Spans>;
-  /** All other fields. */
-  readonly rest: object;
-}
+/** A tag with a length or a number has at most this size. */
+const fieldHeadBytesMax = 20;
 
 /** Receives a piece of some ten KiB. The conversion waits for the promise that it returns. */
 export type PieceSink = (piece: Uint8Array, isLast: boolean) => Promise<void> | undefined;
@@ -40,131 +34,131 @@ export interface JsonOutput {
 }
 
 /**
- * Writes the JSON text of an encoded message in pieces. The message may be large or have very many messages in it, for
- * example keys. It is converted in slices, so that it does not block the event loop.
- * @throws DecodeError (as a rejection)
+ * Writes the JSON text of an encoded message in pieces, while it reads the message. It works in slices, so that it does
+ * not block the event loop. The fields must be in the order of their numbers, as a member encodes them.
+ * @throws DecodeError, and the errors of the source and the sink (as a rejection)
  */
 export async function writeJson(
   type: AnyMessageCodec,
-  bytes: Uint8Array,
+  source: ByteSource,
   slices: SliceScheduler,
   output: JsonOutput,
 ): Promise<void> {
-  const writer = new JsonWriter(bytes, slices, await slices.next(), output);
-  await writer.message(type, 0, bytes.length);
-  await writer.finish();
+  const { write, around: [before, after] = ['', ''] } = output;
+  const writer = new JsonWriter(source, before, output.escapeText);
+  const steps = writer.message(type, source.length);
+  for (let isDone = false; !isDone; ) {
+    await slices.run((slice) => {
+      let drained: Promise<void> | undefined;
+      do {
+        isDone = steps.next().done === true;
+        if (!isDone && writer.text.length < pieceCharacters) continue;
+        drained = write(utf8ToBytes(isDone ? writer.text + after : writer.text), isDone);
+        writer.text = '';
+      } while (!isDone && drained === undefined && !slice.isOver());
+      return drained;
+    });
+  }
 }
+
+/** A long message whose fields are being written. */
+interface OpenMessage {
+  readonly type: AnyMessageCodec;
+  readonly end: number;
+  /** The field that was written last. */
+  field: Field | undefined;
+}
+
+const listEndOf = (field: Field | undefined): string => (field?.label === 'repeated' ? ']' : '');
 
 class JsonWriter {
-  private readonly bytes: Uint8Array;
-  private readonly slices: SliceScheduler;
-  private slice: Slice;
-  private readonly output: JsonOutput;
-  private text: string;
-  private workLeft = bytesPerClockCheck;
-  /** It resolves when the output takes further pieces. */
-  private drained: Promise<void> | undefined;
+  text: string;
+  private readonly input: SourceWindow;
+  private readonly escapeText: JsonOutput['escapeText'];
+  private readonly open: OpenMessage[] = [];
 
-  constructor(bytes: Uint8Array, slices: SliceScheduler, slice: Slice, output: JsonOutput) {
-    this.bytes = bytes;
-    this.slices = slices;
-    this.slice = slice;
-    this.output = output;
-    this.text = output.around?.[0] ?? '';
+  constructor(source: ByteSource, text: string, escapeText: JsonOutput['escapeText']) {
+    this.input = new SourceWindow(source, partBytes + fieldHeadBytesMax);
+    this.text = text;
+    this.escapeText = escapeText;
   }
 
-  finish(): Promise<void> | undefined {
-    return this.output.write(utf8ToBytes(this.text + (this.output.around?.[1] ?? '')), true) ?? this.drained;
+  *message(type: AnyMessageCodec, length: number): Steps<void> {
+    const { input, open } = this;
+    this.begin(type, length);
+    for (let message = open.at(-1); message !== undefined; message = open.at(-1)) {
+      if (input.position < message.end) yield* this.field(message);
+      else this.text += `${listEndOf(open.pop()?.field)}}`;
+      if (this.text.length >= pieceCharacters) yield;
+    }
   }
 
-  /** Writes the message in `[start, end)`. */
-  async message(type: AnyMessageCodec, start: number, end: number): Promise<void> {
-    if (end - start <= unslicedBytesMax || !type.fields.some((field) => field.kind === 'message')) {
-      this.append(JSON.stringify(toJson(type, type.decode(this.bytes, start, end))));
-      if (this.countWork(end - start)) await this.nextTurn();
+  private begin(type: AnyMessageCodec, length: number): void {
+    this.open.push({ type, end: this.input.position + length, field: undefined });
+    this.text += '{';
+  }
+
+  private *field(message: OpenMessage): Steps<void> {
+    const { input } = this;
+    const restBytes = message.end - input.position;
+    if (!input.has(Math.min(fieldHeadBytesMax, restBytes))) yield* input.fill(Math.min(fieldHeadBytesMax, restBytes));
+    // Only the head is read. The end of the message limits the length in it.
+    const [{ bytes, start }, end] = [input, input.start + restBytes];
+    const tag = readTag(bytes, start, end);
+    const hasLength = (tag & 7) === WireType.bytes;
+    const afterTag = cursor.position;
+    const fieldBytes = skipField(bytes, afterTag, hasLength ? end : Math.min(end, input.end), tag) - start;
+    const field = message.type.fields.find(({ number }) => number === tag >>> 3);
+    if (!hasLength || (field?.kind !== 'message' && (field?.kind !== 'bytes' || fieldBytes <= partBytes))) {
+      if (!input.has(fieldBytes)) yield* input.fill(fieldBytes);
+      this.scalar(message, field, input.take(fieldBytes));
       return;
     }
-    const { messages, rest } = await this.splitMessage(type, start, end);
-    let separator = '{';
-    for (const field of type.fields) {
-      const spans = messages.get(field.number);
-      if (spans !== undefined) {
-        this.append(`${separator}"${field.name}":`);
-        await this.messages(field, spans);
-      } else {
-        const member = memberOf(type, field, rest);
-        if (member === '') continue;
-        this.append(separator + member);
-      }
-      separator = ',';
+    readLength(bytes, afterTag, end);
+    input.start = cursor.position;
+    const length = start + fieldBytes - input.start;
+    const type = field.message?.();
+    this.name(message, field);
+    if (type === undefined) yield* this.longBytes(length);
+    else if (length > partBytes) this.begin(type, length);
+    else {
+      if (!input.has(length)) yield* input.fill(length);
+      this.value(toJson(type, type.decode(input.take(length))));
     }
-    this.append(separator === '{' ? '{}' : '}');
   }
 
-  private async messages(field: Field, spans: Spans): Promise<void> {
-    const type = (field.message as () => AnyMessageCodec)();
+  /** Writes a field as the JSON of a message with only this field has it. */
+  private scalar(message: OpenMessage, field: Field | undefined, encoded: Uint8Array): void {
+    const json = toJson(message.type, message.type.decode(encoded)) as Record<string, unknown>;
+    if (field === undefined) return;
+    for (const value of [json[field.name] ?? []].flat()) {
+      this.name(message, field);
+      this.value(value);
+    }
+  }
+
+  private *longBytes(length: number): Steps<void> {
+    this.text += '"';
+    for (let rest = length; rest > 0; rest -= partBytes) {
+      const count = Math.min(rest, partBytes);
+      yield* this.input.fill(count);
+      this.text += encodeBase64(this.input.take(count));
+    }
+    this.text += '"';
+  }
+
+  /** Writes what precedes a value of the field. */
+  private name(message: OpenMessage, field: Field): void {
+    const { field: last } = message;
     const isList = field.label === 'repeated';
-    if (isList) this.append('[');
-    for (let i = 0; i < spans.length; i += 2) {
-      if (i > 0) this.append(',');
-      await this.message(type, spans[i] as number, spans[i + 1] as number);
-    }
-    if (isList) this.append(']');
+    assert(last === undefined || field.number > last.number || (isList && field === last), 'the fields are in order');
+    message.field = field;
+    if (isList && field === last) this.text += ',';
+    else this.text += `${listEndOf(last)}${last === undefined ? '' : ','}"${field.name}":${isList ? '[' : ''}`;
   }
 
-  private async splitMessage(type: AnyMessageCodec, start: number, end: number): Promise<SplitMessage> {
-    const messages = new Map<number, Spans>();
-    const rest: Uint8Array[] = [];
-    const { bytes } = this;
-    for (let position = start; position < end; ) {
-      const tag = readTag(bytes, position, end);
-      const field = type.fields.find((candidate) => candidate.number === tag >>> 3);
-      const afterTag = cursor.position;
-      const next = skipField(bytes, afterTag, end, tag);
-      if (field?.kind === 'message' && (tag & 7) === WireType.bytes && isWrittenSeparately(field, next - afterTag)) {
-        const spans = messages.get(field.number) ?? [];
-        if (spans.length === 0) messages.set(field.number, spans);
-        readLength(bytes, afterTag, end);
-        spans.push(cursor.position, next);
-      } else {
-        rest.push(bytes.subarray(position, next));
-      }
-      position = next;
-      if (this.countWork(bytesPerClockCheck / fieldsPerClockCheck)) await this.nextTurn();
-    }
-    return { messages, rest: type.decode(concatBytes(rest)) };
+  private value(value: unknown): void {
+    const text = JSON.stringify(value);
+    this.text += this.escapeText?.(text) ?? text;
   }
-
-  private append(text: string): void {
-    this.text += this.output.escapeText?.(text) ?? text;
-    if (this.text.length < pieceCharacters) return;
-    this.drained = this.output.write(utf8ToBytes(this.text), false) ?? this.drained;
-    this.text = '';
-  }
-
-  /** Counts the work that was done. Returns true when other work should run first. */
-  private countWork(bytes: number): boolean {
-    if (this.drained !== undefined) return true;
-    this.workLeft -= bytes;
-    if (this.workLeft > 0) return false;
-    this.workLeft = bytesPerClockCheck;
-    return this.slice.isOver();
-  }
-
-  private async nextTurn(): Promise<void> {
-    await this.drained;
-    this.drained = undefined;
-    this.slice = await this.slices.next();
-  }
-}
-
-/** Tells whether the messages of a field are written one by one, and not together with the other fields. */
-function isWrittenSeparately(field: Field, bytes: number): boolean {
-  return field.label === 'repeated' || (field.label === undefined && bytes > unslicedBytesMax);
-}
-
-/** Returns one field as it is in the JSON of the whole message, or an empty text if that does not have it. */
-function memberOf(type: AnyMessageCodec, field: Field, message: object): string {
-  const value = (message as Record<string, unknown>)[field.key];
-  return JSON.stringify(toJson(type, { ...type.create(), [field.key]: value })).slice(1, -1);
 }

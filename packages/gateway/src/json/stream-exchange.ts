@@ -18,7 +18,7 @@ export function serveStream(call: GatewayCall, request: HttpRequest, response: H
     if (stream !== undefined) sendRequests(call, request.body, stream, input);
     return;
   }
-  readRequest(call, request.body, response, (message) => {
+  readRequest(call, request, response, (message) => {
     const stream = openStream(call, response, output);
     stream?.write(message);
     stream?.end();
@@ -36,7 +36,8 @@ function splitBudget(budget: CallBudget | undefined): [CallBudget, CallBudget] {
         ownBytes = bytes;
         budget?.reserve(totalBytes);
       },
-      whenAvailable: (callback) => (ownBytes === 0 ? callback() : whenAvailable(budget, callback)),
+      whenAvailable: (callback, restBytes) =>
+        ownBytes === 0 && restBytes === undefined ? callback() : whenAvailable(budget, callback, restBytes),
     };
   };
   return [part(), part()];

@@ -1,5 +1,5 @@
 import { toJson } from '@quorate/api';
-import { concatBytes } from '@quorate/base';
+import { type ByteSource, concatBytes, JoinedSource } from '@quorate/base';
 import {
   type CallBudget,
   Cancellation,
@@ -12,27 +12,26 @@ import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { type ParsedRequest, parseRequest } from './json-requests.ts';
 import { messageHeaders, sendStatus } from './json-responses.ts';
-import { unslicedBytesMax, writeJson } from './sliced-json.ts';
-
-/** A response is in memory as the chunks of its handler, as one message, and as JSON. */
-const sizeFactor = 3;
+import { PacedResponse } from './paced-response.ts';
+import { unslicedBytesMax } from './sliced-json.ts';
 
 /** Reads the request message in a body. If the body is invalid, it sends an error instead. */
 export function readRequest(
   call: GatewayCall,
-  body: RequestBody,
+  { body, headers }: HttpRequest,
   response: HttpResponse,
   onRequest: (message: Uint8Array) => void,
 ): void {
   const { jsonBytesMax } = call;
   const chunks: Uint8Array[] = [];
+  const declaredBytes = Math.min(Number(headers.get('content-length')), jsonBytesMax);
   let bytes = 0;
   body.onData((chunk) => {
     if (bytes > jsonBytesMax) return;
     bytes += chunk.length;
     if (bytes <= jsonBytesMax) {
       chunks.push(chunk);
-      addToBudget(response.budget, bytes, body);
+      addToBudget(response.budget, body, bytes, declaredBytes >= bytes ? declaredBytes - bytes : undefined);
       return;
     }
     chunks.length = 0;
@@ -51,9 +50,14 @@ export function readRequest(
 }
 
 /** Counts the received bytes against the budget of the connection. If it is used up, the rest of the body waits. */
-function addToBudget(budget: CallBudget | undefined, bytes: number, body: RequestBody): void {
+function addToBudget(
+  budget: CallBudget | undefined,
+  body: RequestBody,
+  bytes: number,
+  restBytes: number | undefined,
+): void {
   budget?.reserve(bytes);
-  const capacity = whenCapacity(budget);
+  const capacity = whenCapacity(budget, restBytes);
   if (capacity === undefined) return;
   body.pause();
   void capacity.then(() => body.resume());
@@ -63,17 +67,9 @@ function addToBudget(budget: CallBudget | undefined, bytes: number, body: Reques
 export function serveUnary(call: GatewayCall, request: HttpRequest, response: HttpResponse): void {
   const cancellation = new Cancellation();
   response.onClose(() => cancellation.cancel());
-  readRequest(call, request.body, response, (message) => {
-    whenAvailable(response.budget, () => void callMethod(call, message, cancellation, response));
+  readRequest(call, request, response, (message) => {
+    whenAvailable(response.budget, () => void callMethod(call, message, cancellation, response), 0);
   });
-}
-
-function scaled(budget: CallBudget | undefined): CallBudget {
-  return {
-    sizeFactor,
-    reserve: (bytes) => budget?.reserve(bytes * sizeFactor),
-    whenAvailable: (callback) => whenAvailable(budget, callback),
-  };
 }
 
 async function callMethod(
@@ -83,36 +79,38 @@ async function callMethod(
   response: HttpResponse,
 ): Promise<void> {
   const { method, client, metadata, peer, timeoutMs } = call;
+  const { budget } = response;
+  let isLong = false;
+  const sendLong = (source: ByteSource, heldBytes = 0) => {
+    const output = new PacedResponse(response, call.slices, budget);
+    isLong = true;
+    cancellation.onCancel(() => output.close());
+    output.writeLong(method.response, source, heldBytes).then(
+      () => response.end(),
+      (error: unknown) => (output.hasBegun ? response.abort() : sendFailure(response, error)),
+    );
+  };
   try {
     const reply = await client.unary(method.path, message, {
       metadata,
       peer,
       timeoutMs,
       cancellation,
-      budget: scaled(response.budget),
+      budget,
+      onSource: sendLong,
     });
-    const responseType = method.response;
+    if (isLong) return;
     if (method.isJson) response.send(200, messageHeaders, reply);
-    else if (reply.length > unslicedBytesMax) {
-      response.budget?.reserve(reply.length * sizeFactor);
-      const pieces: Uint8Array[] = [];
-      let bytes = 0;
-      const write = (piece: Uint8Array) => {
-        pieces.push(piece);
-        bytes += piece.length;
-        // The JSON of short keys is several times as long as their message.
-        response.budget?.reserve(Math.max(reply.length * sizeFactor, reply.length + bytes));
-        return undefined;
-      };
-      await writeJson(responseType, reply, call.slices, { write });
-      response.budget?.reserve(bytes);
-      response.sendPieces(200, messageHeaders, pieces);
-    } else {
-      response.send(200, messageHeaders, JSON.stringify(toJson(responseType, responseType.decode(reply))));
-    }
+    else if (reply.length > unslicedBytesMax) sendLong(new JoinedSource([reply]), reply.length);
+    else response.send(200, messageHeaders, JSON.stringify(toJson(method.response, method.response.decode(reply))));
   } catch (error) {
-    const { code, details } =
-      error instanceof GrpcStatusError ? error : { code: GrpcStatus.internal, details: String(error) };
-    sendStatus(response, code, details);
+    if (isLong) response.abort();
+    else sendFailure(response, error);
   }
+}
+
+function sendFailure(response: HttpResponse, error: unknown): void {
+  const { code, details } =
+    error instanceof GrpcStatusError ? error : { code: GrpcStatus.internal, details: String(error) };
+  sendStatus(response, code, details);
 }

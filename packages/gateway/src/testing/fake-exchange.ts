@@ -1,5 +1,4 @@
 import type { HeaderList, HttpRequest, HttpResponse } from '../http-types.ts';
-import { sendWithBackpressure } from '../send-with-backpressure.ts';
 
 /** Lets a test send the body of a request, and records the response. */
 export class FakeExchange implements HttpResponse {
@@ -79,8 +78,9 @@ export class FakeExchange implements HttpResponse {
     this.headers = Object.fromEntries(headers);
   }
 
-  sendPieces(status: number, headers: HeaderList, pieces: readonly Uint8Array[]): void {
-    sendWithBackpressure(this, status, headers, pieces);
+  abort(): void {
+    this.status = -1;
+    this.end();
   }
 
   write(text: string | Uint8Array): boolean {

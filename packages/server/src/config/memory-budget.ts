@@ -18,7 +18,7 @@ export interface MemoryBudget {
   readonly limitBytes: number;
   readonly pageCacheBytes: number;
   readonly recordCacheSlots: number;
-  /** Whether a long response copies the values that share their pages with other values. */
+  /** Whether a sort copies the values that share their pages with other values. */
   readonly copiesKeptBytes: boolean;
   /** The changes that are applied and not in the database file yet. */
   readonly pendingBytes: number;
@@ -39,7 +39,9 @@ export interface MemoryBudget {
   readonly connections: number;
   readonly requests: SharedMemoryLimits;
   readonly responses: SharedMemoryLimits;
-  /** The size of one response. */
+  /** A client may send this much of a request before the member has memory for all of it. */
+  readonly requestWindowBytes: number;
+  /** The memory that one response holds, mostly to sort its keys. Its values do not count. */
   readonly responseBytes: number;
   readonly streamBytes: number;
   readonly callBytes: number;
@@ -88,8 +90,8 @@ export function memoryBudgetOf(config: {
     messageBytes,
     headerBytes: Math.max(share(2048, 16 * mebibyte), 64 * kibibyte),
     connections: share(connectionBytes),
-    // The JSON text of a request may have six times the size of its message.
-    requests: { waitBytes: share(32), fullBytes: share(12) + 7 * messageBytes },
+    requests: { waitBytes: share(32), fullBytes: share(3) + 3 * messageBytes },
+    requestWindowBytes: Math.max(powerOfTwoBelow(share(8192, 512 * kibibyte)), 16 * kibibyte),
     responses: { waitBytes: share(16), fullBytes: share(8) + responseBytes },
     responseBytes,
     streamBytes: share(32, 64 * mebibyte),

@@ -98,6 +98,7 @@ export function makeParts(context: PartContext): MemberParts {
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
   const indexMemory = new IndexMemory({ ...deps, store, lessor, history }, memoryBudgetOf(config));
+  state.lacksMemory = () => indexMemory.inUseBytes >= indexMemory.limitBytes;
   const indexAdmission = new IndexAdmission({ clock, memory: indexMemory }, memoryBudgetOf(config));
   const { space } = deps;
   // While another member leads, the entries reach this member in any case. An election must fail no request.
@@ -331,14 +332,13 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
 
 function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): WatchHub {
   const { clock, slices, random, metrics } = deps;
-  const { messageBytes, responseBytes, watchBytes } = memoryBudgetOf(config);
+  const { messageBytes, streamBytes, watchBytes } = memoryBudgetOf(config);
   const hub = new WatchHub(
     { clock, slices, random, metrics, history: state.store, writeHeader: header.writer },
     {
       fragmentBytes: messageBytes,
       progressIntervalMs: config.watchProgressIntervalMs,
-      // The events are encoded in parts, which are then joined.
-      revisionBytesMax: responseBytes / 2,
+      revisionBytesMax: streamBytes,
       watcherBytesMax: watchBytes,
     },
   );

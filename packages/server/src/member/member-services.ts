@@ -65,6 +65,7 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     reads: replica,
     header,
     requestBytesMax: config.requestBytesMax,
+    responses: { member, memory: server.responseMemory },
     quota,
     txnOpsMax: config.txnOpsMax,
     refuseForSpace,

@@ -1,5 +1,5 @@
 import { DecodeError } from '@quorate/api';
-import type { Logger, Metrics } from '@quorate/base';
+import type { Logger, Metrics, Timer } from '@quorate/base';
 import type { Snapshot } from '@quorate/raft';
 import {
   AlarmStore,
@@ -10,6 +10,7 @@ import {
   leaseTtlSecondsMin,
   loadStore,
   type MvccStore,
+  readerIdleMsMax,
 } from '@quorate/state-machine';
 import { type Backend, invalidRecord } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -22,11 +23,8 @@ import type { PartDeps } from './member-deps.ts';
 
 /** Since this cluster version all members store lease checkpoints. */
 const persistingVersion = '3.6.0';
-/**
- * Reads of a replaced database may continue for this time before its file is closed; as long as a compaction waits for
- * them.
- */
-const replacedReadersMs = 10_000;
+/** A snapshot for a client pins no revision. It may read a replaced database for this time. */
+const unpinnedReadersMs = 10_000;
 
 interface Database {
   readonly backend: Backend;
@@ -47,8 +45,11 @@ export class MemberState {
   private readonly config: MemberConfig;
   private readonly files: Pick<MemberStorage, 'snapshots' | 'directory' | 'wal'>;
   private current: Database;
-  /** Replaced databases that may still have readers, with the timer that closes each of them. */
-  private readonly replacedBackends = new Map<Backend, { cancel(): void }>();
+  /** The last replaced database, while it has readers. */
+  private replaced: Database | undefined;
+  private closeTimer: Timer | undefined;
+  /** Tells whether the member lacks the memory for the history that slow readers keep. */
+  lacksMemory: () => boolean = () => false;
 
   private constructor(deps: PartDeps, config: MemberConfig, storage: MemberStorage, lessor: Lessor, store: MvccStore) {
     const { cluster, backend, snapshots, directory, wal } = storage;
@@ -60,6 +61,7 @@ export class MemberState {
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
+    store.pins.isRoomNeeded = this.isRoomNeeded;
     this.alarms = new AlarmStore(backend);
     this.auth = openAuth(deps, cluster, lessor, backend);
   }
@@ -92,6 +94,8 @@ export class MemberState {
    */
   async prepare({ metadata, data }: Snapshot): Promise<() => MvccStore> {
     const { deps, config, files } = this;
+    // The memory is enough for two key indexes.
+    this.closeReplaced();
     const received = await files.snapshots.requireDatabase(metadata.index);
     const backend = await replaceDatabase(deps, config, this.backend, received, files.directory.layout.database);
     backend.followLog(() => files.wal.whenDurable());
@@ -102,6 +106,7 @@ export class MemberState {
       // The leases must come first, because the keys attach to them.
       this.lessor.restore(backend);
       this.current = { backend, store: finishStore() };
+      this.store.pins.isRoomNeeded = this.isRoomNeeded;
       this.cluster.restore(backend);
       this.alarms.restore(backend);
       this.auth.restore(backend);
@@ -110,32 +115,37 @@ export class MemberState {
     };
   }
 
-  /** Reads in progress finish on the replaced database. */
-  private release({ backend, store }: Database): void {
+  /** Clients that keep reading finish on the replaced database, unless the next snapshot comes first. */
+  private release(database: Database): void {
+    const { backend, store } = database;
     store.setObserver(undefined);
     store.close();
     // Uncommitted changes are not needed: the old file is already unlinked.
     backend.abandon();
-    this.replacedBackends.set(
-      backend,
-      this.deps.clock.setTimer(replacedReadersMs, () => this.closeReplaced(backend)),
-    );
+    this.replaced = database;
+    const isClosed = () => this.replaced !== database;
+    void store.pins.waitBelow(this.deps.clock, Number.POSITIVE_INFINITY, readerIdleMsMax, isClosed).then(() => {
+      if (!isClosed()) this.closeTimer = this.deps.clock.setTimer(unpinnedReadersMs, () => this.closeReplaced());
+    });
   }
 
-  private closeReplaced(backend: Backend): void {
-    this.replacedBackends.delete(backend);
-    backend.close().catch((error: unknown) => {
+  private closeReplaced(): void {
+    const { replaced } = this;
+    this.replaced = undefined;
+    this.closeTimer?.cancel();
+    replaced?.store.pins.breakAll();
+    replaced?.backend.close().catch((error: unknown) => {
       this.deps.logger.warn('failed to close the database before a snapshot', { error: String(error) });
     });
   }
 
-  /** Stops background work and closes replaced databases. The current backend stays open. */
+  private readonly isRoomNeeded = (): boolean => this.alarms.hasNoSpace || this.lacksMemory();
+
+  /** Stops background work and closes the replaced database. The current backend stays open. */
   close(): void {
     this.store.close();
-    for (const [backend, timer] of this.replacedBackends) {
-      timer.cancel();
-      this.closeReplaced(backend);
-    }
+    this.store.pins.breakAll();
+    this.closeReplaced();
   }
 }
 
@@ -165,7 +175,7 @@ async function loadStoreOver(
   leases: Lessor,
 ): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
-  const { recordCacheSlots, copiesKeptBytes } = { ...memoryBudgetOf(config), ...deps.caches };
+  const { recordCacheSlots, copiesKeptBytes, responseBytes } = { ...memoryBudgetOf(config), ...deps.caches };
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
     {
@@ -173,6 +183,7 @@ async function loadStoreOver(
       compactionPauseMs: config.compactionSleepMs,
       recordCacheSlots,
       copiesKeptBytes,
+      sortedBytesMax: responseBytes / 4,
     },
     (step, share) => onStartStep?.(step === 'read' ? 'reading the keys' : 'sorting the keys', share),
   );

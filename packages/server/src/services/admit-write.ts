@@ -1,10 +1,9 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import { estimateWrite, type MvccStore, readDecidingValues } from '@quorate/state-machine';
-import type { UnaryCall } from '@quorate/transport';
+import { sentMessageBytesMax, type UnaryCall } from '@quorate/transport';
 import { deleteBytesMax } from '../config/memory-budget.ts';
 import { failOrThrow } from './damaged-pages.ts';
-import { responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
 
@@ -12,6 +11,8 @@ const { RequestOp, TxnRequest } = etcdserverpb;
 
 /** Smaller responses are not reserved. */
 const smallBytes = 64 * 1024;
+/** A response holds this much for each key whose value it will read. */
+const listedKeyBytes = 5;
 /** Visiting a key takes as long as this many bytes of a request take on their way through the log. */
 const bytesPerVisit = 32;
 /** Reading a byte takes this share of the time of writing it. */
@@ -61,7 +62,7 @@ export function admitWrite(
   const { keys, scans, readBytes, responseBytes, deleteBytes, isExcessive } = estimateWrite(store, request);
   let refusal: ErrorSymbol | undefined;
   if (isExcessive) refusal = 'TxnReadsTooMuch';
-  else if (responseBytes > responseBytesMax(call, member)) refusal = 'ResponseTooLarge';
+  else if (responseBytes > sentMessageBytesMax) refusal = 'ResponseTooLarge';
   else if (deleteBytes > 0 && deleteBytes > deleteBytesMax(member.memory, store.indexBytes)) refusal = 'DeleteTooLarge';
   if (refusal !== undefined) {
     failCall(call, refusal);
@@ -76,7 +77,8 @@ export function admitWrite(
   // The writes that are applied before this one may add keys to its ranges, as the waiters for a lock do.
   const visits = scans === 0 ? keys : keys + scans * member.pendingWrites();
   outcome.extraBytes = Math.floor(visits * bytesPerVisit + readBytes * readShare);
-  // The response is created when the entry is applied, and cannot wait then. So later calls wait as if it existed.
-  if (responseBytes > smallBytes) call.budget?.reserve(responseBytes);
+  // The list of keys is created when the entry is applied, and cannot wait then. So later calls wait as if it existed.
+  const heldBytes = Math.min(responseBytes, listedKeyBytes * keys);
+  if (heldBytes > smallBytes) call.budget?.reserve(heldBytes);
   return true;
 }

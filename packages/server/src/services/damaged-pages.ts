@@ -1,16 +1,20 @@
+import type { ErrorSymbol } from '@quorate/api';
 import { isDamagedPage } from '@quorate/storage';
 import type { Call } from '@quorate/transport';
 import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
 
+/** While the member may still be repaired, the client should try again or at another member. */
+export const damageErrorOf = ({ serving }: MemberContext): ErrorSymbol =>
+  serving.keepsDamage ? 'DamagedPage' : 'MemberStalled';
+
 /**
- * Fails a call that has read a damaged page and has proposed nothing. While the member may still be repaired, the
- * client should try again or at another member.
+ * Fails a call that has read a damaged page and has proposed nothing.
  * @returns false for all other errors
  */
 export function failAtDamage(call: Call, member: MemberContext, error: unknown): boolean {
   if (!isDamagedPage(error)) return false;
-  failCall(call, member.serving.keepsDamage ? 'DamagedPage' : 'MemberStalled');
+  failCall(call, damageErrorOf(member));
   return true;
 }
 

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
-import { chunksOf, isNestedTxn, type TxnResult, withNestedTxns } from '@quorate/state-machine';
+import { type Encoded, isNestedTxn, partsOf, type TxnResult, withNestedTxns } from '@quorate/state-machine';
 
 const { TxnRequestRaw, RequestOp, RequestOpRaw, PutRequest } = etcdserverpb;
 
@@ -41,15 +41,15 @@ function oneWriteOf(request: etcdserverpb.TxnRequest): etcdserverpb.RequestOp | 
 }
 
 /** Returns the fields of the request's response, except the header, from the result of its {@link enclosingTxn}. */
-export function enclosedResponse({ responses: [response = emptyBytes] }: TxnResult): Uint8Array[] {
-  const chunks = chunksOf(response);
+export function enclosedResponse({ responses: [response = emptyBytes] }: TxnResult): Encoded[] {
+  const chunks = partsOf([response]);
   // The response begins with its tag, its length, and the two bytes of an empty header.
   let skipped = (chunks[0] as Uint8Array).findIndex((byte, at) => at > 0 && byte < 0x80) + 3;
   return chunks
     .map((chunk) => {
       const start = Math.min(skipped, chunk.length);
       skipped -= start;
-      return start === 0 ? chunk : chunk.subarray(start);
+      return start === 0 ? chunk : (chunk as Uint8Array).subarray(start);
     })
     .filter((chunk) => chunk.length > 0);
 }

@@ -1,25 +1,23 @@
-import { canonicalEncoding, etcdserverpb, services, writeField } from '@quorate/api';
-import { type ApplyResult, checkDeleteRangeRequest, checkPutRequest, putCost } from '@quorate/state-machine';
+import { canonicalEncoding, etcdserverpb, services } from '@quorate/api';
+import {
+  type ApplyResult,
+  checkDeleteRangeRequest,
+  checkPutRequest,
+  encodeField,
+  putCost,
+} from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, txnOf, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import type { HeaderBytes } from './header-bytes.ts';
+import { replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
 import { refuseCall, serveMethod } from './preconditions.ts';
 import { registerRange } from './range.ts';
 import { compactAttributes, deleteAttributes, putAttributes } from './request-spans.ts';
 import { makeHeader } from './response-header.ts';
-import {
-  decodeRequest,
-  failCall,
-  failUnexpectedly,
-  replyBuffer,
-  replyChunks,
-  replyMessage,
-  responseBuffer,
-} from './responses.ts';
+import { decodeRequest, failCall, failUnexpectedly, replyBuffer, replyMessage, responseBuffer } from './responses.ts';
 import { type KeyValueSource, serveTxn } from './txn.ts';
 
 const methods = services.KV.methods;
@@ -37,7 +35,7 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
   if (refuseCall(call, member, false)) return;
   let cost = costOfPlainPut(bytes);
   let proposal = bytes;
-  const outcome = new PutOutcome(call, source.header);
+  const outcome = new PutOutcome(call, source);
   if (cost < 0) {
     const request = decodeRequest(call, etcdserverpb.PutRequest, bytes);
     if (request === undefined) return;
@@ -63,16 +61,17 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
   member.access.propose(call, RequestField.put, proposal, outcome);
 }
 
-class PutOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
+class PutOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   /** Encodes `PutResponse { 1: header, 2: prev_kv }`. */
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'put') return;
-    const { prevKv } = result;
-    const size = prevKv === undefined ? 0 : prevKv.length;
-    const target = responseBuffer(size);
-    let position = this.context.writeField(result.revision, target, 0);
-    if (prevKv !== undefined) position = writeField(0x12, prevKv, target, position);
-    replyBuffer(this.call, target, position);
+    const { previous, revision } = result;
+    const { header, responses } = this.context;
+    if (previous === undefined) {
+      const target = responseBuffer(0);
+      replyBuffer(this.call, target, header.writeField(revision, target, 0));
+    } else
+      replyApplied(responses, this.call, previous.size, [encodeField(1, [header.encode(revision)]), previous.field]);
   }
 }
 
@@ -87,19 +86,19 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
   }
   if (waitsForToken(call, bytes, member, source, serveDeleteRange)) return;
   member.spans?.begin(call, 'delete_range', request, deleteAttributes);
-  const outcome = new DeleteOutcome(call, source.header);
+  const outcome = new DeleteOutcome(call, source);
   const isPlain = request.rangeEnd.length === 0 && !request.prevKv;
   if (!isPlain && !admitWrite(call, txnOf({ requestDeleteRange: request }), outcome, member, source.store)) return;
   const proposal = canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes);
   member.access.propose(call, RequestField.deleteRange, proposal, outcome);
 }
 
-class DeleteOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
+class DeleteOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'delete') return;
-    const { deleted, prevKvs, revision } = result;
-    const head = { header: this.context.encode(revision), deleted, prevKvs: [] };
-    replyChunks(this.call, [etcdserverpb.DeleteRangeResponseRaw.encode(head), ...prevKvs]);
+    const { deleted, prevKvs, revision, size } = result;
+    const head = { header: this.context.header.encode(revision), deleted, prevKvs: [] };
+    replyApplied(this.context.responses, this.call, size, [etcdserverpb.DeleteRangeResponseRaw.encode(head), prevKvs]);
   }
 }
 

@@ -8,13 +8,12 @@ import {
   leaseCost,
   type Quota,
 } from '@quorate/state-machine';
-import type { GrpcServer, UnaryCall } from '@quorate/transport';
+import { type GrpcServer, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import type { Recheck } from './access.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { KeepAliveStream } from './keep-alive.ts';
 import type { LeaderLeases } from './leader-leases.ts';
-import { finishResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall, refuseStream, serveMethod } from './preconditions.ts';
 import { grantAttributes, leaseAttributes } from './request-spans.ts';
@@ -87,23 +86,21 @@ class LeaseOutcome extends CallOutcome<UnaryCall, MemberContext> {
 
 function serveLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
   member.access.asUser(call, () => {
-    const size = { bytes: 0 };
-    finishResponse(call, member.slices, replyLeases(call, member, source, size), size).catch(failUnexpectedly(call));
+    const reply = () => {
+      if (call.cancelled) return;
+      metered(call, () => member.slices.finishSteps(replyLeases(call, member, source))).catch(failUnexpectedly(call));
+    };
+    member.slices.defer(() => whenAvailable(call.budget, reply));
   });
 }
 
 /** A list of leases reveals which keys exist, so the caller needs the permission to read those keys. */
-function* replyLeases(
-  call: UnaryCall,
-  member: MemberContext,
-  source: LeaseSource,
-  size: { bytes: number },
-): Steps<void> {
+function* replyLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): Steps<void> {
   const { access } = member;
   const { LeaseLeasesResponse, LeaseStatus } = etcdserverpb;
   const chunks = [LeaseLeasesResponse.encode({ header: makeHeader(member), leases: [] })];
   const ids = source.expiry.list();
-  size.bytes = ids.length * listedLeaseBytes;
+  call.budget?.reserve(ids.length * listedLeaseBytes);
   for (let start = 0; start < ids.length; start += leasesPerStep) {
     if (start > 0) yield;
     const some = ids.slice(start, start + leasesPerStep);

@@ -1,44 +1,196 @@
-import type { SliceScheduler, Steps } from '@quorate/base';
-import { type Call, metered, whenCapacity } from '@quorate/transport';
+import { type ErrorSymbol, errors, GrpcStatus } from '@quorate/api';
+import { type ByteSource, collectBytes, hasCode, messageOf, type Steps } from '@quorate/base';
+import { brokenPinCode, type Encoded, partsOf, ResponseSize } from '@quorate/state-machine';
+import { isDamagedPage } from '@quorate/storage';
+import {
+  type Call,
+  GrpcStatusError,
+  type MemoryAccount,
+  metered,
+  type SharedMemory,
+  type StreamCall,
+  type UnaryCall,
+} from '@quorate/transport';
+import { reportRefusal } from './call-refusals.ts';
+import { damageErrorOf } from './damaged-pages.ts';
 import type { MemberContext } from './member-context.ts';
+import { failCall, replyChunks, shortRequestBytes } from './responses.ts';
 
-/** Returns the size of the largest response that the member creates for a call. */
-export function responseBytesMax(call: Call, { memory }: Pick<MemberContext, 'memory'>): number {
-  return memory.responseBytes / (call.budget?.sizeFactor ?? 1);
+/** A response that holds less memory is covered by the limit for open calls. */
+const uncountedBytesMax = shortRequestBytes;
+
+export interface LongResponseDeps {
+  readonly member: MemberContext;
+  readonly memory: SharedMemory;
 }
 
 /**
- * Runs the steps that create a response, in slices and only as fast as there is memory for it.
- * @param size has the bytes that the steps have created so far
- * @returns undefined if the call was cancelled
+ * Prepares a response in slices, and sends it as fast as the client reads (docs/decisions/0036). Its values stay in the
+ * database. It counts what else it holds in the memory that all responses share.
  */
-export async function finishResponse<Result>(
-  call: Call,
-  slices: SliceScheduler,
-  steps: Steps<Result>,
-  size: { readonly bytes: number },
-): Promise<Result | undefined> {
-  const reserve = () => {
-    call.budget?.reserve(Math.max(size.bytes, 1));
-    return whenCapacity(call.budget);
-  };
-  let capacity = reserve();
-  let last: IteratorResult<unknown, Result> | undefined;
-  while (last?.done !== true) {
-    await capacity;
-    if (call.cancelled) {
+export class LongResponse<C extends Call> {
+  readonly size: ResponseSize;
+  private readonly deps: LongResponseDeps;
+  private readonly call: C;
+  /** The call has changed the store, so its client must not repeat it after a failure. */
+  private readonly isApplied: boolean;
+  private account: MemoryAccount | undefined;
+  private resume = () => {};
+  /** The time of the last read, while the response waits for its client. */
+  private readMs = Number.POSITIVE_INFINITY;
+  private isClosed = false;
+
+  /** @param applied the size of the response to a write */
+  constructor(deps: LongResponseDeps, call: C, applied?: ResponseSize) {
+    this.deps = deps;
+    this.call = call;
+    this.isApplied = applied !== undefined;
+    this.size = applied ?? new ResponseSize(deps.member.memory.responseBytes);
+  }
+
+  /**
+   * Runs the steps that find the keys and their lengths, only as fast as there is memory.
+   * @returns undefined if the call has ended
+   */
+  async prepare<Result>(steps: Steps<Result>): Promise<{ readonly value: Result } | undefined> {
+    const { call } = this;
+    let last: IteratorResult<unknown, Result> | undefined;
+    call.onCancel(() => this.resume());
+    try {
+      while (!call.cancelled && !this.isClosed) {
+        if (last?.done === true) return last;
+        await this.deps.member.slices.run((slice) =>
+          metered(call, () => {
+            do {
+              if (call.cancelled || this.isClosed) break;
+              if (this.count()?.mayGrow(true) === false) return this.whenResumed();
+              last = steps.next();
+            } while (last.done !== true && !slice.isOver());
+            return undefined;
+          }),
+        );
+      }
       steps.return(undefined as Result);
-      return undefined;
+      this.close();
+    } catch (error) {
+      this.failWith(error);
     }
-    await slices.run((slice) =>
-      metered(call, () => {
-        // Other calls may have taken the memory since the wait.
-        for (capacity = reserve(); capacity === undefined; capacity = reserve()) {
-          last = steps.next();
-          if (last.done || slice.isOver()) break;
-        }
-      }),
+    return undefined;
+  }
+
+  private whenResumed(): Promise<void> {
+    return new Promise((resolve) => {
+      this.resume = resolve;
+    });
+  }
+
+  private count(): MemoryAccount | undefined {
+    const { heldBytes } = this.size;
+    if (heldBytes > uncountedBytesMax && !this.isClosed) {
+      this.account ??= this.deps.memory.open({
+        address: this.call.peer.address,
+        resume: () => this.resume(),
+        stalledSinceMs: () => this.readMs,
+        disconnect: () => this.fail(this.isApplied ? 'AppliedResponseAborted' : 'ResponseAborted'),
+      });
+    }
+    this.account?.set(heldBytes);
+    return this.account;
+  }
+
+  /** Sends the response of a unary call, and closes this object afterwards. */
+  reply(this: LongResponse<UnaryCall>, parts: readonly Encoded[]): void {
+    const { call } = this;
+    const source = this.size.source(parts);
+    const whole = (bytes: Uint8Array) => call.replyChunks([bytes]);
+    void this.send(source, (one) => call.replySource?.(one), whole).then(() => this.close());
+  }
+
+  /** Sends one message of a stream. @returns false if the call has ended */
+  write(this: LongResponse<StreamCall>, source: ByteSource): Promise<boolean> {
+    const { call } = this;
+    return this.send(
+      source,
+      (one) => call.writeSource?.(one),
+      (bytes) => call.writeChunks([bytes]),
     );
   }
-  return last.value;
+
+  /** @param sendWhole serves a call that needs the message at once, for example to compress it */
+  private async send(
+    source: ByteSource,
+    sendSource: (source: ByteSource) => boolean | undefined,
+    sendWhole: (bytes: Uint8Array) => void,
+  ): Promise<boolean> {
+    const { member, memory } = this.deps;
+    const account = this.count();
+    // While slow readers fill the memory, the next response must wait for this reservation.
+    if (memory.bytes <= memory.limits.fullBytes / 2) account?.finishMessage();
+    let leftBytes = source.length;
+    const read = (bytesMax: number) => {
+      if (account !== undefined) this.readMs = member.clock.nowMs();
+      try {
+        const bytes = source.read(bytesMax);
+        leftBytes -= bytes.length;
+        return bytes;
+      } catch (error) {
+        throw this.statusOf(error);
+      }
+    };
+    const { length } = source;
+    this.readMs = member.clock.nowMs();
+    const isSent = await new Promise<boolean>((resolve) => {
+      if (sendSource({ length, read, close: () => resolve(true) }) !== true) resolve(false);
+    });
+    try {
+      if (!isSent && !this.call.cancelled) sendWhole(await member.slices.finishSteps(collectBytes({ length, read })));
+    } catch (error) {
+      this.failWith(error);
+    }
+    this.readMs = Number.POSITIVE_INFINITY;
+    return leftBytes === 0 && !this.call.cancelled;
+  }
+
+  fail(symbol: ErrorSymbol): void {
+    this.close();
+    failCall(this.call, symbol);
+  }
+
+  /** Fails the call after an error of the store. */
+  failWith(error: unknown): void {
+    const { code, details } = this.statusOf(error);
+    this.close();
+    this.call.fail(code, details);
+  }
+
+  private statusOf(error: unknown): GrpcStatusError {
+    if (error instanceof GrpcStatusError) return error;
+    const { member } = this.deps;
+    const status = (symbol: ErrorSymbol) => new GrpcStatusError(errors[symbol].sentCode, errors[symbol].message);
+    if (isDamagedPage(error)) return status(this.isApplied ? 'AppliedResponseDamaged' : damageErrorOf(member));
+    if (hasCode(error, brokenPinCode)) {
+      reportRefusal(this.call, 'unread-responses');
+      return status(this.isApplied ? 'AppliedResponseAborted' : 'ResponseAborted');
+    }
+    member.logger.error('failed to read a response', { method: this.call.path, error: messageOf(error) });
+    return new GrpcStatusError(GrpcStatus.Unknown, messageOf(error));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.size.release();
+    this.account?.close();
+    this.resume();
+  }
+}
+
+/** Sends the response to a write. A short one is copied at once. */
+export function replyApplied(
+  deps: LongResponseDeps,
+  call: UnaryCall,
+  size: ResponseSize,
+  parts: readonly Encoded[],
+): void {
+  if (size.inlineBytesLeft < 0) new LongResponse(deps, call, size).reply(parts);
+  else replyChunks(call, partsOf(parts) as Uint8Array[]);
 }

@@ -1,15 +1,15 @@
-import { canonicalEncoding, type ErrorSymbol, etcdserverpb, GrpcStatus, writeField } from '@quorate/api';
+import { canonicalEncoding, type ErrorSymbol, etcdserverpb, writeField } from '@quorate/api';
 import { copyBytes, type Steps } from '@quorate/base';
 import {
   type ApplyResult,
   checkTxnRequest,
-  chunksOf,
+  type Encoded,
   encodeField,
+  inlineBytesMax,
   isReadOnlyTxn,
   isSerializableTxn,
   putsDeletedKey,
   type Quota,
-  ResponseSize,
   readTxn,
   type TxnResult,
   txnCost,
@@ -18,23 +18,14 @@ import type { UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { failAtDamage, failOrThrow } from './damaged-pages.ts';
 import { enclosedResponse, enclosingTxn } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
-import { finishResponse, responseBytesMax } from './long-response.ts';
+import { LongResponse, replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall } from './preconditions.ts';
 import type { RangeSource } from './range.ts';
 import { txnAttributes } from './request-spans.ts';
-import {
-  copiedBytesMax,
-  decodeRequest,
-  failCall,
-  replyBuffer,
-  replyChunks,
-  responseBuffer,
-  shortRequestBytes,
-} from './responses.ts';
+import { decodeRequest, failCall, replyBuffer, responseBuffer, shortRequestBytes } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of the key-value service, besides the member. */
@@ -77,13 +68,13 @@ function serveWrite(
   request: etcdserverpb.TxnRequest,
   bytes: Uint8Array,
   member: MemberContext,
-  { header, store }: KeyValueSource,
+  source: KeyValueSource,
 ): void {
   const { access, gate } = member;
   const proposal = canonicalEncoding(TxnRequest, request, bytes);
   const enclosing = enclosingTxn(request, proposal, gate.admitsOldReleases);
-  const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, header);
-  if (!admitWrite(call, request, outcome, member, store)) return;
+  const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source);
+  if (!admitWrite(call, request, outcome, member, source.store)) return;
   if (!putsDeletedKey(request)) {
     access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
     return;
@@ -103,17 +94,25 @@ function serveRead(
   const { access } = member;
   const mayReadNow = isSerializableTxn(request) || source.reads.isReadable();
   if (mayReadNow && !access.isAuthEnabled && isShort(request)) {
-    const { steps } = startRead(call, request, member, source) ?? {};
-    if (steps === undefined) return;
+    const response = new LongResponse(source.responses, call);
+    const revision = source.store.currentRevision;
+    const steps = readTxn(source.store, request, response.size);
+    const first = firstStep(response, steps);
+    if (first === undefined) return;
+    if (first.done && response.size.inlineBytesLeft >= 0) {
+      replyRead(call, response, source.header, revision, first.value);
+      return;
+    }
     // The values are long. The request is a view on the socket's buffer, so the read begins again with a copy.
     steps.return('ErrGRPCCanceled');
+    response.close();
   }
   const owned = TxnRequest.decode(copyBytes(bytes));
   const readAndReply = () => {
     access.admit(
       call,
       (identity) => access.permissions.checkTxn(identity, owned),
-      () => finishRead(call, startRead(call, owned, member, source), member),
+      () => read(call, owned, bytes.length, source),
     );
   };
   if (mayReadNow) readAndReply();
@@ -129,76 +128,87 @@ function isShort({ compare, success, failure }: etcdserverpb.TxnRequest): boolea
   );
 }
 
-/** A read-only transaction that needs more than one step. */
-interface LongRead {
-  readonly steps: Steps<TxnResult | ErrorSymbol>;
-  readonly size: ResponseSize;
-  reply(result: TxnResult | ErrorSymbol): void;
+/** Returns undefined if the step has failed the call. */
+function firstStep<Result>(
+  response: LongResponse<UnaryCall>,
+  steps: Steps<Result>,
+): IteratorResult<unknown, Result> | undefined {
+  try {
+    return steps.next();
+  } catch (error) {
+    response.failWith(error);
+    return undefined;
+  }
 }
 
-/** Runs the first step of a read-only transaction. Returns undefined if that has ended the call. */
-function startRead(
+function read(
   call: UnaryCall,
   request: etcdserverpb.TxnRequest,
-  member: MemberContext,
-  { store, header }: KeyValueSource,
-): LongRead | undefined {
+  requestBytes: number,
+  { store, header, responses }: KeyValueSource,
+): void {
   const revision = store.currentRevision;
-  const reply = (result: TxnResult | ErrorSymbol) => {
-    if (typeof result === 'string') failCall(call, result);
-    else replyTxn(call, header, revision, result);
+  const response = new LongResponse(responses, call);
+  response.size.heldBytes = requestBytes;
+  const steps = readTxn(store, request, response.size);
+  const reply = (last?: { readonly value: TxnResult | ErrorSymbol }) => {
+    if (last !== undefined) replyRead(call, response, header, revision, last.value);
   };
-  const size = new ResponseSize(responseBytesMax(call, member));
-  const steps = readTxn(store, request, size);
-  try {
-    const first = steps.next();
-    if (!first.done) return { steps, size, reply };
-    reply(first.value);
-  } catch (error) {
-    failOrThrow(call, member, error);
-  }
-  return undefined;
+  const first = firstStep(response, steps);
+  if (first === undefined || first.done) reply(first);
+  else void response.prepare(steps).then(reply);
 }
 
-function finishRead(call: UnaryCall, read: LongRead | undefined, member: MemberContext): void {
-  const { slices, logger } = member;
-  if (read === undefined) return;
-  finishResponse(call, slices, read.steps, read.size).then(
-    (result) => read.reply(result ?? 'ErrGRPCCanceled'),
-    (error: unknown) => {
-      if (failAtDamage(call, member, error)) return;
-      logger.error('transaction failed', { error: String(error) });
-      call.fail(GrpcStatus.Unknown, String(error));
-    },
-  );
+function replyRead(
+  call: UnaryCall,
+  response: LongResponse<UnaryCall>,
+  header: HeaderBytes,
+  revision: number,
+  result: TxnResult | ErrorSymbol,
+): void {
+  if (typeof result === 'string') response.fail(result);
+  else if (replyShortTxn(call, header, revision, result)) response.close();
+  else response.reply(txnParts(header, revision, result));
 }
 
-class TxnOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
+class TxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
-    if (result.kind === 'txn') replyTxn(this.call, this.context, result.revision, result);
+    const { header, responses } = this.context;
+    if (result.kind !== 'txn' || replyShortTxn(this.call, header, result.revision, result)) return;
+    replyApplied(responses, this.call, result.size, txnParts(header, result.revision, result));
   }
 }
 
-class EnclosedTxnOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
+class EnclosedTxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'txn') return;
-    replyChunks(this.call, [headOf(this.context, result.revision, false), ...enclosedResponse(result)]);
+    const { header, responses } = this.context;
+    replyApplied(responses, this.call, result.size, [
+      headOf(header, result.revision, false),
+      ...enclosedResponse(result),
+    ]);
   }
 }
 
 const headOf = (header: HeaderBytes, revision: number, succeeded: boolean): Uint8Array =>
   TxnResponseRaw.encode({ header: header.encode(revision), succeeded, responses: [] });
 
-/** Responds with `TxnResponse { 1: header, 2: succeeded, 3: responses }`. */
-function replyTxn(call: UnaryCall, header: HeaderBytes, revision: number, { succeeded, responses }: TxnResult): void {
+/** Returns the parts of `TxnResponse { 1: header, 2: succeeded, 3: responses }`. */
+const txnParts = (header: HeaderBytes, revision: number, { succeeded, responses }: TxnResult): Encoded[] => [
+  headOf(header, revision, succeeded),
+  ...responses.map((response) => encodeField(3, [response])),
+];
+
+/** Responds if the response is short. Returns false otherwise. */
+function replyShortTxn(
+  call: UnaryCall,
+  header: HeaderBytes,
+  revision: number,
+  { succeeded, responses }: TxnResult,
+): boolean {
   let size = 0;
   for (const response of responses) size += fieldLength(response.length);
-  if (size > copiedBytesMax) {
-    const chunks = [headOf(header, revision, succeeded)];
-    for (const response of responses) chunksOf(encodeField(3, [response]), chunks);
-    call.replyChunks(chunks);
-    return;
-  }
+  if (size > inlineBytesMax) return false;
   const target = responseBuffer(size);
   let position = header.writeField(revision, target, 0);
   if (succeeded) {
@@ -208,4 +218,5 @@ function replyTxn(call: UnaryCall, header: HeaderBytes, revision: number, { succ
   // Responses of this size are in one piece.
   for (const response of responses) position = writeField(0x1a, response as Uint8Array, target, position);
   replyBuffer(call, target, position);
+  return true;
 }

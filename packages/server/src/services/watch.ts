@@ -3,6 +3,7 @@ import { copyBytes } from '@quorate/base';
 import type { WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
 import { meterOf } from '../load/request-meter.ts';
+import { LongResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseStream } from './preconditions.ts';
 import { type RequestSpan, type RequestSpans, watchAttributes } from './request-spans.ts';
@@ -13,7 +14,7 @@ import { decodeRequest, failCall } from './responses.ts';
  */
 export function registerWatch(server: GrpcServer, member: MemberContext, hub: WatchHub): void {
   server.registerStream(services.Watch.methods.Watch.path, (call) => {
-    if (!refuseStream(call, member)) serveWatch(call, member, hub);
+    if (!refuseStream(call, member)) serveWatch(call, member, hub, server);
   });
 }
 
@@ -48,7 +49,7 @@ function refuseWatch(call: StreamCall, member: MemberContext, key: Uint8Array, r
   return `rpc error: code = ${grpcStatusName(sentCode)} desc = ${message}`;
 }
 
-function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): void {
+function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, server: GrpcServer): void {
   const output = outputOf(call);
   /** Requests that wait until the entry of the caller's token is applied. */
   let queued: Uint8Array[] | undefined;
@@ -62,14 +63,32 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
   const endsAtDamage = () => {
     if (member.serving.keepsDamage) return false;
     member.clock.defer(() => {
-      close();
-      removeStream();
+      end();
       failCall(call, 'MemberStalled');
     });
     return true;
   };
+  const response = () => new LongResponse({ member, memory: server.responseMemory }, call);
+  const end = () => {
+    close();
+    removeStream();
+  };
+  const long: WatchOutput['long'] = {
+    lacksMemory: () => server.lacksStreamMemory,
+    async send(source, watchedKey) {
+      meterOf(call)?.selectWatcher(watchedKey);
+      const isOpen = await response().write(source);
+      if (!isOpen) end();
+      return isOpen;
+    },
+    fail(error) {
+      response().failWith(error);
+      end();
+    },
+  };
   const stream = hub.openStream(
     {
+      long,
       send: output.send,
       hasCapacity: output.hasCapacity,
       onDrain: (callback) =>
@@ -81,6 +100,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
     {
       authorize,
       endsAtDamage,
+      onResume: resumeReading,
       ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }),
     },
   );
@@ -117,10 +137,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
   // A client that has half-closed the stream still receives events until it cancels the call
   // (docs/spec/semantics.md#end-of-a-watch).
   call.onEnd(() => {});
-  call.onCancel(() => {
-    close();
-    removeStream();
-  });
+  call.onCancel(end);
   call.sendHeaders();
 }
 

@@ -16,9 +16,8 @@ const mebibyte = 1024 * 1024;
 const all = { key: utf8ToBytes('k'), rangeEnd: utf8ToBytes('l') };
 const readAll = RequestOp.create({ requestRange: RangeRequest.create(all) });
 const write = RequestOp.create({ requestPut: PutRequest.create({ key: utf8ToBytes('a') }) });
-const tooLarge = { details: errors.ResponseTooLarge.message };
 
-/** In 128 MiB, a response may have 10 MiB. */
+/** In 128 MiB, a response may hold 10 MiB. */
 async function startWithValues(t: TestContext, count: number) {
   const started = await startWithClient(t, { memoryLimit: '128MiB', flags: { 'bcrypt-cost': 4 } });
   const value = new Uint8Array(mebibyte);
@@ -46,17 +45,24 @@ test('a memory limit that no member can keep to is refused', async () => {
     await assert.rejects(startQuorate({ inMemory: true, memoryLimit }), /at least 128MiB/);
 });
 
-test('a response above the limit is refused, and a write with such a response is not applied', async (t) => {
+test('a member sends responses that are larger than its memory for them', async (t) => {
   const { client, post } = await startWithValues(t, 12);
-  await assert.rejects(call(client, Range, all), tooLarge);
-  await assert.rejects(call(client, Range, { ...all, sortTarget: 4, sortOrder: 1, limit: 1 }), tooLarge);
-  await assert.rejects(call(client, Txn, { success: [readAll] }), tooLarge);
-  await assert.rejects(call(client, Txn, { success: [write, readAll] }), tooLarge);
-  await assert.rejects(call(client, DeleteRange, { ...all, prevKv: true }), tooLarge);
-  const json = (limit: number) => post('/v3/kv/range', JSON.stringify({ key: btoa('k'), range_end: btoa('l'), limit }));
-  assert.deepEqual([(await json(4)).status, (await json(3)).status], [429, 200]);
+  const json = await post('/v3/kv/range', JSON.stringify({ key: btoa('k'), range_end: btoa('l') }));
+  const lists = [
+    (await call(client, Range, all)).kvs,
+    (await call(client, Range, { ...all, sortTarget: 4, sortOrder: 1 })).kvs,
+    (await call(client, Txn, { success: [readAll] })).responses[0]?.responseRange?.kvs,
+    (await call(client, Txn, { success: [write, readAll] })).responses[1]?.responseRange?.kvs,
+    ((await json.json()) as { kvs: { value: string }[] }).kvs.map(({ value }) => ({ value: atob(value) })),
+  ];
+  for (const kvs of lists)
+    assert.deepEqual(
+      kvs?.map(({ value }) => value.length),
+      new Array(12).fill(mebibyte),
+    );
+  assert.equal((await call(client, Put, { key: utf8ToBytes('k0'), prevKv: true })).prevKv?.value.length, mebibyte);
   const pages = await Promise.all(Array.from({ length: 6 }, () => call(client, Range, { ...all, limit: 9 })));
-  assert.deepEqual(new Set(pages.map(({ kvs, header }) => `${kvs.length} ${header?.revision}`)), new Set(['9 13']));
+  assert.deepEqual(new Set(pages.map(({ kvs, header }) => `${kvs.length} ${header?.revision}`)), new Set(['9 15']));
   const requestDeleteRange = DeleteRangeRequest.create({ ...all, key: utf8ToBytes('k5'), prevKv: true });
   const requestTxn = TxnRequest.create({ success: [RequestOp.create({ requestDeleteRange })] });
   const { responses } = await call(client, Txn, { success: [RequestOp.create({ requestTxn })] });
@@ -138,7 +144,7 @@ test('a delete for whose keys there is no memory is refused, and its halves are 
   assert.equal((await call(client, DeleteRange, all)).deleted, 1800);
 });
 
-test('JSON watchers that share a long response take turns, and each gets it as one line', async (t) => {
+test('JSON watchers that share a long response each get it as one line', async (t) => {
   const { member, client, post } = await startWithValues(t, 4);
   const request = JSON.stringify({ create_request: { key: btoa('k'), range_end: btoa('l'), prev_kv: true } });
   const overHttp = async function* () {

@@ -269,36 +269,41 @@ function makeGrpcServer(
   const { memory } = member;
   const { messageBytes: messageBytesMax, requests, responses } = memory;
   const defaults = defaultHttp2Limits;
-  return createGrpcServer(platform, {
-    ...(wrapper === undefined ? {} : { wrapper }),
-    observe: callObserver(platform.metrics, config.extensiveMetrics),
-    meter: (path, type) => member.meterFactory(path, type),
-    counterOf: clientRequests(platform.metrics),
-    limits: {
-      streamsMax: config.concurrentStreamsMax,
-      messageBytesMax,
-      // Two of the largest requests must fit into the limit of a connection, however large they may be.
-      unfinishedBytesMax: Math.max(defaults.unfinishedBytesMax, 2 * messageBytesMax),
-      receivedBytesMax: Math.min(defaults.receivedBytesMax, requests.waitBytes),
-      answerBytesMax: Math.min(defaults.answerBytesMax, responses.waitBytes / 2),
-      streamBytesMax: Math.min(defaults.streamBytesMax, memory.streamBytes / 2),
-      headerListBytesMax: memory.headerBytes,
-      // A block that is a little too large gets a response that says so.
-      headerBlockBytesMax: Math.min(defaults.headerBlockBytesMax, 2 * memory.headerBytes),
+  return createGrpcServer(
+    { ...platform, slices: member.slices },
+    {
+      ...(wrapper === undefined ? {} : { wrapper }),
+      observe: callObserver(platform.metrics, config.extensiveMetrics),
+      meter: (path, type) => member.meterFactory(path, type),
+      counterOf: clientRequests(platform.metrics),
+      limits: {
+        streamsMax: config.concurrentStreamsMax,
+        messageBytesMax,
+        // Two of the largest requests must fit into the limit of a connection, however large they may be.
+        unfinishedBytesMax: Math.max(defaults.unfinishedBytesMax, 2 * messageBytesMax),
+        streamWindowBytes: memory.requestWindowBytes,
+        connectionWindowBytes: Math.min(defaults.connectionWindowBytes, 16 * memory.requestWindowBytes),
+        receivedBytesMax: Math.min(defaults.receivedBytesMax, requests.waitBytes),
+        answerBytesMax: Math.min(defaults.answerBytesMax, responses.waitBytes / 2),
+        streamBytesMax: Math.min(defaults.streamBytesMax, memory.streamBytes / 2),
+        headerListBytesMax: memory.headerBytes,
+        // A block that is a little too large gets a response that says so.
+        headerBlockBytesMax: Math.min(defaults.headerBlockBytesMax, 2 * memory.headerBytes),
+      },
+      requestMemory: requests,
+      responseMemory: responses,
+      allStreamBytesMax: memory.streamBytes,
+      allCallBytesMax: memory.callBytes,
+      keepalive: {
+        minTimeMs: config.keepaliveMinTimeMs,
+        intervalMs: config.keepaliveIntervalMs || Number.POSITIVE_INFINITY,
+        timeoutMs: config.keepaliveTimeoutMs || Number.POSITIVE_INFINITY,
+      },
+      gunzip,
+      gzip,
+      slowUnary: { ms: member.slow.reportThresholdMs, answered: (stats) => member.slow.requestCompleted(stats) },
     },
-    requestMemory: requests,
-    responseMemory: responses,
-    allStreamBytesMax: memory.streamBytes,
-    allCallBytesMax: memory.callBytes,
-    keepalive: {
-      minTimeMs: config.keepaliveMinTimeMs,
-      intervalMs: config.keepaliveIntervalMs || Number.POSITIVE_INFINITY,
-      timeoutMs: config.keepaliveTimeoutMs || Number.POSITIVE_INFINITY,
-    },
-    gunzip,
-    gzip,
-    slowUnary: { ms: member.slow.reportThresholdMs, answered: (stats) => member.slow.requestCompleted(stats) },
-  });
+  );
 }
 
 function makeAuditLog({ clock, metrics }: Platform, member: Member, file: LineQueue): AuditLog {

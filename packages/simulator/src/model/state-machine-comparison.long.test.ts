@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdserverpb, mvccpb } from '@quorate/api';
-import { concatBytes, SeededRandom, silentLogger } from '@quorate/base';
+import { etcdserverpb } from '@quorate/api';
+import { SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import {
   AlarmStore,
   Applier,
   type ApplyResult,
   AuthStore,
-  chunksOf,
+  bytesOf,
   Lessor,
   openStore,
   Quota,
@@ -59,18 +59,21 @@ function decodeRange(result: Omit<etcdserverpb.RangeResponseRaw, 'header'>, revi
 function responseOf(result: ApplyResult): unknown {
   const header = ResponseHeader.create({ revision: result.revision });
   if (result.kind === 'put') {
-    return { header, prevKv: result.prevKv && mvccpb.KeyValue.decode(result.prevKv) };
+    return {
+      header,
+      prevKv: result.previous && etcdserverpb.PutResponse.decode(bytesOf(result.previous.field)).prevKv,
+    };
   }
   if (result.kind === 'delete') {
     const { deleted, prevKvs } = result;
-    return { header, deleted, prevKvs: etcdserverpb.DeleteRangeResponse.decode(concatBytes(prevKvs)).prevKvs };
+    return { header, deleted, prevKvs: etcdserverpb.DeleteRangeResponse.decode(bytesOf(prevKvs)).prevKvs };
   }
   if (result.kind !== 'txn') return { header };
   const { succeeded, responses } = result;
   return {
     header,
     succeeded,
-    responses: responses.map((response) => etcdserverpb.ResponseOp.decode(concatBytes(chunksOf(response)))),
+    responses: responses.map((response) => etcdserverpb.ResponseOp.decode(bytesOf(response))),
   };
 }
 

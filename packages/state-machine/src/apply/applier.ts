@@ -1,10 +1,11 @@
 import { decodeStored, type ErrorSymbol, etcdserverpb, isUtf8Text } from '@quorate/api';
-import { assert, type Logger, type Slice, type Steps } from '@quorate/base';
+import { assert, emptyBytes, type Logger, type Slice, type Steps } from '@quorate/base';
 import { type AuthStore, anonymous, type Identity } from '../auth/index.ts';
+import { KeyValueList } from '../mvcc/key-value-list.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
-import { KeyValueList, ResponseSize } from '../mvcc/response-size.ts';
+import { ResponseSize } from '../mvcc/response-size.ts';
 import type { MvccStore } from '../mvcc/store.ts';
-import { writeTxn } from '../mvcc/txn.ts';
+import { previousOf, writeTxn } from '../mvcc/txn.ts';
 import { isAutopilot } from './autopilot-identity.ts';
 import { type Divergence, DivergenceFinder, divergenceBy } from './divergence.ts';
 import { EntryChecks, type EntryChecksDeps } from './entry-checks.ts';
@@ -129,8 +130,8 @@ export class Applier {
       return undefined;
     }
     const { putEntry } = this;
-    // A put that an alarm or a permission may forbid takes the general path.
-    if (this.isUnrestricted() && putEntry.read(data)) {
+    // A put that an alarm or a permission may forbid, or that returns a value, takes the general path.
+    if (this.isUnrestricted() && putEntry.read(data) && !putEntry.call.prevKv) {
       const result = this.put(putEntry.call);
       this.hadValidText = true;
       this.advance(entry.index, entry.term, data);
@@ -202,6 +203,7 @@ export class Applier {
       if (request.clusterMemberAttrSet !== undefined) this.deps.onMembershipEntry?.(data, index);
       if (request.deleteRange !== undefined) result = yield* this.deleteRange(request.deleteRange, isAwaited);
       else if (request.leaseRevoke !== undefined) result = yield* this.revokeLease(request.leaseRevoke.id);
+      else if (request.put !== undefined) result = this.put(this.putEntry.call.set(request.put), isAwaited);
       else result = this.applyAtOnce(request, identity, index);
     }
     if (typeof result !== 'string') return { idHigh, idLow, result };
@@ -215,7 +217,6 @@ export class Applier {
 
   /** Applies a request that needs only one step. */
   private applyAtOnce(request: InternalRaftRequest, identity: Identity, index: number): ApplyResult {
-    if (request.put !== undefined) return this.put(this.putEntry.call.set(request.put));
     if (request.compaction !== undefined) return this.compact(request.compaction, identity);
     if (request.alarm !== undefined) return this.alarm(request.alarm);
     if (request.leaseGrant !== undefined) return this.grantLease(request.leaseGrant);
@@ -225,28 +226,43 @@ export class Applier {
     return this.applyAuth(request, identity, index);
   }
 
-  private put(call: PutCall): ApplyResult {
+  private put(call: PutCall, isAwaited = true): ApplyResult {
     const { store, deps } = this;
     const error = store.checkPut(call);
     if (error !== undefined) return this.error(error);
     const isWithinQuota = deps.quota.allows(putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart));
     store.begin();
-    const prevKv = store.put(call);
+    const size = call.prevKv ? this.responseSize(isAwaited) : undefined;
+    const previous = size && { size, field: previousOf(store, call.key.subarray(call.keyStart, call.keyEnd), size) };
+    call.prevKv = false;
+    store.put(call);
     store.end();
-    if (store.isResponseDamaged && isWithinQuota) return this.error('AppliedResponseDamaged');
-    return isWithinQuota ? { kind: 'put', revision: store.currentRevision, prevKv } : this.overQuota();
+    const revision = store.currentRevision;
+    if (previous === undefined) return isWithinQuota ? { kind: 'put', revision } : this.overQuota();
+    return this.failureOf(previous.size, isAwaited, isWithinQuota) ?? { kind: 'put', revision, previous };
+  }
+
+  /** Returns the error that takes the place of the response to an applied write. */
+  private failureOf(size: ResponseSize, isAwaited: boolean, isWithinQuota = true): ApplyResult | undefined {
+    const { isResponseDamaged } = this.store;
+    if (isWithinQuota && !isResponseDamaged && !(isAwaited && size.isDiscarded)) return undefined;
+    size.release();
+    if (!isWithinQuota) return this.overQuota();
+    return this.error(isResponseDamaged ? 'AppliedResponseDamaged' : 'AppliedResponseTooLarge');
   }
 
   private *deleteRange(request: etcdserverpb.DeleteRangeRequest, isAwaited: boolean): Steps<ApplyResult> {
     const { store } = this;
     store.begin();
-    const previous = request.prevKv && isAwaited ? new KeyValueList(3, this.responseSize(true)) : undefined;
+    const size = this.responseSize(isAwaited);
+    const previous = request.prevKv && isAwaited ? new KeyValueList(store, 3, size) : undefined;
     const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
     const remainingSteps = store.end();
     if (remainingSteps !== undefined) yield* remainingSteps;
-    if (store.isResponseDamaged) return this.error('AppliedResponseDamaged');
-    if (previous?.isDiscarded === true) return this.error('AppliedResponseTooLarge');
-    return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs: previous?.finish() ?? [] };
+    const prevKvs = previous?.finish() ?? emptyBytes;
+    return (
+      this.failureOf(size, isAwaited) ?? { kind: 'delete', revision: store.currentRevision, deleted, prevKvs, size }
+    );
   }
 
   private responseSize(isAwaited: boolean): ResponseSize {
@@ -260,10 +276,9 @@ export class Applier {
     const size = this.responseSize(isAwaited);
     const result = yield* writeTxn(store, request, size);
     if (typeof result === 'string') return result;
-    if (!isWithinQuota) return this.overQuota();
-    if (store.isResponseDamaged) return this.error('AppliedResponseDamaged');
-    if (isAwaited && size.isDiscarded) return this.error('AppliedResponseTooLarge');
-    return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
+    const { succeeded, responses } = result;
+    const revision = store.currentRevision;
+    return this.failureOf(size, isAwaited, isWithinQuota) ?? { kind: 'txn', revision, succeeded, responses, size };
   }
 
   private compact(request: etcdserverpb.CompactionRequest, identity: Identity): ApplyResult {

@@ -1,9 +1,11 @@
 // These are the edge cases of KV, leases and alarms on which etcd's tests and clients rely.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { concatBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { bytesOf } from '../mvcc/index.ts';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';
 
 const clock = new NodeClock();
@@ -117,7 +119,7 @@ test('a delete of a missing key keeps the revision, and one of a range returns t
   assert.ok(typeof result !== 'string' && result.kind === 'delete');
   assert.deepEqual([result.deleted, result.revision], [2, 5]);
   assert.deepEqual(
-    etcdserverpb.DeleteRangeResponse.decode(concatBytes(result.prevKvs)).prevKvs.map((kv) => latin1FromBytes(kv.key)),
+    etcdserverpb.DeleteRangeResponse.decode(bytesOf(result.prevKvs)).prevKvs.map((kv) => latin1FromBytes(kv.key)),
     ['a', 'b'],
   );
   const none = machine.txn({ success: [deleteOp('x')] });

@@ -28,8 +28,6 @@ interface Job {
   readonly hashFrom: number | undefined;
 }
 
-/** A compaction checks this often whether the readers have finished. */
-const pinPollMs = 5;
 /** The compaction visits this many key ids between two checks of the clock. */
 const idsPerClockCheck = 256;
 /**
@@ -43,7 +41,7 @@ const blocksPerClockCheck = 64;
  *
  * 1. commits `scheduledCompactRev`, so that a restart resumes the compaction;
  * 2. hashes the records up to its revision in slices, for the comparison between members;
- * 3. waits for readers below its revision, which fail after `pinMsMax`;
+ * 3. waits for readers below its revision, which fail after `pinMsMax` without progress;
  * 4. removes the compacted revisions from the index in slices and collects them;
  * 5. deletes them from the backend in ascending order, `batch` at a time, with a pause between batches;
  * 6. writes `finishedCompactRev` together with the last batch and commits.
@@ -198,15 +196,8 @@ export class Compactor {
 
   private async waitForReaders(revision: number): Promise<void> {
     const { clock, logger } = this.store;
-    const endMs = clock.nowMs() + this.options.pinMsMax;
-    while (this.pins.hasBelow(revision) && !this.stopped) {
-      if (clock.nowMs() >= endMs) {
-        const readers = this.pins.breakBelow(revision);
-        logger.warn('compaction broke off slow readers', { 'compact-revision': revision, readers });
-        return;
-      }
-      await delay(clock, pinPollMs);
-    }
+    const readers = await this.pins.waitBelow(clock, revision, this.options.pinMsMax, () => this.stopped);
+    if (readers > 0) logger.warn('compaction broke off slow readers', { 'compact-revision': revision, readers });
   }
 
   private async compactIndex(revision: number, dropped: DroppedList): Promise<void> {

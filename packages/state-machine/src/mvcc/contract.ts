@@ -1,4 +1,5 @@
 import type { Steps } from '@quorate/base';
+import type { StoreState } from './store-state.ts';
 
 /**
  * The store, the watch hub and the lessor use each other through these interfaces. They pass keys as latin1 strings,
@@ -45,6 +46,8 @@ export type ChangeVisitor = (revision: number, event: StoreEvent, sub: number) =
 
 /** Provides the history of the store, for watchers that catch up and for previous key-values. */
 export interface History {
+  /** With the store behind the history, the events of a large revision need not be in memory. */
+  readonly records?: StoreState;
   /** Returns the revision of the last write transaction, or 1 in an empty store. */
   readonly currentRevision: number;
   /** Reads below this revision fail. It is -1 before the first compaction. */

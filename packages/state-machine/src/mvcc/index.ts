@@ -5,8 +5,10 @@ export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
 export { KeyValueEncoder, KeyValueFields, recordLengthOf } from './key-value.ts';
+export { finishRange, KeyValueList } from './key-value-list.ts';
 export { findKeysInHoles } from './keys-in-holes.ts';
 export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
+export { brokenPinCode, readerIdleMsMax } from './pins.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';
 export { hasRevisionFilter, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
@@ -20,7 +22,7 @@ export {
   isReadOnlyTxn,
   isSerializableTxn,
 } from './request-checks.ts';
-export { chunksOf, encodeField, ResponseSize } from './response-size.ts';
+export { bytesOf, type Encoded, encodeField, inlineBytesMax, partsOf, ResponseSize } from './response-size.ts';
 export { loadStore, openStore } from './restore.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';

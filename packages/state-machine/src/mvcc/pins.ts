@@ -1,19 +1,36 @@
+import { type Clock, CodedError, delay } from '@quorate/base';
+
 /** Protects the history at and above a revision while a reader needs it. */
 export interface Pin {
-  readonly revision: number;
+  revision: number;
   /** It is true when a compaction no longer waits for the reader. The reader must then fail. */
   isBroken: boolean;
+  /** The reader sets it whenever it makes progress. */
+  isUsed: boolean;
 }
 
+/** A wait checks this often whether the readers have finished, and less often when that takes long. */
+const pollMs = { first: 5, max: 100 };
+
+export const brokenPinCode = 'mvcc/broken-pin';
+
 /**
- * Holds the revisions that running readers need. A compaction above a pinned revision waits for the reader, but not
- * longer than `pinMsMax`.
+ * Records the progress of a reader.
+ * @throws CodedError mvcc/broken-pin
  */
+export function usePin(pin: Pin): void {
+  if (pin.isBroken) throw new CodedError(brokenPinCode, 'the revision of the response is no longer available');
+  pin.isUsed = true;
+}
+
+/** Holds the revisions that running readers need. */
 export class Pins {
+  /** Tells whether the member lacks the room for the history that slow readers keep. */
+  isRoomNeeded: () => boolean = () => false;
   private readonly pins = new Set<Pin>();
 
   add(revision: number): Pin {
-    const pin: Pin = { revision, isBroken: false };
+    const pin: Pin = { revision, isBroken: false, isUsed: false };
     this.pins.add(pin);
     return pin;
   }
@@ -22,21 +39,41 @@ export class Pins {
     this.pins.delete(pin);
   }
 
-  /** Returns whether a reader needs a revision below `revision`. */
-  hasBelow(revision: number): boolean {
-    for (const pin of this.pins) if (pin.revision < revision) return true;
-    return false;
-  }
-
-  /** Breaks the pins below `revision` and returns their number. */
-  breakBelow(revision: number): number {
+  /**
+   * Waits until no reader needs a revision below `revision`. It breaks the pin of a reader that makes no progress for
+   * `idleMsMax`. While the member needs room, progress does not count.
+   * @returns the number of broken pins
+   */
+  async waitBelow(clock: Clock, revision: number, idleMsMax: number, isStopped: () => boolean): Promise<number> {
+    const startMs = clock.nowMs();
+    const usedMs = new Map<Pin, number>();
     let broken = 0;
-    for (const pin of this.pins) {
-      if (pin.revision >= revision) continue;
-      pin.isBroken = true;
-      this.pins.delete(pin);
-      broken += 1;
+    while (!isStopped()) {
+      const nowMs = clock.nowMs();
+      const below = [...this.pins].filter((pin) => pin.revision < revision);
+      if (below.length === 0) break;
+      const isRoomNeeded = this.isRoomNeeded();
+      for (const pin of below) {
+        if (pin.isUsed) usedMs.set(pin, nowMs);
+        pin.isUsed = false;
+        if (nowMs - (isRoomNeeded ? startMs : (usedMs.get(pin) ?? startMs)) < idleMsMax) continue;
+        this.break(pin);
+        broken++;
+      }
+      await delay(clock, Math.min(pollMs.first + (nowMs - startMs) / 10, pollMs.max));
     }
     return broken;
   }
+
+  breakAll(): void {
+    for (const pin of this.pins) this.break(pin);
+  }
+
+  private break(pin: Pin): void {
+    pin.isBroken = true;
+    this.pins.delete(pin);
+  }
 }
+
+/** TCP's buffers can hide the progress of a slow client for many seconds. */
+export const readerIdleMsMax = 20_000;

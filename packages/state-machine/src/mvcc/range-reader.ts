@@ -1,13 +1,12 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
-import { compareBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
 import type { KeyValueFields } from './key-value.ts';
 import { MergeSort } from './merge-sort.ts';
 import type { Pin, Pins } from './pins.ts';
-import { viewBytes } from './response-size.ts';
 import type { StoreState } from './store-state.ts';
+import { ValueOrder } from './value-order.ts';
 
 const { SortOrder, SortTarget } = etcdserverpb;
 
@@ -27,6 +26,15 @@ const keysPerClockCheck = 128;
 /** A step counts this many bytes that it reads as one more key. */
 export const bytesPerKey = 1024;
 export const keysWorth = (bytes: number): number => (bytes / bytesPerKey) | 0;
+
+/** Receives the keys of a result in their order. */
+export interface KeyReceiver {
+  /** The index has just found the revision of the key. @returns the number of bytes that the receiver has read */
+  add(id: number): number;
+}
+
+/** A key that is sorted or filtered takes this much memory. */
+const collectedKeyBytes = 32;
 
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
@@ -62,16 +70,17 @@ export class RangeReader {
   private endCursor: KeyEnd | undefined;
   private matches = 0;
   private pin: Pin | undefined;
+  private ownsPin = true;
   // These lists hold the matches that must be sorted, by position.
   private readonly ids = new ChunkedList<number>();
   private readonly sortNumbers = new ChunkedList<number>();
-  private readonly sortValues = new ChunkedList<Uint8Array>();
+  private sortValues: ValueOrder | undefined;
   private flatNumbers = new Float64Array(0);
   private flattenedCount = 0;
   private sorter: MergeSort | undefined;
   private fetched = 0;
-  /** Counts the bytes of the values that the reader holds in order to sort them. */
-  sortedBytes = 0;
+  private readonly receiver: KeyReceiver | undefined;
+  private appended = 0;
   /** The work of the current step, in keys. */
   private work = 0;
   private fetchEnd = 0;
@@ -82,7 +91,9 @@ export class RangeReader {
   error: ErrorSymbol | undefined;
   readonly result: RangeResult;
 
-  constructor(store: StoreState, request: etcdserverpb.RangeRequest, pins: Pins) {
+  /** @param receiver gets the keys instead of {@link result} */
+  constructor(store: StoreState, request: etcdserverpb.RangeRequest, pins: Pins, receiver?: KeyReceiver) {
+    this.receiver = receiver;
     this.store = store;
     this.fields = store.fields;
     this.request = request;
@@ -96,7 +107,7 @@ export class RangeReader {
     const isByKey = request.sortTarget === SortTarget.KEY;
     const hasFilters = hasRevisionFilter(request);
     this.isBackward = isByKey && request.sortOrder === SortOrder.DESCEND;
-    this.appendsDirectly = isByKey && !hasFilters;
+    this.appendsDirectly = isInIndexOrder(request);
     const isCutEarly = isByKey || (request.sortOrder === SortOrder.NONE && !hasFilters);
     const limit = isCutEarly && request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.collectMax = limit + (this.appendsDirectly ? 0 : 1);
@@ -119,6 +130,7 @@ export class RangeReader {
       this.error = 'ErrGRPCCompacted';
       this.phase = 'done';
     }
+    if (this.pin !== undefined) this.pin.isUsed = true;
     this.work = 0;
     if (this.phase === 'scan') this.scan(items);
     if (this.phase === 'sort' && this.work < items) this.work += this.sort(items - this.work);
@@ -140,9 +152,9 @@ export class RangeReader {
     return this.error;
   }
 
-  /** Returns true while the reader cannot return key-values yet, because it must first read and sort the range. */
-  get isPreparing(): boolean {
-    return !this.appendsDirectly && (this.phase === 'scan' || this.phase === 'sort');
+  /** The memory that the reader needs to sort or filter the range. */
+  get sortedBytes(): number {
+    return this.ids.length * collectedKeyBytes + (this.sortValues?.heldBytes ?? 0);
   }
 
   /**
@@ -151,16 +163,19 @@ export class RangeReader {
    */
   drainKeyValues(): Uint8Array[] {
     const { kvs } = this.result;
-    this.drainedCount += kvs.length;
     this.result.kvs = [];
     return kvs;
   }
-  private drainedCount = 0;
+
+  /** Makes the reader use a pin that the caller releases. Call it before the first step. */
+  pinWith(pin: Pin): void {
+    [this.pin, this.ownsPin] = [pin, false];
+  }
 
   /** Releases the pinned revision, so that compaction can continue. The last step calls it too. */
   close(): void {
     this.phase = 'done';
-    if (this.pin !== undefined) this.pins.release(this.pin);
+    if (this.pin !== undefined && this.ownsPin) this.pins.release(this.pin);
     this.pin = undefined;
   }
 
@@ -211,17 +226,12 @@ export class RangeReader {
 
   /** Adds a key that exists at the revision. Returns false when the reader needs no more keys. */
   private addMatch(id: number): boolean {
-    const { request, result } = this;
+    const { request } = this;
     this.matches += 1;
     if (request.countOnly) return true;
     if (this.appendsDirectly) {
-      const collected = this.drainedCount + result.kvs.length;
-      if (collected < this.collectMax) {
-        const { foundMain, foundSub } = this.store.index;
-        this.appendKeyValue(this.keyValue(id, foundMain, foundSub));
-        return collected + 1 < this.collectMax || !this.isCountKnown;
-      }
-      return !this.isCountKnown;
+      if (this.appended < this.collectMax) this.append(id);
+      return this.appended < this.collectMax || !this.isCountKnown;
     }
     if (this.ids.length < this.collectMax) this.collect(id);
     return this.ids.length < this.collectMax || !this.isCountKnown;
@@ -242,8 +252,8 @@ export class RangeReader {
     if (!passesFilter(request, this.create, foundMain)) return;
     this.ids.push(id);
     if (record !== undefined) {
-      this.sortValues.push(this.store.keepable(record.subarray(this.fields.valueStart, this.fields.valueEnd)));
-      this.sortedBytes += record.length + viewBytes;
+      this.sortValues ??= new ValueOrder(this.store);
+      this.sortValues.add(foundMain, foundSub, record, this.fields.valueStart, this.fields.valueEnd);
     } else if (request.sortTarget === SortTarget.VERSION) this.sortNumbers.push(this.version);
     else if (request.sortTarget === SortTarget.CREATE) this.sortNumbers.push(this.create);
     else if (request.sortTarget === SortTarget.MOD) this.sortNumbers.push(foundMain);
@@ -268,10 +278,10 @@ export class RangeReader {
     const isDescending = request.sortOrder === SortOrder.DESCEND;
     // The keys were collected in key order.
     if (request.sortTarget === SortTarget.KEY) return;
-    if (request.sortTarget === SortTarget.VALUE) {
-      const { sortValues } = this;
+    const { sortValues } = this;
+    if (sortValues !== undefined) {
       this.sorter = new MergeSort(found, (a, b) => {
-        const order = compareBytes(sortValues.at(a), sortValues.at(b));
+        const order = sortValues.compare(a, b);
         return isDescending ? -order : order;
       });
     } else {
@@ -286,12 +296,21 @@ export class RangeReader {
   }
 
   private sort(budget: number): number {
+    if (this.sortValues?.isInMemory === false) return this.sortStored(this.sortValues, budget);
     // Each number is compared about twenty times. That is twice as fast in a single array.
     for (const end = Math.min(this.flatNumbers.length, this.flattenedCount + budget); this.flattenedCount < end; ) {
       this.flatNumbers[this.flattenedCount] = this.sortNumbers.at(this.flattenedCount++);
     }
     if (this.flattenedCount < this.flatNumbers.length) return budget;
     if (this.sorter?.step(budget)) this.phase = 'fetch';
+    return Math.min(budget, this.ids.length);
+  }
+
+  /** The comparisons read the values, so their number says little about the time. */
+  private sortStored(values: ValueOrder, budget: number): number {
+    const { readBytes } = values;
+    for (let moved = 0; this.phase === 'sort' && moved + keysWorth(values.readBytes - readBytes) < budget; moved++)
+      if (this.sorter?.step(1)) this.phase = 'fetch';
     return Math.min(budget, this.ids.length);
   }
 
@@ -303,32 +322,49 @@ export class RangeReader {
       const id = this.ids.at(order === undefined ? this.fetched : (order[this.fetched] as number));
       // The pinned revision protects the key from compaction, so the id is still valid.
       index.findAt(id, this.atRevision);
-      this.appendKeyValue(this.keyValue(id, index.foundMain, index.foundSub));
+      this.append(id);
     }
     if (this.fetched === this.fetchEnd) this.phase = 'done';
   }
 
-  private appendKeyValue(keyValue: Uint8Array): void {
+  private append(id: number): void {
+    const { store, request, receiver } = this;
+    this.appended += 1;
+    // Such a key-value is short, but comes from the whole record.
+    if (request.keysOnly && this.sortValues !== undefined) this.work += keysWorth(store.superseded.liveBytes(id));
+    if (receiver !== undefined) {
+      this.work += keysWorth(receiver.add(id));
+      return;
+    }
+    const keyValue = keyValueOf(store, request, id, store.index.foundMain, store.index.foundSub);
     this.result.kvs.push(keyValue);
     this.work += keysWorth(keyValue.length);
   }
-
-  /** Returns the encoded key-value for the response. */
-  private keyValue(id: number, main: number, sub: number): Uint8Array {
-    const { request, store, fields } = this;
-    if (!request.keysOnly) return store.record(main, sub);
-    if (request.sortTarget === SortTarget.VALUE) {
-      // etcd reads the stored record in this case, so the key-value keeps its lease. In the other case it has no lease.
-      const record = store.record(main, sub);
-      this.work += keysWorth(record.length);
-      const { keyStart, keyEnd, create, mod, version, lease } = fields.read(record);
-      return store.encoder.put(record, keyStart, keyEnd, create, mod, version, record, 0, 0, lease);
-    }
-    const { create, version } = store.metadataOf(id, main, sub);
-    const key = store.index.keyBytes(id);
-    return store.encoder.put(key, 0, key.length, create, main, version, key, 0, 0, 0n);
-  }
 }
+
+/** Returns the encoded key-value of a change for the response to a range. */
+export function keyValueOf(
+  store: StoreState,
+  request: etcdserverpb.RangeRequest,
+  id: number,
+  main: number,
+  sub: number,
+): Uint8Array {
+  if (!request.keysOnly) return store.record(main, sub);
+  if (request.sortTarget === SortTarget.VALUE) {
+    // etcd reads the stored record in this case, so the key-value keeps its lease. In the other case it has no lease.
+    const record = store.record(main, sub);
+    const { keyStart, keyEnd, create, mod, version, lease } = store.fields.read(record);
+    return store.encoder.put(record, keyStart, keyEnd, create, mod, version, record, 0, 0, lease);
+  }
+  const { create, version } = store.metadataOf(id, main, sub);
+  const key = store.index.keyBytes(id);
+  return store.encoder.put(key, 0, key.length, create, main, version, key, 0, 0, 0n);
+}
+
+/** Returns whether the result has the keys as a scan of the index finds them. */
+export const isInIndexOrder = (request: etcdserverpb.RangeRequest): boolean =>
+  request.sortTarget === SortTarget.KEY && !hasRevisionFilter(request);
 
 /** Returns whether the request has any of the four revision filters. */
 export function hasRevisionFilter(request: etcdserverpb.RangeRequest): boolean {

@@ -1,17 +1,24 @@
-import { allocate, varintLength, writeField, writeVarint } from '@quorate/api';
+import { allocate, varintLength, writeVarint } from '@quorate/api';
+import { type BytePart, type ByteSource, collectBytes, emptyBytes, finishSteps, JoinedSource } from '@quorate/base';
+import { type Pin, type Pins, usePin } from './pins.ts';
 
 /** The heap memory of a typed array. */
 export const viewBytes = 100;
-/** Parts of a response are joined up to this size. Copying a longer response for each level would take long. */
-const joinedBytesMax = 32 * 1024;
+/** A response has this size of its key-values in memory. It reads the others while it is sent. */
+export const inlineBytesMax = 32 * 1024;
+/** This is the limit of gRPC. */
+const responseBytesMax = 2 ** 31 - 1;
 
-/** Counts the bytes of a response while it is created. */
+/** Counts the bytes and the memory of a response, and pins the records that the response will read. */
 export class ResponseSize {
   bytes = 0;
-  private readonly bytesMax: number;
+  /** The memory of the lists of keys, and of the key-values that were read. */
+  heldBytes = 0;
+  private readonly heldBytesMax: number;
+  private pinned: { readonly pins: Pins; readonly pin: Pin } | undefined;
 
-  constructor(bytesMax = Number.POSITIVE_INFINITY) {
-    this.bytesMax = bytesMax;
+  constructor(heldBytesMax = Number.POSITIVE_INFINITY) {
+    this.heldBytesMax = heldBytesMax;
   }
 
   /** Returns the size of a response that nobody waits for. */
@@ -21,26 +28,59 @@ export class ResponseSize {
 
   /** The response is too large or not needed, so the rest of it is not created. */
   get isDiscarded(): boolean {
-    return this.bytes > this.bytesMax;
+    return this.heldBytes > this.heldBytesMax || this.bytes > responseBytesMax;
   }
 
-  add(bytes: number): void {
-    this.bytes += bytes;
+  /** Further key-values of this size may be in memory. */
+  get inlineBytesLeft(): number {
+    return inlineBytesMax - this.bytes;
+  }
+
+  pin(pins: Pins, revision: number): Pin {
+    this.pinned ??= { pins, pin: pins.add(revision) };
+    const { pin } = this.pinned;
+    [pin.revision, pin.isUsed] = [Math.min(pin.revision, revision), true];
+    return pin;
+  }
+
+  /** Lets compactions remove the records. The owner of a response must call it. */
+  release(): void {
+    this.pinned?.pins.release(this.pinned.pin);
+  }
+
+  /** Returns the whole response. Its reads throw `mvcc/broken-pin`, and the errors of the backend. */
+  source(parts: readonly Encoded[]): ByteSource {
+    const joined = new JoinedSource(partsOf(parts));
+    const read = (bytesMax: number) => {
+      if (this.pinned !== undefined) usePin(this.pinned.pin);
+      return bytesMax === 0 ? emptyBytes : joined.read(bytesMax);
+    };
+    return { length: joined.length, read };
   }
 }
 
-/** Encoded bytes. Long ones stay in their parts. */
-export type Encoded = Uint8Array | { readonly length: number; readonly parts: readonly Encoded[] };
+/** Encoded bytes. Long ones stay in their parts, because copying them for each level of a response would take long. */
+export type Encoded = BytePart | { readonly length: number; readonly parts: readonly Encoded[] };
+
+/** Encodes the tag and the length of a field, with room for more bytes. */
+export function fieldHead(number: number, length: number, moreBytes = 0): Uint8Array {
+  const bytes = allocate(1 + varintLength(length) + moreBytes);
+  bytes[0] = (number << 3) | 2;
+  writeVarint(length, bytes, 1);
+  return bytes;
+}
 
 /** Encodes a field whose content consists of these parts. */
 export function encodeField(number: number, parts: readonly Encoded[]): Encoded {
   let length = 0;
-  for (const part of parts) length += part.length;
-  const isJoined = length <= joinedBytesMax;
-  const bytes = allocate(1 + varintLength(length) + (isJoined ? length : 0));
-  bytes[0] = (number << 3) | 2;
-  let position = writeVarint(length, bytes, 1);
+  let isJoined = true;
+  for (const part of parts) {
+    length += part.length;
+    isJoined &&= part instanceof Uint8Array && length <= inlineBytesMax;
+  }
+  const bytes = fieldHead(number, length, isJoined ? length : 0);
   if (!isJoined) return { length: bytes.length + length, parts: [bytes, ...parts] };
+  let position = bytes.length - length;
   for (const part of parts) {
     bytes.set(part as Uint8Array, position);
     position += part.length;
@@ -48,51 +88,15 @@ export function encodeField(number: number, parts: readonly Encoded[]): Encoded 
   return bytes;
 }
 
-/** Returns the bytes in their order. */
-export function chunksOf(encoded: Encoded, chunks: Uint8Array[] = []): Uint8Array[] {
-  if (encoded instanceof Uint8Array) chunks.push(encoded);
-  else for (const part of encoded.parts) chunksOf(part, chunks);
-  return chunks;
+/** Returns the innermost parts in their order. */
+export function partsOf(encoded: readonly Encoded[], parts: BytePart[] = []): BytePart[] {
+  for (const one of encoded) {
+    if (one instanceof Uint8Array || 'read' in one) parts.push(one);
+    else partsOf(one.parts, parts);
+  }
+  return parts;
 }
 
-/** Encodes a repeated field of key-values into chunks. The key-values themselves would keep their pages in memory. */
-export class KeyValueList {
-  bytes = 0;
-  private readonly tag: number;
-  private readonly size: ResponseSize;
-  private readonly chunks: Uint8Array[] = [];
-  private pending: Uint8Array[] = [];
-  private pendingBytes = 0;
-
-  constructor(fieldNumber: number, size: ResponseSize) {
-    this.tag = (fieldNumber << 3) | 2;
-    this.size = size;
-  }
-
-  get isDiscarded(): boolean {
-    return this.size.isDiscarded;
-  }
-
-  push(keyValue: Uint8Array): void {
-    const bytes = 1 + varintLength(keyValue.length) + keyValue.length;
-    this.pending.push(keyValue);
-    this.pendingBytes += bytes;
-    this.bytes += bytes;
-    this.size.add(bytes);
-    if (this.pendingBytes >= joinedBytesMax) this.flush();
-  }
-
-  finish(): Uint8Array[] {
-    if (this.pending.length > 0) this.flush();
-    return this.chunks;
-  }
-
-  private flush(): void {
-    const chunk = allocate(this.pendingBytes);
-    let position = 0;
-    for (const keyValue of this.pending) position = writeField(this.tag, keyValue, chunk, position);
-    this.chunks.push(chunk);
-    this.pending = [];
-    this.pendingBytes = 0;
-  }
-}
+/** Reads encoded bytes at once, however long they are. */
+export const bytesOf = (encoded: Encoded): Uint8Array =>
+  finishSteps(collectBytes(new JoinedSource(partsOf([encoded]))));

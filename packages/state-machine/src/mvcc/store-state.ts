@@ -5,6 +5,7 @@ import type { KeyIndex } from './key-index/index.ts';
 import type { KeyValueEncoder, KeyValueFields } from './key-value.ts';
 import type { Pins } from './pins.ts';
 import type { StoreMetrics } from './store-metrics.ts';
+import type { SupersededRecords } from './superseded-records.ts';
 
 /** Describes the part of `MvccStore` that ranges, hashes and compactions use. */
 export interface StoreState {
@@ -18,6 +19,8 @@ export interface StoreState {
   readonly encoder: KeyValueEncoder;
   readonly fields: KeyValueFields;
   readonly pins: Pins;
+  readonly superseded: SupersededRecords;
+  readonly sortedBytesMax: number;
   readonly isSuspended: boolean;
   readonly currentRevision: number;
   readonly compactRevision: number;

@@ -28,9 +28,9 @@ import {
 import { intervalEnd } from './interval.ts';
 import { KeyIndex } from './key-index/index.ts';
 import { KeyValueEncoder, KeyValueFields } from './key-value.ts';
-import type { Pins } from './pins.ts';
+import { type Pins, readerIdleMsMax } from './pins.ts';
 import { PutCall } from './put-call.ts';
-import { bytesPerKey, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
+import { bytesPerKey, isPlainGet, type KeyReceiver, RangeReader, type RangeResult } from './range-reader.ts';
 import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
@@ -54,7 +54,7 @@ export interface StoreOptions {
   readonly compactionBatch?: number;
   /** A compaction pauses for this time between two batches. The default is 10 ms, as in etcd. */
   readonly compactionPauseMs?: number;
-  /** A compaction waits for a reader at most this long, in milliseconds. The reader fails after it. */
+  /** A compaction waits at most this long for a reader that makes no progress. The reader fails after it. */
   readonly pinMsMax?: number;
   /**
    * The store caches this many records of at most 2 KiB for single-key reads. It must be a power of two. The default
@@ -63,19 +63,14 @@ export interface StoreOptions {
   readonly recordCacheSlots?: number;
   /** Makes {@link MvccStore.keepable} copy, which takes time and saves memory. */
   readonly copiesKeptBytes?: boolean;
+  /** A sort by value keeps values of this total size in memory, and reads the others for each comparison. */
+  readonly sortedBytesMax?: number;
 }
 
 /** Describes the result of a range delete. */
 export interface DeleteResult {
   readonly deleted: number;
   readonly prevKvs: Uint8Array[];
-}
-
-/** Receives the key-values that a delete removes. */
-export interface PreviousKeyValues {
-  /** The receiver needs no further key-values. */
-  readonly isDiscarded?: boolean;
-  push(keyValue: Uint8Array): void;
 }
 
 /**
@@ -110,6 +105,7 @@ export class MvccStore implements History, StoreState {
   readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
   private readonly copiesKeptBytes: boolean;
+  readonly sortedBytesMax: number;
   private readonly recordInterner = new RecordInterner();
   /** Holds the leases of live keys, by key id. Keys without a lease are not in the map. */
   private readonly leaseOfKey = new Map<number, bigint>();
@@ -152,10 +148,11 @@ export class MvccStore implements History, StoreState {
     this.index = new KeyIndex(deps.random.nextUint32());
     this.recordCache = new RecordCache(options.recordCacheSlots ?? 16_384);
     this.copiesKeptBytes = options.copiesKeptBytes === true;
+    this.sortedBytesMax = options.sortedBytesMax ?? Number.POSITIVE_INFINITY;
     this.compactor = new Compactor(this, {
       batch: options.compactionBatch ?? 1000,
       pauseMs: options.compactionPauseMs ?? 10,
-      pinMsMax: options.pinMsMax ?? 10_000,
+      pinMsMax: options.pinMsMax ?? readerIdleMsMax,
     });
   }
 
@@ -167,6 +164,10 @@ export class MvccStore implements History, StoreState {
   /** Returns the revisions that running readers need. Compaction waits for them. */
   get pins(): Pins {
     return this.compactor.pins;
+  }
+
+  get records(): StoreState {
+    return this;
   }
 
   /** Stops the compaction in the background. The backend stays open. */
@@ -296,7 +297,8 @@ export class MvccStore implements History, StoreState {
    */
   deleteRange(key: Uint8Array, rangeEnd: Uint8Array, wantPrevKvs: boolean): DeleteResult {
     const prevKvs: Uint8Array[] = [];
-    const deleted = finishSteps(this.deleteRangeInSteps(key, rangeEnd, wantPrevKvs ? prevKvs : undefined));
+    const add = () => prevKvs.push(this.record(this.index.foundMain, this.index.foundSub));
+    const deleted = finishSteps(this.deleteRangeInSteps(key, rangeEnd, wantPrevKvs ? { add } : undefined));
     return { deleted, prevKvs };
   }
 
@@ -304,7 +306,7 @@ export class MvccStore implements History, StoreState {
    * Does the same as {@link deleteRange}, in steps for a transaction that can take long.
    * @returns the number of deleted keys
    */
-  *deleteRangeInSteps(key: Uint8Array, rangeEnd: Uint8Array, previous: PreviousKeyValues | undefined): Steps<number> {
+  *deleteRangeInSteps(key: Uint8Array, rangeEnd: Uint8Array, previous: KeyReceiver | undefined): Steps<number> {
     const { index } = this;
     this.metrics.deletes.add(1);
     const end = intervalEnd(rangeEnd);
@@ -312,11 +314,7 @@ export class MvccStore implements History, StoreState {
     let bytes = 0;
     const remove = (id: number) => {
       bytes += index.keyLength(id);
-      const record = previous === undefined || previous.isDiscarded === true ? undefined : this.recordForResponse(id);
-      if (record !== undefined) {
-        bytes += record.length;
-        previous?.push(record);
-      }
+      if (previous !== undefined) bytes += this.addPrevious(id, previous);
       this.deleteId(id);
       deleted += 1;
     };
@@ -394,12 +392,12 @@ export class MvccStore implements History, StoreState {
   /**
    * Opens a reader for the range at the requested revision or at the current one. The caller must finish or close it.
    */
-  openRange(request: etcdserverpb.RangeRequest): RangeReader | ErrorSymbol {
+  openRange(request: etcdserverpb.RangeRequest, receiver?: KeyReceiver): RangeReader | ErrorSymbol {
     const { revision } = request;
     if (revision > this.currentRevision) return 'ErrGRPCFutureRev';
     if (revision > 0 && revision < this.compactRevision) return 'ErrGRPCCompacted';
     this.metrics.ranges.add(1);
-    return new RangeReader(this, request, this.pins);
+    return new RangeReader(this, request, this.pins, receiver);
   }
 
   /**
@@ -409,7 +407,18 @@ export class MvccStore implements History, StoreState {
   get(key: Uint8Array, start = 0, end: number = key.length): Uint8Array | undefined {
     if (this.isSuspended) return this.getCommitted(key, start, end);
     const id = this.liveId(key, start, end);
+    return id === 0 ? undefined : this.newestRecord(id);
+  }
+
+  /** Does the same as {@link get}, but returns `long` instead of reading a record that may exceed `bytesMax`. */
+  getShort(key: Uint8Array, bytesMax: number): Uint8Array | 'long' | undefined {
+    if (this.isSuspended) return 'long';
+    const id = this.liveId(key, 0, key.length);
     if (id === 0) return undefined;
+    return this.superseded.liveBytes(id) > bytesMax ? 'long' : this.newestRecord(id);
+  }
+
+  private newestRecord(id: number): Uint8Array {
     const main = this.index.main(id);
     const sub = this.index.sub(id);
     let record = this.recordCache.get(id, main, sub);
@@ -475,6 +484,16 @@ export class MvccStore implements History, StoreState {
       return this.record(this.index.main(id), this.index.sub(id));
     } catch (error) {
       return this.skipDamagedResponse(error);
+    }
+  }
+
+  /** Does the same for a response that may read the record later. @returns the bytes that it has read */
+  addPrevious(id: number, previous: KeyReceiver): number {
+    try {
+      this.index.findAt(id, Number.MAX_SAFE_INTEGER);
+      return previous.add(id);
+    } catch (error) {
+      return this.skipDamagedResponse(error) ?? 0;
     }
   }
 

@@ -1,10 +1,12 @@
 import { type ErrorSymbol, etcdserverpb, varintLength, writeVarint } from '@quorate/api';
-import { assert, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
+import { assert, type BytePart, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
+import { finishRange, KeyValueList } from './key-value-list.ts';
 import { isNestedTxn } from './nested-txns.ts';
-import { isPlainGet, keysWorth, type RangeResult } from './range-reader.ts';
-import { type Encoded, encodeField, KeyValueList, ResponseSize } from './response-size.ts';
+import type { Pin } from './pins.ts';
+import { isPlainGet, keysWorth } from './range-reader.ts';
+import { type Encoded, encodeField, ResponseSize } from './response-size.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
 
@@ -39,6 +41,7 @@ interface TxnRun {
   work: number;
   /** It is set when a range of a read-only transaction fails because its revision has been compacted meanwhile. */
   error: ErrorSymbol | undefined;
+  pin: Pin | undefined;
 }
 
 /** Describes the branch that the compares of a transaction have chosen. */
@@ -86,7 +89,7 @@ export function* writeTxn(
 
 /**
  * Executes a read-only transaction. All of it reads the revision at which it began, even if entries are applied between
- * its steps.
+ * its steps. The caller releases `size`, also after an error.
  */
 export function* readTxn(
   store: MvccStore,
@@ -95,6 +98,7 @@ export function* readTxn(
 ): Steps<TxnResult | ErrorSymbol> {
   const run = startRun(store, true, size);
   const pin = store.pins.add(run.revision);
+  run.pin = pin;
   try {
     const path = yield* choosePath(run, request);
     const error = yield* precheck(run, path.operations);
@@ -129,6 +133,7 @@ function startRun(store: MvccStore, isReadOnly: boolean, size: ResponseSize): Tx
     size,
     work: 0,
     error: undefined,
+    pin: undefined,
   };
 }
 
@@ -141,6 +146,7 @@ function isStepDone(run: TxnRun): boolean {
   run.work += keysPerOperation;
   if (run.work < keysPerStep) return false;
   run.work = 0;
+  if (run.pin !== undefined) run.pin.isUsed = true;
   return true;
 }
 
@@ -252,57 +258,60 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
   // A read-only transaction must not see what was written after it began.
   const needsPastRevision = isReadOnly && request.revision <= 0 && store.currentRevision !== revision;
   const header = encodeHeader(isReadOnly ? revision : store.readRevision);
-  if (!needsPastRevision && isPlainGet(request)) {
-    const result = store.range(request) as RangeResult;
-    countRecord(run, result.kvs[0]);
-    return encodeField(1, [etcdserverpb.RangeResponseRaw.encode({ ...result, header })]);
+  const record = !needsPastRevision && isPlainGet(request) ? store.getShort(request.key, size.inlineBytesLeft) : 'long';
+  if (record !== 'long') {
+    store.metrics.ranges.add(1);
+    countRecord(run, record);
+    const kvs = record === undefined ? [] : [record];
+    return encodeField(1, [etcdserverpb.RangeResponseRaw.encode({ header, kvs, more: false, count: kvs.length })]);
   }
-  const reader = store.openRange(needsPastRevision ? { ...request, revision } : request);
+  const fixed = needsPastRevision ? { ...request, revision } : request;
+  const keyValues = new KeyValueList(store, 2, size, fixed);
+  const reader = store.openRange(fixed, keyValues);
   if (typeof reader === 'string') {
     run.error = reader;
     return undefined;
   }
-  const keyValues = new KeyValueList(2, size);
-  try {
-    for (let sortedBytes = 0; !size.isDiscarded; yield) {
-      const isDone = reader.step(keysPerStep);
-      for (const keyValue of reader.drainKeyValues()) keyValues.push(keyValue);
-      size.add(reader.sortedBytes - sortedBytes);
-      sortedBytes = reader.sortedBytes;
-      if (isDone) break;
-    }
-  } finally {
-    reader.close();
-  }
+  yield* finishRange(reader, size);
   run.error ??= reader.error;
   run.work += reader.result.count + keysWorth(keyValues.bytes);
   const { more, count } = reader.result;
   const tail = etcdserverpb.RangeResponseRaw.encode({ header: undefined, kvs: [], more, count });
-  return encodeField(1, [encodeField(1, [header]), ...keyValues.finish(), tail]);
+  return encodeField(1, [encodeField(1, [header]), keyValues.finish(), tail]);
 }
 
 function countRecord(run: TxnRun, record: Uint8Array | undefined): void {
   if (record === undefined) return;
-  run.size.add(record.length);
+  run.size.bytes += record.length;
+  run.size.heldBytes += record.length;
   run.work += keysWorth(record.length);
+}
+
+/** Returns the encoded field `prev_kv` of the response to a put. Call it in the open transaction, before the put. */
+export function previousOf(store: MvccStore, key: Uint8Array, size: ResponseSize): BytePart {
+  const list = new KeyValueList(store, 2, size);
+  const id = store.liveId(key, 0, key.length);
+  if (id !== 0) store.addPrevious(id, list);
+  return list.finish();
 }
 
 function executePut(run: TxnRun, request: etcdserverpb.PutRequest): Encoded | undefined {
   const { store, size } = run;
-  const prevKv = store.putRequest(request);
+  const previous = request.prevKv ? previousOf(store, request.key, size) : undefined;
+  store.putRequest(request.prevKv ? { ...request, prevKv: false } : request);
   if (size.isDiscarded) return undefined;
-  countRecord(run, prevKv);
-  return encodeField(2, [etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(store.readRevision), prevKv })]);
+  const head = etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(store.readRevision), prevKv: undefined });
+  return encodeField(2, previous === undefined ? [head] : [head, previous]);
 }
 
 function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeRequest): Steps<Encoded | undefined> {
   const { store, size } = run;
-  const previous = request.prevKv ? new KeyValueList(3, size) : undefined;
+  const previous = request.prevKv ? new KeyValueList(store, 3, size) : undefined;
   const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
   run.work += deleted + keysWorth(previous?.bytes ?? 0);
   if (size.isDiscarded) return undefined;
   const raw = { header: encodeHeader(store.readRevision), deleted, prevKvs: [] };
-  return encodeField(3, [etcdserverpb.DeleteRangeResponseRaw.encode(raw), ...(previous?.finish() ?? [])]);
+  return encodeField(3, [etcdserverpb.DeleteRangeResponseRaw.encode(raw), previous?.finish() ?? emptyBytes]);
 }
 
 function encodeNested({ succeeded, responses }: TxnResult): Encoded {

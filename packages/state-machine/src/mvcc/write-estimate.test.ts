@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
+import { finishSteps, latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from '../apply/testing/test-machine.ts';
 import { ResponseSize } from './response-size.ts';
@@ -41,13 +41,11 @@ test('a write may read the whole store, in one range or in many, but not again a
   assert.equal(estimate({ compare: times(128, all) }).isExcessive, true);
 });
 
-test('a transaction reads long values in short steps, and stops reading when its response is too large', (t) => {
+test('a transaction reads only the first values, and holds little memory for the others', (t) => {
   const reads = t.mock.method(store.backend, 'getRevision');
-  const size = new ResponseSize(1_000_000);
-  const steps = writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), size);
-  for (let before = 0; steps.next().done !== true; before = reads.mock.callCount())
-    assert.ok(reads.mock.callCount() - before <= 260);
-  assert.ok(size.isDiscarded && reads.mock.callCount() < 1200, `${reads.mock.callCount()} reads`);
+  const size = new ResponseSize();
+  finishSteps(writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), size));
+  assert.ok(size.bytes > 30_000_000 && size.heldBytes < 20_000 && reads.mock.callCount() < 40);
 });
 
 test('a put conflicts with exactly those deletes that contain its key', () => {

@@ -18,8 +18,8 @@ export interface CatchUpHost {
   becomeBlocked(watcher: Watcher, nextRevision: number): void;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
-  /** The events of the revision are too large. The host cancels the watcher, and so removes it from catch-up. */
-  becomeTooLarge(watcher: Watcher, revision: number): void;
+  /** The events of the revision are too large for the memory. The host sends them, and removes the watcher from catch-up. */
+  becomeLarge(watcher: Watcher, revision: number): void;
   /** The events or their previous key-values lie in a damaged page. The host removes the watcher from catch-up. */
   becomeDamaged(watcher: Watcher): void;
 }
@@ -319,7 +319,8 @@ export class CatchUp {
       // Each group has a copy of its own, so the limit is for all groups together.
       if (scanBytes + group.longBytes <= this.options.revisionBytesMax) scanBytes += group.longBytes;
       else if (group.longBytes > this.options.revisionBytesMax) {
-        for (const watcher of [...group.watchers]) this.host.becomeTooLarge(watcher, scan.cursor);
+        for (const watcher of [...group.watchers])
+          if (watcher.stream.sendsLarge) this.host.becomeLarge(watcher, scan.cursor);
       } else this.postpone(scan, group);
     }
     this.checkClock();
@@ -344,7 +345,7 @@ export class CatchUp {
     for (const group of scan.groups) {
       const long = group.drainLongRevision();
       if (long === undefined) continue;
-      this.batch.beginEncoded(group.flags, long.body, long.count, this.host.history.currentRevision);
+      this.batch.beginEncoded(group.flags, long.body, long.count, scan.cursor - 1, this.host.history.currentRevision);
       for (let i = group.watchers.length - 1; i >= 0; i--) {
         const watcher = group.watchers[i] as Watcher;
         const hasCapacity = watcher.stream.hasCapacity();

@@ -75,13 +75,20 @@ export class EventBatch {
   }
 
   /** Starts a new batch with events that are already encoded for watchers with these flags. */
-  beginEncoded(flags: number, body: Uint8Array, count: number, headerRevision: number): void {
+  beginEncoded(flags: number, body: Uint8Array, count: number, revision: number, headerRevision: number): void {
+    this.revisions = [revision];
     this.times.begin();
     this.headerRevision = headerRevision;
     this.responseFlags = -1;
     this.prefixes[flags] = emptyBytes;
     this.bodies[flags] = body;
     this.counts[flags] = count;
+  }
+
+  /** The revision of the events, if all have the same one. */
+  get onlyRevision(): number | undefined {
+    const { revisions = [this.headerRevision] } = this;
+    return revisions[0] === revisions.at(-1) ? revisions[0] : undefined;
   }
 
   /** Releases the events. */

@@ -44,6 +44,11 @@ export class SendTimes {
     this.eventCount += events;
   }
 
+  /** Counts events whose time depends on the client. */
+  sentSlowly(events: number): void {
+    this.eventCounter.add(events);
+  }
+
   end(): void {
     if (this.responseCount === 0) return;
     const seconds = this.secondsSince(this.startMs);

@@ -18,7 +18,7 @@ export interface WatchHubOptions {
    * stream may queue one response even if its client does not read, so this limits the memory of many such streams.
    */
   readonly batchBytesMax?: number;
-  /** A watcher is canceled if the events of one revision are larger. */
+  /** Watchers share an encoded revision up to this size. Each of them reads a larger one while it is sent. */
   readonly revisionBytesMax?: number;
   /** If all watchers together need more memory, a stream that has several watchers gets no further one. */
   readonly watcherBytesMax?: number;

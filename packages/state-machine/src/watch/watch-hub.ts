@@ -55,6 +55,7 @@ const defaults: Required<WatchHubOptions> = {
 export class WatchHub implements ChangeObserver, CatchUpHost {
   readonly clock: Clock;
   readonly random: Random;
+  readonly slices: SliceScheduler;
   readonly encoder: ResponseEncoder;
   readonly sendTimes: SendTimes;
   readonly options: Required<WatchHubOptions>;
@@ -96,8 +97,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     const metrics = deps.metrics ?? noMetrics;
     this.sendTimes = new SendTimes(deps.clock, metrics);
     this.batch = new EventBatch(this.encoder, this.sendTimes);
-    const slices = deps.slices ?? new SliceScheduler(deps.clock);
-    this.catchUp = new CatchUp(slices, this, this.encoder, this.sendTimes, this.options);
+    this.slices = deps.slices ?? new SliceScheduler(deps.clock);
+    this.catchUp = new CatchUp(this.slices, this, this.encoder, this.sendTimes, this.options);
     this.streamGauge = metrics.gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams');
     this.watcherGauge = metrics.gauge('etcd_debugging_mvcc_watcher_total', 'Watchers');
     this.slowGauge = metrics.gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind');
@@ -258,9 +259,11 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     watcher.stream.sendCompacted(watcher, this.currentHistory.compactRevision);
   }
 
-  becomeTooLarge(watcher: Watcher, revision: number): void {
-    // Go clients ignore the reason. After a compaction all clients read the keys again and watch a later revision.
-    watcher.stream.cancel(watcher.id, watchCancelReason.tooLarge, revision + 1);
+  becomeLarge(watcher: Watcher, revision: number): void {
+    const hasCapacity = watcher.stream.hasCapacity();
+    this.catchUp.remove(watcher);
+    if (hasCapacity) watcher.stream.sendLarge(watcher, revision);
+    this.becomeBlocked(watcher, hasCapacity ? revision + 1 : revision);
   }
 
   becomeDamaged(watcher: Watcher): void {

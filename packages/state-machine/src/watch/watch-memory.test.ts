@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes, SeededRandom } from '@quorate/base';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type ByteSource,
+  collectBytes,
+  concatBytes,
+  finishSteps,
+  latin1FromBytes,
+  nextTurn,
+  SeededRandom,
+} from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
+import { CombinedStore } from './testing/combined-store.ts';
 import { NaiveStore } from './testing/naive-store.ts';
 import { createRequest, type DecodedResponse, decodeResponse } from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
@@ -32,23 +42,51 @@ test('a stream with many watchers gets no further one at the limit, but another 
   assert.equal(hub.watcherBytes, 0);
 });
 
-test('watchers of a large revision take turns, and one whose events alone exceed the limit is canceled', () => {
-  const store = new NaiveStore();
-  const keys = Array.from({ length: 12 }, (_, i) => `k${i.toString(16)}`);
-  for (const key of keys) store.put(key, 'x'.repeat(600_000));
-  store.write(keys.map((key) => ({ delete: key })));
+/** Returns the responses to watchers of a revision of 1.2 MB, and how many of them were read from the store. */
+async function watchLargeRevision(revisionBytesMax: number, lacksMemory: boolean) {
+  const [clock, random] = [new ManualClock({ turns: 'automatic' }), new SeededRandom(1)];
+  const store = new CombinedStore(clock, random);
+  const keys = Array.from({ length: 1200 }, (_, i) => `k${i}`);
+  for (const [i, key] of keys.entries()) store.put(key, `${i}`.padEnd(i % 100 === 0 ? 90_000 : 100));
+  store.write([
+    { put: 'ka', value: 'new' },
+    ...keys.map((key, i) => (i % 7 === 0 ? { put: key, value: key } : { delete: key })),
+  ]);
   const startRevision = store.currentRevision;
   store.put('k0');
-  const { clock, open } = start(store, { revisionBytesMax: 5_000_000 });
-  const watches = ['k8', 'k7', 'k6', 'l'].map((rangeEnd) => {
-    const watch = open();
-    watch.stream.create(createRequest({ key: 'k', rangeEnd, startRevision, prevKv: true }));
-    return watch;
+  const deps = { history: store.history, clock, random, writeHeader: makeHeaderWriter(1n, 2n, () => 3) };
+  const hub = new WatchHub(deps, { revisionBytesMax, fragmentBytes: 300_000 });
+  let sources = 0;
+  const responses = [
+    {},
+    { fragment: true },
+    { rangeEnd: 'k4' },
+    { filters: [0] },
+    { filters: [1] },
+    { prevKv: false },
+  ].map((more) => {
+    const texts: string[] = [];
+    const send = (...parts: Uint8Array[]) => texts.push(latin1FromBytes(concatBytes(parts))) > 0;
+    const sendSource = async (source: ByteSource) => ++sources > 0 && send(finishSteps(collectBytes(source)));
+    const long = { lacksMemory: () => lacksMemory, send: sendSource, fail: assert.ifError };
+    const stream = hub.openStream({
+      long,
+      send: (head, body) => send(head, body),
+      hasCapacity: () => true,
+      onDrain() {},
+    });
+    stream.create(createRequest({ key: 'k', rangeEnd: 'l', startRevision, prevKv: true, ...more }));
+    return { stream, texts };
   });
-  clock.settle();
-  assert.deepEqual(
-    watches.map(({ responses }) => responses.slice(1).map(({ events, cancelReason }) => cancelReason || events.length)),
-    [[8, 1], [7, 1], [6, 1], [watchCancelReason.tooLarge]],
-  );
-  assert.equal(watches[3]?.responses.at(-1)?.compactRevision, startRevision + 1);
+  while (responses.some(({ stream }) => stream.syncedCount === 0)) await nextTurn(clock);
+  return { sources, texts: responses.map(({ texts }) => texts) };
+}
+
+test('a revision that does not fit into the memory has the same responses as one that does', async () => {
+  const whole = await watchLargeRevision(Number.POSITIVE_INFINITY, false);
+  assert.deepEqual([whole.sources, whole.texts.map(({ length }) => length)], [0, [3, 7, 3, 2, 3, 3]]);
+  for (const other of [await watchLargeRevision(250_000, false), await watchLargeRevision(5_000_000, true)]) {
+    assert.ok(other.sources >= 7);
+    assert.ok(isDeepStrictEqual(other.texts, whole.texts));
+  }
 });

@@ -1,5 +1,20 @@
+import type { ByteSource } from '@quorate/base';
+
+/** Sends responses whose events are read only when the client is ready for them. */
+export interface LongOutput {
+  /** Tells whether the responses that wait for slow clients have used up their memory. */
+  lacksMemory(): boolean;
+  /** Resolves when the output takes the next response, or with false when the call has ended. */
+  send(response: ByteSource, watchedKey: string): Promise<boolean>;
+  /** Ends the call, because its events cannot be read. */
+  fail(error: unknown): void;
+}
+
 /** Sends the responses of a watch stream. The RPC layer implements it and only frames the messages. */
 export interface WatchOutput {
+  /** Without it, each response is encoded whole. */
+  readonly long?: LongOutput | undefined;
+
   /**
    * Queues one encoded WatchResponse, which is `head` followed by `body` (often empty). It accepts the response even if
    * it returns false, like a stream of Node.

@@ -1,17 +1,28 @@
 import type { WatchId } from '@quorate/api';
-import { type Clock, latin1FromBytes, openEnd, type Random, type Timer } from '@quorate/base';
+import {
+  assert,
+  type Clock,
+  latin1FromBytes,
+  openEnd,
+  type Random,
+  type SliceScheduler,
+  type Timer,
+} from '@quorate/base';
+import { isDamagedPage } from '@quorate/storage';
 import type { History } from '../mvcc/contract.ts';
 import { type EventBatch, WatchFlags } from './event-batch.ts';
+import { LargeRevision } from './large-revision.ts';
 import { type ControlFields, type ResponseEncoder, splitBody } from './response-encoder.ts';
 import type { SendTimes } from './send-times.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
-import type { WatchOutput } from './watch-output.ts';
+import type { LongOutput, WatchOutput } from './watch-output.ts';
 import { bytesOfWatcher, Watcher } from './watcher.ts';
 
 /** Describes the part of the hub that its streams use. */
 export interface StreamHost {
   readonly clock: Clock;
   readonly random: Random;
+  readonly slices: SliceScheduler;
   readonly encoder: ResponseEncoder;
   readonly history: History;
   readonly options: Required<WatchHubOptions>;
@@ -51,6 +62,8 @@ export interface StreamOptions {
    * the caller must close the stream in a later turn. Otherwise the watcher is canceled.
    */
   readonly endsAtDamage?: () => boolean;
+  /** The stream calls it when it may no longer be backlogged, although the output has not drained. */
+  readonly onResume?: () => void;
 }
 
 export const watchCancelReason = {
@@ -58,7 +71,6 @@ export const watchCancelReason = {
   emptyRange: 'mvcc: watcher range is empty',
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
   noMemory: 'etcdserver: the member has no memory for more watches',
-  tooLarge: 'etcdserver: the events of one revision are too large for this member',
   damaged: 'etcdserver: the events need a damaged page of the database of this member',
 } as const;
 
@@ -73,6 +85,9 @@ const queuedControlMax = 128;
 
 /** A stream can always have watchers of this estimated memory, whatever the other streams use. */
 const ownWatcherBytes = 4096;
+
+/** A stream may queue events of this size even when the memory for slow clients is used up. */
+const ownEventBytes = 128 * 1024;
 
 interface KeyInterval {
   readonly key: string;
@@ -118,6 +133,8 @@ export class WatchStream {
   private readonly watchers = new Map<WatchId, Watcher>();
   private nextAutoId = 0;
   private isOutputFull = false;
+  /** The output counts as full until the last fragment of a large revision is sent. */
+  private isSendingLarge = false;
   private isClosed = false;
   /** Holds the responses without events that wait for the output. The list is empty unless the output is full. */
   private controls: Uint8Array[] = [];
@@ -229,6 +246,13 @@ export class WatchStream {
   sendEvents(watcher: Watcher, batch: EventBatch): void {
     batch.prepare(watcher.flags, watcher.id);
     const { head, tail } = batch;
+    if (tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
+      const revision = batch.onlyRevision;
+      if (revision !== undefined && revision > this.hub.history.compactRevision) {
+        this.sendLarge(watcher, revision);
+        return;
+      }
+    }
     const count = batch.eventCount(watcher.flags);
     if (watcher.fragment && count > 1 && head.length + tail.length >= this.hub.options.fragmentBytes) {
       this.sendFragments(watcher, batch);
@@ -237,6 +261,52 @@ export class WatchStream {
     }
     watcher.isIdle = false;
     this.hub.sendTimes.sent(count);
+  }
+
+  get sendsLarge(): boolean {
+    return this.output.long !== undefined && this.hub.history.records !== undefined;
+  }
+
+  /** Sends the events of a revision as fast as the client reads them. Only the hub calls it, if the output is not full. */
+  sendLarge(watcher: Watcher, revision: number): void {
+    const [{ records }, { long }] = [this.hub.history, this.output];
+    assert(records !== undefined && long !== undefined, 'the stream sends large revisions');
+    const large = new LargeRevision(records, watcher, revision);
+    [this.isOutputFull, this.isSendingLarge, watcher.isIdle] = [true, true, false];
+    void this.sendLargeFragments(watcher, large, long)
+      .catch((error: unknown) => this.failLarge(watcher, error, long))
+      .then((isOpen) => {
+        large.close();
+        // No later response may follow missing events.
+        this.isSendingLarge = !isOpen;
+        if (this.output.hasCapacity()) this.handleDrain();
+        this.options.onResume?.();
+      });
+  }
+
+  private async sendLargeFragments(watcher: Watcher, large: LargeRevision, output: LongOutput): Promise<boolean> {
+    const { encoder, history, options, slices, sendTimes } = this.hub;
+    const { currentRevision } = history;
+    const head = (isLast: boolean) => encoder.eventResponse(currentRevision, watcher.id, !isLast, emptyTail);
+    const bytesMax = watcher.fragment ? options.fragmentBytes - head(false).length : Number.POSITIVE_INFINITY;
+    const fragments = await slices.finishSteps(large.measure(bytesMax));
+    for (const fragment of watcher.state === 'closed' ? [] : fragments) {
+      sendTimes.sentSlowly(fragment.count);
+      if (!(await output.send(large.response(head(fragment === fragments.at(-1)), fragment), watcher.key)))
+        return false;
+    }
+    return true;
+  }
+
+  /** Handles an error from before the first fragment. @returns whether the stream continues */
+  private failLarge(watcher: Watcher, error: unknown, output: LongOutput): boolean {
+    if (!isDamagedPage(error)) output.fail(error);
+    else if (this.endsAtDamage?.() !== true) {
+      if (watcher.state !== 'closed')
+        this.cancel(watcher.id, watchCancelReason.damaged, this.hub.history.currentRevision + 1);
+      return true;
+    }
+    return false;
   }
 
   /** Tells the client that the watcher is canceled because its next revision is compacted. Only the hub calls it. */
@@ -277,7 +347,7 @@ export class WatchStream {
   }
 
   private handleDrain(): void {
-    if (this.isClosed) return;
+    if (this.isClosed || this.isSendingLarge) return;
     this.isOutputFull = false;
     let sent = 0;
     while (sent < this.controls.length && !this.isOutputFull) {

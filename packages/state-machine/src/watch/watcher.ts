@@ -11,6 +11,8 @@ export interface WatcherStream {
   syncedCount: number;
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
+  readonly sendsLarge: boolean;
+  sendLarge(watcher: Watcher, revision: number): void;
   cancel(watchId: WatchId, cancelReason: string, compactRevision: number): boolean;
   sendCompacted(watcher: Watcher, compactRevision: number): void;
 }

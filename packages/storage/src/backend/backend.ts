@@ -1,4 +1,4 @@
-import type { CommitMark, KeepOptions, ScrubStep } from '@quorate/bbolt';
+import type { CommitMark, KeepOptions, ScrubStep, StoredValue } from '@quorate/bbolt';
 import type { PlainBucketId } from './bucket-id.ts';
 
 /**
@@ -91,6 +91,9 @@ export type BackendErrorCode =
  * reject, and writes throw `backend/failed`.
  */
 export interface Backend extends BackendReader {
+  /** Finds the record of a put without reading all of it. The result is valid until the next call of the backend. */
+  locateRevision?(main: number, sub: number): StoredValue | undefined;
+
   /**
    * Does the same as {@link scanRevisions} up to the last record, and is faster because it creates no view of a value.
    * The visitor must not call this method.

@@ -12,7 +12,7 @@ import {
   silentLogger,
   type Timer,
 } from '@quorate/base';
-import { Database, type DatabaseOptions, Slice } from '@quorate/bbolt';
+import { Database, type DatabaseOptions, Slice, type StoredValue } from '@quorate/bbolt';
 import { replaceFile } from '../datadir/replace-file.ts';
 import type {
   Backend,
@@ -275,6 +275,13 @@ class BboltBackend implements Backend {
     if (frozen !== undefined) return frozen ?? undefined;
     this.checkReadable();
     return this.committed.getRevision(main, sub, tombstone);
+  }
+
+  locateRevision(main: number, sub: number): StoredValue | undefined {
+    const code = revisionCode(sub, false);
+    if (this.batches.some((batch) => batch.getRevision(main, code) !== undefined)) return this.getRevision(main, sub);
+    this.checkReadable();
+    return this.committed.locateRevision(main, sub);
   }
 
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {

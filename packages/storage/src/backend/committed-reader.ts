@@ -1,5 +1,5 @@
 import { CodedError, latin1ToBytes, readUint64BE } from '@quorate/base';
-import type { Bucket, Cursor, Database, ReadTransaction } from '@quorate/bbolt';
+import type { Bucket, Cursor, Database, ReadTransaction, StoredValue } from '@quorate/bbolt';
 import type { BackendErrorCode, BackendView, PairVisitor, RevisionSpanVisitor, RevisionVisitor } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import {
@@ -23,6 +23,8 @@ export class CommittedReader implements BackendView {
   /** One scan after the other uses this bucket, so that the pages that it has read ahead are not lost. */
   private scannedBucket: Pick<Bucket, 'cursor'> | undefined;
   private readonly scratch = new Uint8Array(tombstoneKeyBytes);
+  /** A reader needs several parts of one record in a row. */
+  private located: { readonly main: number; readonly sub: number; readonly value: StoredValue | undefined } | undefined;
 
   constructor(transaction: ReadTransaction) {
     this.transaction = transaction;
@@ -62,6 +64,15 @@ export class CommittedReader implements BackendView {
     if (this.keyBucket === undefined) return undefined;
     const length = writeRevisionKey(this.scratch, 0, main, sub, tombstone);
     return this.keyBucket.getSpan(this.scratch, 0, length);
+  }
+
+  /** See {@link Backend.locateRevision}. */
+  locateRevision(main: number, sub: number): StoredValue | undefined {
+    if (this.located?.main === main && this.located.sub === sub) return this.located.value;
+    const key = this.scratch.subarray(0, writeRevisionKey(this.scratch, 0, main, sub, false));
+    const value = this.keyBucket && this.transaction.locate(this.keyBucket, key);
+    this.located = { main, sub, value };
+    return value;
   }
 
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {

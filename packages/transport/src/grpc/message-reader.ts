@@ -36,6 +36,8 @@ export class MessageReader {
   length = 0;
   /** The position in the input at which {@link read} has stopped. */
   position = 0;
+  /** The rest of the message may have to wait, so the buffer only doubles. */
+  savesMemory = false;
   private readonly messageBytesMax: number;
   private readonly buffers: MessageBuffers | undefined;
   private prefixLength = 0;
@@ -125,7 +127,10 @@ export class MessageReader {
   private append(source: Uint8Array, start: number, end: number): void {
     const size = this.filled + end - start;
     if (size > this.buffer.length) {
-      const target = Math.min(this.length, Math.max(size * bufferGrowth, firstBufferBytes));
+      const target = Math.min(
+        this.length,
+        Math.max(this.savesMemory ? Math.max(size, 2 * this.filled) : size * bufferGrowth, firstBufferBytes),
+      );
       const larger = this.buffers?.acquire(target) ?? allocateUnsafe(target);
       larger.set(this.buffer.subarray(0, this.filled));
       this.buffers?.release(this.buffer);

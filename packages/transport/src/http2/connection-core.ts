@@ -1,5 +1,6 @@
-import { type Clock, type Logger, type Reason, utf8ToBytes } from '@quorate/base';
+import { type Clock, type LimitName, type Logger, type Reason, type Refusals, utf8ToBytes } from '@quorate/base';
 import type { ByteStream, ByteStreamHandler, Peer } from './byte-stream.ts';
+import { Http2Code } from './constants.ts';
 import type { Flushable, FlushScheduler } from './flush-scheduler.ts';
 import { sendGoaway } from './frame-writer.ts';
 import type { Http2Limits } from './limits.ts';
@@ -10,6 +11,7 @@ import type { StreamBytes } from './stream-bytes.ts';
 export interface Http2Deps {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly refusals?: Refusals | undefined;
   readonly slabs: SlabPool;
   readonly flusher: FlushScheduler;
   /** The queued bytes of all connections together. */
@@ -44,8 +46,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   private isFlushScheduled = false;
   /** True while the peer leaves too much of the output unread. */
   private readingPaused = false;
-  /** True while there is no memory for more data of the peer. */
-  isReadingHeld = false;
+  private readonly refusals: Refusals | undefined;
   private writeStartedMs = 0;
   private endedMs = Number.POSITIVE_INFINITY;
   private lingerMs: number;
@@ -54,6 +55,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   constructor(deps: Http2Deps, stream: ByteStream, limits: Http2Limits) {
     this.clock = deps.clock;
     this.logger = deps.logger;
+    this.refusals = deps.refusals;
     this.flusher = deps.flusher;
     this.limits = limits;
     this.stream = stream;
@@ -80,17 +82,6 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.stream.pauseReading();
   }
 
-  protected holdReading(isHeld: boolean): void {
-    if (isHeld === this.isReadingHeld || !this.isOpen) return;
-    this.isReadingHeld = isHeld;
-    if (isHeld) this.stream.pauseReading();
-    else {
-      // The peer was not silent by its own fault.
-      this.lastReadMs = this.clock.nowMs();
-      if (!this.readingPaused) this.stream.resumeReading();
-    }
-  }
-
   onWritten(): void {
     this.output.onWritten();
     if (this.streamClosed) return;
@@ -104,7 +95,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     }
     if (this.readingPaused && this.output.bufferedBytes <= this.limits.outputBytesMax / 2) {
       this.readingPaused = false;
-      if (!this.isReadingHeld) this.stream.resumeReading();
+      this.stream.resumeReading();
     }
   }
 
@@ -141,6 +132,16 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.end(reason);
   }
 
+  reportRefusal(limit: LimitName): void {
+    if (this.isOpen) this.refusals?.report(limit, this.peer.address);
+  }
+
+  /** Ends the connection of a peer that has exceeded a limit. */
+  exceedLimit(limit: LimitName, reason: string): void {
+    this.reportRefusal(limit);
+    this.connectionError(Http2Code.enhanceYourCalm, reason);
+  }
+
   /** Sends the buffered output and closes the connection. */
   end(reason: string): void {
     if (!this.isOpen) return;
@@ -149,8 +150,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     if (!this.output.writing) this.stream.end();
     // The connection still reads, and drops the data. Otherwise the close could cause a TCP reset, and the peer would
     // not receive the GOAWAY.
-    if (this.readingPaused || this.isReadingHeld) this.stream.resumeReading();
-    this.isReadingHeld = false;
+    if (this.readingPaused) this.stream.resumeReading();
   }
 
   /** Ends the connection gracefully: the last responses have as much time to be sent as any others. */
@@ -189,6 +189,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     } else if (!this.hasPeerSettings && nowMs - this.startedMs >= this.limits.prefaceMs) {
       this.destroy('no HTTP/2 preface in time');
     } else if (this.output.writing && nowMs - this.writeStartedMs >= this.limits.stallMs) {
+      this.reportRefusal('unread-responses');
       this.destroy('the peer does not read');
     }
   }

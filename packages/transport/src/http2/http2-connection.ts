@@ -218,7 +218,7 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
   /** Counts a frame that is cheap to send. If there are too many, it ends the connection and returns false. */
   countFlood(kind: number, what: string): boolean {
     if (!this.guard.exceeds(kind)) return true;
-    this.connectionError(Http2Code.enhanceYourCalm, `too many ${what}`);
+    this.exceedLimit('control-frames', `too many ${what}`);
     return false;
   }
 
@@ -299,7 +299,7 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
     if ((flags & FrameFlag.endHeaders) !== 0) {
       this.onHeaderBlock(streamId, endStream, malformed, source, start, end);
     } else if (!this.assembly.begin(streamId, endStream, malformed, source, start, end)) {
-      this.connectionError(Http2Code.enhanceYourCalm, 'header block too large');
+      this.exceedLimit('header-size', 'header block too large');
     }
   }
 
@@ -310,7 +310,7 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
       return;
     }
     if (!assembly.append(source, start, end)) {
-      this.connectionError(Http2Code.enhanceYourCalm, 'header block too large');
+      this.exceedLimit('header-size', 'header block too large');
       return;
     }
     if ((flags & FrameFlag.endHeaders) === 0) return;

@@ -131,16 +131,14 @@ export class StreamReceiver<S extends Http2Stream> {
 
   /** Returns since when the peer has sent nothing although one of its messages is incomplete, or Infinity. */
   stalledSinceMs(): number {
-    const { isReadingHeld, streams, lastReadMs } = this.connection;
     const isAwaited = (stream: S) => stream.missingBytes > 0 && !stream.awaitsWindow && !stream.readingPaused;
-    return !isReadingHeld && [...streams.values()].some(isAwaited) ? lastReadMs : Number.POSITIVE_INFINITY;
+    return [...this.connection.streams.values()].some(isAwaited) ? this.progressMs : Number.POSITIVE_INFINITY;
   }
 
   /** Extends the window of a stream whose data was processed. */
   creditStream(stream: S): void {
     if (stream.remoteClosed || stream.uncreditedBytes <= 0 || !this.connection.isOpen) return;
-    if (this.windows.isSmall && stream.missingBytes > 0) this.windows.requestWindow(stream);
-    else this.windows.extend(stream, stream.uncreditedBytes);
+    this.windows.credit(stream);
   }
 
   /**
@@ -149,7 +147,7 @@ export class StreamReceiver<S extends Http2Stream> {
    */
   accountUnfinished(stream: S, bufferedBytes: number, missingBytes: number): void {
     stream.missingBytes = missingBytes;
-    this.progressMs = this.connection.lastReadMs;
+    this.progressMs = Math.max(this.progressMs, this.connection.lastReadMs);
     if (bufferedBytes + missingBytes === 0) this.windows.release(stream);
     const bytes = bufferedBytes + (stream.isGranted ? missingBytes : 0);
     const more = bytes - stream.unfinishedBytes;
@@ -159,7 +157,7 @@ export class StreamReceiver<S extends Http2Stream> {
     if (more < 0) this.windows.grantNext();
     else if (this.unfinishedBytes > this.windows.capacityBytes / 2) this.windows.shrink();
     if (this.unfinishedBytes > this.connection.limits.unfinishedBytesMax) {
-      this.connection.connectionError(Http2Code.enhanceYourCalm, 'too many bytes of unfinished messages');
+      this.connection.exceedLimit('unfinished-requests', 'too many bytes of unfinished messages');
     }
   }
 }

@@ -123,7 +123,26 @@ export class StreamSender<S extends Http2Stream> {
     this.sendQueued(stream);
   }
 
-  /** Sends or queues bytes of a body that is not gRPC. The sender owns them from then on. */
+  /** Sends a copy of bytes that both windows allow, on a stream without queued data. The frames fill whole slabs. */
+  sendCopy(stream: S, bytes: Uint8Array): void {
+    const { output, settings } = this.connection;
+    for (let start = 0; start < bytes.length; ) {
+      const position = output.reserve(frameHeaderBytes + Math.min(bytes.length - start, copyBytesMax));
+      const length = Math.min(
+        bytes.length - start,
+        settings.frameBytesMax,
+        output.slab.length - position - frameHeaderBytes,
+      );
+      const payloadStart = writeFrameHeader(output.slab, position, length, FrameType.data, 0, stream.id);
+      output.position = copyInto(output.slab, payloadStart, bytes, start, start + length);
+      start += length;
+      this.connection.onSent();
+    }
+    this.window -= bytes.length;
+    stream.sendWindow -= bytes.length;
+  }
+
+  /** Sends or queues bytes without a prefix. The sender owns them from then on. */
   sendBody(stream: S, chunk: Uint8Array): void {
     this.push(stream, chunk);
     this.sendQueued(stream);

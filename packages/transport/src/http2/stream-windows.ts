@@ -2,6 +2,7 @@ import { Fifo } from '@quorate/base';
 import { defaultWindowBytes, Http2Code, SettingId } from './constants.ts';
 import { sendSettings, sendWindowUpdate } from './frame-writer.ts';
 import type { Http2Stream } from './http2-stream.ts';
+import type { Admission, SharedAdmission } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
 
 /** Describes the part of the receiver that flow control uses. */
@@ -16,6 +17,10 @@ export interface WindowReceiver<S> {
 const stalledMs = 1000;
 /** After this time, messages for which there is no capacity are refused. */
 const refusedMs = 10_000;
+/** A message up to this size, and up to this share of the capacity, does not wait behind longer ones. */
+const short = { bytes: 32 * 1024, share: 1 / 64 };
+/** While there is memory, a body of a known length may run this far ahead of a small window. */
+const bodyAheadBytes = 256 * 1024;
 
 /**
  * The receive windows of the streams of a connection. Usually each stream has a large window, which is extended when
@@ -23,6 +28,8 @@ const refusedMs = 10_000;
  * SETTINGS_INITIAL_WINDOW_SIZE makes all windows small. Short messages then still arrive at once, but a long one waits
  * until there is capacity for the whole of it. This limits the memory, and every message that has started can be
  * completed.
+ *
+ * If all connections share a limit, a long message also needs an {@link Admission} for its window.
  *
  * A proxy can make this wait endless. The calls of its client share one window at the proxy, and the parts of waiting
  * messages fill it, so that the proxy cannot receive the other messages either. If nothing arrives, the connection
@@ -38,6 +45,8 @@ export class StreamWindows<S extends Http2Stream> {
    * it may use the earlier value.
    */
   enforcedBytes: number;
+  shared: SharedAdmission | undefined = undefined;
+  private readonly admissions = new Map<S, Admission>();
   private readonly connection: StreamConnection<S>;
   private readonly receiver: WindowReceiver<S>;
   /** The value in our last SETTINGS. */
@@ -46,6 +55,7 @@ export class StreamWindows<S extends Http2Stream> {
   private unacknowledged = 1;
   /** The streams whose message waits for its window. */
   private readonly waiting = new Fifo<S>();
+  private readonly waitingShort = new Fifo<S>();
   /** The number of streams that have got the window for a whole message and still hold a part of it. */
   private granted = 0;
 
@@ -63,7 +73,19 @@ export class StreamWindows<S extends Http2Stream> {
     return stream.uncreditedBytes * 2 >= this.windowBytes;
   }
 
-  extend(stream: S, bytes: number): void {
+  /** Extends the window of a stream whose data was processed, now or when there is memory. */
+  credit(stream: S): void {
+    const { isSmall, shared } = this;
+    if (stream.missingBytes > 0 && (isSmall || shared !== undefined)) this.requestWindow(stream);
+    else
+      this.extend(
+        stream,
+        stream.uncreditedBytes +
+          (stream.expectedBytes > 0 && !isSmall && shared?.isTight === false ? bodyAheadBytes : 0),
+      );
+  }
+
+  private extend(stream: S, bytes: number): void {
     stream.uncreditedBytes -= bytes;
     sendWindowUpdate(this.connection.output, stream.id, bytes);
     this.connection.scheduleFlush();
@@ -104,7 +126,8 @@ export class StreamWindows<S extends Http2Stream> {
    * second.
    */
   housekeep(nowMs: number): void {
-    if (this.waiting.length > 0) {
+    this.grantNext();
+    if (this.waiting.length + this.waitingShort.length > 0) {
       const idleMs = nowMs - this.receiver.progressMs;
       if (idleMs < stalledMs || !this.isAwaitingData()) return;
       if (idleMs < refusedMs) this.addCapacity();
@@ -125,57 +148,95 @@ export class StreamWindows<S extends Http2Stream> {
 
   private addCapacity(): void {
     this.capacityBytes = Math.max(this.capacityBytes, this.connection.limits.unfinishedBytesMax * 0.75);
-    this.grantNext();
+    this.grantNext(true);
   }
 
   private refuseWaiting(): void {
-    for (let stream = this.waiting.shift(); stream !== undefined; stream = this.waiting.shift()) {
+    const next = () => this.waiting.shift() ?? this.waitingShort.shift();
+    for (let stream = next(); stream !== undefined; stream = next()) {
       stream.awaitsWindow = false;
       if (!needsWindow(stream)) continue;
+      this.connection.reportRefusal('unfinished-requests');
       this.connection.resetStream(stream, Http2Code.refusedStream);
       stream.onAborted(Http2Code.refusedStream);
     }
   }
 
   /** Extends the window for the rest of the stream's message, as soon as there is capacity for it. */
-  requestWindow(stream: S): void {
-    if (stream.awaitsWindow) return;
+  private requestWindow(stream: S): void {
     if (stream.isGranted) {
       // The next message has started within the window of the last one.
       this.extendForMessage(stream);
       return;
     }
+    if (!stream.awaitsWindow) {
+      const isShort =
+        stream.unfinishedBytes + stream.missingBytes <= Math.min(short.bytes, short.share * this.capacityBytes);
+      (isShort ? this.waitingShort : this.waiting).push(stream);
+    }
     stream.awaitsWindow = true;
-    this.waiting.push(stream);
     this.grantNext();
+    // Each further stream would bring a whole window of data that has to wait.
+    if (this.waiting.length > 1 && this.shared?.isTight === true) this.shrink();
   }
 
   /** The stream has no unserved data any more. */
   release(stream: S): void {
+    if (this.admissions.size > 0) {
+      this.admissions.get(stream)?.close();
+      this.admissions.delete(stream);
+    }
     if (!stream.isGranted) return;
     stream.isGranted = false;
     this.granted--;
   }
 
-  /** Extends the windows for waiting messages in order, as far as there is capacity. */
-  grantNext(): void {
+  close(): void {
+    for (const admission of this.admissions.values()) admission.close();
+    this.admissions.clear();
+  }
+
+  /**
+   * Extends the windows for waiting messages in order, as far as there is capacity.
+   * @param isBlocking the waiting messages may keep the granted ones from arriving
+   */
+  grantNext(isBlocking = false): void {
     if (!this.connection.isOpen) return;
-    for (let stream = this.waiting.peek(); stream !== undefined; stream = this.waiting.peek()) {
-      if (!needsWindow(stream)) {
-        stream.awaitsWindow = false;
-        this.waiting.shift();
-        continue;
-      }
-      const bytes = this.receiver.unfinishedBytes + stream.missingBytes;
+    const { waiting, waitingShort, capacityBytes } = this;
+    // Short messages have some capacity of their own.
+    while (this.firstFits(waitingShort, 1.25 * capacityBytes)) this.grant(waitingShort.shift() as S);
+    while (this.firstFits(waiting, capacityBytes) && this.admit(waiting.peek() as S, isBlocking))
+      this.grant(waiting.shift() as S);
+  }
+
+  private firstFits(queue: Fifo<S>, capacityBytes: number): boolean {
+    for (let stream = queue.peek(); stream !== undefined; stream = queue.peek()) {
       // One message may always continue. Otherwise none could after many messages have started.
-      if (bytes > this.capacityBytes && this.granted > 0) return;
-      this.waiting.shift();
+      if (needsWindow(stream))
+        return this.receiver.unfinishedBytes + stream.missingBytes <= capacityBytes || this.granted === 0;
       stream.awaitsWindow = false;
-      this.grant(stream);
+      queue.shift();
     }
+    return false;
+  }
+
+  /** Returns true if the shared memory admits the whole message. The stream may get the window for a part instead. */
+  private admit(stream: S, isBlocking: boolean): boolean {
+    if (this.shared === undefined) return true;
+    const admission = this.admissions.get(stream) ?? this.shared.open();
+    this.admissions.set(stream, admission);
+    const bytes = admission.request(stream.missingBytes, isBlocking);
+    if (bytes < stream.missingBytes) {
+      if (bytes > 0 && this.isHalfUsed(stream)) this.extend(stream, bytes);
+      return false;
+    }
+    // The client has not been silent by its own fault.
+    if (!isBlocking) this.receiver.progressMs = this.connection.clock.nowMs();
+    return true;
   }
 
   private grant(stream: S): void {
+    stream.awaitsWindow = false;
     stream.isGranted = true;
     this.granted++;
     this.receiver.addUnfinished(stream.missingBytes);

@@ -1,11 +1,12 @@
-import type { Clock } from '@quorate/base';
+import type { ByteSource, Clock } from '@quorate/base';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { Metadata } from '../grpc/metadata.ts';
-import { GrpcStatus } from '../grpc/status.ts';
+import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { ByteCounters } from '../server/byte-counters.ts';
 import { type CallBudget, whenAvailable } from '../server/call-budget.ts';
 import type { Call, CallMeter } from '../server/calls.ts';
+import { metered } from '../server/metered.ts';
 import type { Route } from '../server/route.ts';
 import type { GrpcServerOptions } from '../server/server-options.ts';
 
@@ -45,6 +46,8 @@ export abstract class LocalCall implements Call, DeadlineEntry {
   protected readonly route: Route;
   protected readonly startedMs: number;
   protected finished = false;
+  /** The duration of a call leaves out the time in which the caller reads the response. */
+  protected respondedMs: number | undefined = undefined;
   private cancelCallback: (() => void) | null = null;
 
   constructor(host: LocalCallContext, route: Route, metadata: Metadata, deadlineMs: number) {
@@ -111,11 +114,28 @@ export abstract class LocalCall implements Call, DeadlineEntry {
     this.cancelCallback = null;
     this.context.deadlines.remove(this);
     this.route.handled(code);
-    const tookMs = this.context.clock.nowMs() - this.startedMs;
+    const { tookMs } = this;
     this.route.observe?.(tookMs, code);
     this.meter?.ended(code, tookMs);
     this.context.calls.delete(this);
     this.context.onCallEnd();
+  }
+
+  protected get tookMs(): number {
+    return (this.respondedMs ?? this.context.clock.nowMs()) - this.startedMs;
+  }
+
+  /** Returns a source for the caller, which fails if the call ends before its last byte. */
+  protected passOn(source: ByteSource, onClose = () => {}): ByteSource {
+    const read = (bytesMax: number) => {
+      if (this.finished) throw new GrpcStatusError(GrpcStatus.unavailable, 'the call has ended within a message');
+      return metered(this, () => source.read(bytesMax));
+    };
+    const close = () => {
+      source.close?.();
+      onClose();
+    };
+    return { length: source.length, read, close };
   }
 
   /** Reports a status to the caller. */

@@ -1,3 +1,4 @@
+import type { ByteSource } from '@quorate/base';
 import type { RequestMetadata } from '../client/client-options.ts';
 import { emptyMetadata, Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
@@ -27,6 +28,8 @@ export interface LocalUnaryOptions extends LocalCallOptions {
   readonly cancellation?: Cancellation;
   /** The budget of the connection to which the response is forwarded. */
   readonly budget?: CallBudget | undefined;
+  /** Receives a long response as a source. The call returns no bytes then, when the caller has closed the source. */
+  readonly onSource?: (source: ByteSource) => void;
   /** @deprecated Use `budget`. */
   readonly room?: ReleasedBudget | undefined;
 }
@@ -72,6 +75,7 @@ export class LocalClient {
       call.budget = budget ?? (room && fromReleasedBudget(room));
       if (peer !== undefined) call.peer = peer;
       call.parent = parent;
+      call.onSource = options.onSource;
       if (cancellation !== undefined) {
         removeCallback = cancellation.onCancel(() => call.abandon(GrpcStatus.cancelled, 'context canceled'));
       }

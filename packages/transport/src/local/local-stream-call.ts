@@ -1,16 +1,18 @@
-import { concatBytes, copyBytes } from '@quorate/base';
+import { type ByteSource, concatBytes, copyBytes } from '@quorate/base';
 import type { ClientStream, StreamStatus } from '../client/stream-client-call.ts';
 import { emptyMetadata, type Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { StreamCall, StreamHandler } from '../server/calls.ts';
 import type { Route } from '../server/route.ts';
 import { LocalCall, type LocalCallContext } from './local-call.ts';
-import { MessagePipe, SharedMessage } from './message-pipe.ts';
+import { MessagePipe, type PipedMessage, SharedMessage } from './message-pipe.ts';
 
 /** The caller's end of a stream within the process. */
 export interface LocalStream extends Omit<ClientStream, 'onHeaders'> {
   /** Makes `callback` receive the messages that have a long shared body, instead of the callback of `onMessage`. */
   onShared?(callback: (message: SharedMessage) => void): void;
+  /** Does the same for the messages that the handler has not read yet. The caller must close each source. */
+  onSource?(callback: (source: ByteSource) => void): void;
 }
 
 /** A shorter shared body is copied at once. */
@@ -82,7 +84,13 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
     return this.send(concatBytes(chunks));
   }
 
-  private send(message: Uint8Array | SharedMessage): boolean {
+  writeSource(source: ByteSource): boolean {
+    if (this.finished || this.responses.onSource === null) return false;
+    this.send(this.passOn(source));
+    return true;
+  }
+
+  private send(message: PipedMessage): boolean {
     if (this.finished) return true;
     this.route.sent.add(1);
     this.context.counters.sent.add(message.length);
@@ -152,6 +160,9 @@ function callerOf(
     },
     onShared: (callback) => {
       responses.onShared = callback;
+    },
+    onSource: (callback) => {
+      responses.onSource = callback;
     },
     onEnd: (callback) => {
       responses.onEnd = () => callback(status());

@@ -1,4 +1,4 @@
-import { allocateUnsafe, concatBytes, copyBytes } from '@quorate/base';
+import { allocateUnsafe, type ByteSource, concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { UnaryCall, UnaryHandler } from '../server/calls.ts';
@@ -17,6 +17,8 @@ export interface ResponseResolvers {
 /** A unary call from within the process, as its handler gets it. */
 export class LocalUnaryCall extends LocalCall implements UnaryCall {
   private readonly resolvers: ResponseResolvers;
+  /** See `LocalUnaryOptions.onSource`. */
+  onSource: ((source: ByteSource) => void) | undefined = undefined;
   private isDelivered = false;
   private requestBytes = 0;
   private responseBytes = 0;
@@ -61,6 +63,18 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     this.copyInTurns(chunks, allocateUnsafe(length), 0, 0, onSent);
   }
 
+  replySource(source: ByteSource): boolean {
+    if (this.finished || this.onSource === undefined) return false;
+    this.respondedMs = this.context.clock.nowMs();
+    const end = () => {
+      if (this.finished) return;
+      this.onResponse(source.length);
+      this.resolvers.resolve(emptyBytes);
+    };
+    this.onSource(this.passOn(source, end));
+    return true;
+  }
+
   private respond(message: Uint8Array): void {
     this.onResponse(message.length);
     this.resolvers.resolve(message);
@@ -101,7 +115,7 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     super.settle(code);
     // As for remote calls, etcd's metrics also count an error as a sent message.
     this.route.sent.add(1);
-    this.reportIfSlow(this.context.clock.nowMs() - this.startedMs);
+    this.reportIfSlow(this.tookMs);
   }
 
   private reportIfSlow(tookMs: number): void {

@@ -1,4 +1,4 @@
-import { type Clock, concatBytes, Fifo } from '@quorate/base';
+import { type ByteSource, type Clock, concatBytes, Fifo } from '@quorate/base';
 
 /** A message whose body is also a part of the messages to other streams. It is copied as late as possible. */
 export class SharedMessage {
@@ -19,6 +19,8 @@ export class SharedMessage {
   }
 }
 
+export type PipedMessage = Uint8Array | SharedMessage | ByteSource;
+
 /** Empty messages take memory too, so a pipe is also full with this many messages. */
 const messagesMax = 4096;
 
@@ -30,11 +32,12 @@ export class MessagePipe {
   onMessage: ((message: Uint8Array) => void) | null = null;
   /** Without it, `onMessage` gets a copy of a shared message. */
   onShared: ((message: SharedMessage) => void) | null = null;
+  onSource: ((source: ByteSource) => void) | null = null;
   onEnd: (() => void) | null = null;
   onDrain: (() => void) | null = null;
   private readonly clock: Clock;
   private readonly highWaterBytes: number;
-  private readonly messages = new Fifo<Uint8Array | SharedMessage>();
+  private readonly messages = new Fifo<PipedMessage>();
   private bytes = 0;
   private paused = false;
   private scheduled = false;
@@ -55,7 +58,7 @@ export class MessagePipe {
    * @param message the pipe owns it from then on
    * @returns false if the pipe is full
    */
-  write(message: Uint8Array | SharedMessage): boolean {
+  write(message: PipedMessage): boolean {
     if (this.state !== 'open') return true;
     this.messages.push(message);
     this.bytes += message.length;
@@ -79,7 +82,8 @@ export class MessagePipe {
 
   /** Discards the queued messages, and delivers the end even to a reader that has paused. */
   discard(): void {
-    this.messages.clear();
+    for (let one = this.messages.shift(); one !== undefined; one = this.messages.shift())
+      if ('read' in one) one.close?.();
     this.bytes = 0;
     this.resume();
   }
@@ -117,7 +121,8 @@ export class MessagePipe {
       // The reader has discarded the rest.
       if (message === undefined) break;
       this.bytes -= message.length;
-      if (!(message instanceof SharedMessage)) this.onMessage?.(message);
+      if ('read' in message) this.onSource?.(message);
+      else if (!(message instanceof SharedMessage)) this.onMessage?.(message);
       else if (this.onShared === null) this.onMessage?.(message.join());
       else this.onShared(message);
     }

@@ -1,3 +1,4 @@
+import type { ByteSource } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
@@ -45,6 +46,12 @@ export interface UnaryCall extends Call {
    * connection ends before.
    */
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void;
+  /**
+   * Responds with a message that the transport reads as fast as the client does, and then closes. If a read throws a
+   * `GrpcStatusError`, the call ends with that status.
+   * @returns false if the call needs the whole message at once. The source is unused then.
+   */
+  replySource?(source: ByteSource): boolean;
 }
 
 /**
@@ -73,6 +80,8 @@ export interface StreamCall extends Call {
   writeShared(head: Uint8Array, body: Uint8Array): boolean;
   /** Does the same for a message in chunks that the transport owns from then on. */
   writeChunks(chunks: readonly Uint8Array[]): boolean;
+  /** Sends a message like {@link UnaryCall.replySource}. The handler writes nothing until the source is closed. */
+  writeSource?(source: ByteSource): boolean;
   /** Returns what `write` would return now. If it is false, the callback of `onDrain` runs later. */
   hasCapacity(): boolean;
   /** @deprecated Use {@link hasCapacity}. */

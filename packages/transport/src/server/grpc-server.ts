@@ -1,10 +1,12 @@
 import {
   type Clock,
   type Counter,
+  type LimitName,
   type Logger,
   type Metrics,
   noMetrics,
   type Refusals,
+  SliceScheduler,
   type Timer,
   TurnQueue,
 } from '@quorate/base';
@@ -29,6 +31,8 @@ export interface GrpcServerDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: Metrics;
+  /** Divides the event loop between the long messages and other long work. */
+  readonly slices?: SliceScheduler;
   readonly refusals?: Refusals | undefined;
 }
 
@@ -68,11 +72,24 @@ export class GrpcServer {
       'quorate_memory_disconnects_total',
       'The number of clients that were disconnected because the memory for clients was used up.',
     );
-    this.requestMemory = new SharedMemory(deps.clock, this.disconnects, this.options.requestMemory);
-    this.responseMemory = new SharedMemory(deps.clock, this.disconnects, this.options.responseMemory);
+    this.requestMemory = new SharedMemory(
+      deps.clock,
+      (address) => this.reportDisconnect('unfinished-requests', address),
+      this.options.requestMemory,
+    );
+    this.responseMemory = new SharedMemory(
+      deps.clock,
+      (address) => this.reportDisconnect('unread-responses', address),
+      this.options.responseMemory,
+    );
     this.shared = {
       requestMemory: this.requestMemory,
       responseMemory: this.responseMemory,
+      longMessages: {
+        slices: deps.slices ?? new SliceScheduler(deps.clock),
+        freeBytes: this.options.allStreamBytesMax,
+      },
+      refusals: deps.refusals,
       openCalls: { bytes: 0 },
       decompressTurns: new TurnQueue(deps.clock, decompressedBytesPerTurn),
       clock: deps.clock,
@@ -151,8 +168,18 @@ export class GrpcServer {
       if (connection.sender.streamBytes >= (slowest?.sender.streamBytes ?? bytesMin)) slowest = connection;
     }
     if (slowest === undefined) return;
-    this.disconnects.add(1);
+    this.reportDisconnect('unread-responses', slowest.peer.address);
     slowest.disconnectForMemory();
+  }
+
+  private reportDisconnect(limit: LimitName, address: string): void {
+    this.disconnects.add(1);
+    this.deps.refusals?.report(limit, address);
+  }
+
+  /** Tells whether the messages that wait for slow readers have used up their memory. */
+  get lacksStreamMemory(): boolean {
+    return this.shared.streamBytes.queued > this.options.allStreamBytesMax || this.responseMemory.isTight;
   }
 
   /** Sends the buffered output of all connections now instead of at the end of the turn. */

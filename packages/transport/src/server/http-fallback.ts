@@ -36,6 +36,8 @@ export interface HttpResponse extends ReleasedBudget {
    */
   write(chunk: Uint8Array): boolean;
   end(): void;
+  /** Resets the stream of a response that cannot be completed. */
+  fail?(code: number, message: string): void;
   onDrain(callback: () => void): void;
   /** The budget of the connection for responses. It is undefined if nothing limits them. */
   readonly budget?: CallBudget | undefined;

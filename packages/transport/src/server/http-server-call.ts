@@ -98,7 +98,7 @@ export class HttpServerCall extends WritableServerCall implements HttpRequest, H
 
   override fail(_code: number, _message: string): void {
     if (this.finished) return;
-    this.settle(0);
     this.connection.resetStream(this, Http2Code.internalError);
+    this.onAborted(Http2Code.internalError);
   }
 }

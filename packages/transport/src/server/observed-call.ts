@@ -1,3 +1,4 @@
+import type { ByteSource } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import { type CallBudget, whenAvailable } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
@@ -98,6 +99,13 @@ export class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryC
     this.ended(GrpcStatus.ok, '');
   }
 
+  replySource(source: ByteSource): boolean {
+    if (this.inner.replySource?.(source) !== true) return false;
+    this.sent(source.length);
+    this.ended(GrpcStatus.ok, '');
+    return true;
+  }
+
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void {
     this.sentAll(chunks);
     this.inner.replyChunks(chunks, onSent);
@@ -145,6 +153,12 @@ export class ObservedStreamCall extends ObservedCall<StreamCall> implements Stre
   writeChunks(chunks: readonly Uint8Array[]): boolean {
     this.sentAll(chunks);
     return this.inner.writeChunks(chunks);
+  }
+
+  writeSource(source: ByteSource): boolean {
+    if (this.inner.writeSource?.(source) !== true) return false;
+    this.sent(source.length);
+    return true;
   }
 
   sendHeaders(): void {

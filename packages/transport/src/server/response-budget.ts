@@ -4,6 +4,8 @@ import type { MemoryAccount } from './shared-memory.ts';
 /** Holds what the budget records in each call. */
 export interface BudgetedCall {
   reservedBytes: number;
+  /** The memory that the call still needs, if it knows that. */
+  restBytes: number | undefined;
   waitingForBudget: WaitingCall | null;
 }
 
@@ -55,7 +57,10 @@ export class ResponseBudget {
   /** Returns true if the call may start or continue its response. */
   isAvailableFor(call: BudgetedCall): boolean {
     const othersBytes = call === this.largest ? 0 : this.reservedBytes - call.reservedBytes;
-    return this.unsent.queuedBytes + othersBytes <= this.bytesMax && this.account.mayGrow(call.reservedBytes > 0);
+    return (
+      this.unsent.queuedBytes + othersBytes <= this.bytesMax &&
+      this.account.mayGrow(call.reservedBytes > 0, call.restBytes)
+    );
   }
 
   /** Calls `callback` in a later turn, when there is capacity for the call or the call has ended. */
@@ -94,6 +99,7 @@ export class ResponseBudget {
 
   /** The call has ended, or its response was passed to the sender. */
   release(call: BudgetedCall): void {
+    if (call.reservedBytes > 0) this.account.finishMessage();
     this.reserve(call, 0);
     if (call.waitingForBudget !== null) this.clock.defer(this.remove(call.waitingForBudget));
   }
@@ -119,7 +125,7 @@ export class ResponseBudget {
   }
 
   /** Lets calls continue as far as there is capacity. Calls that already use memory come first. */
-  private resumeCalls(): void {
+  resumeCalls(): void {
     for (const { call } of this.startedCalls) this.compareWithLargest(call);
     for (const waiting of this.startedCalls) {
       if (this.isAvailableFor(waiting.call)) this.remove(waiting)();

@@ -1,4 +1,4 @@
-import type { TurnQueue } from '@quorate/base';
+import type { ByteSource, LimitName, TurnQueue } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
@@ -13,6 +13,7 @@ import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
 import type { CallMeter } from './calls.ts';
 import type { EndedCalls } from './ended-calls.ts';
+import type { LongMessages } from './long-messages.ts';
 import type { RequestHead } from './request-head.ts';
 import type { ResponseBudget, WaitingCall } from './response-budget.ts';
 import type { GrpcServerOptions } from './server-options.ts';
@@ -27,6 +28,9 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly decompressTurns: TurnQueue;
   readonly budget: ResponseBudget;
   readonly isOverStreamLimit: boolean;
+  readonly longMessages: LongMessages<ServerCall>;
+  hasRoomFor(call: ServerCall, bytes: number): boolean;
+  reportRefusal(limit: LimitName): void;
   canQueueRequest(bytes: number): boolean;
   replyUnary(call: ServerCall, source: Uint8Array, start: number, end: number): void;
   replyUnaryChunks(call: ServerCall, chunks: readonly Uint8Array[], isCompressed: boolean, onSent?: () => void): void;
@@ -59,6 +63,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
    * it.
    */
   reservedBytes = 0;
+  restBytes: number | undefined = undefined;
   /** It is set while the call waits for the budget. The {@link ResponseBudget} maintains it. */
   waitingForBudget: WaitingCall | null = null;
   wheelNext: DeadlineEntry | null = null;
@@ -67,6 +72,8 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   /** The call has a response or was abandoned. It must not send anything more. */
   protected finished = false;
   protected headersSent = false;
+  /** The connection reads a message of this call from its source. */
+  protected isSendingSource = false;
   private cancelCallback: (() => void) | null = null;
   /** True if the call has reserved bytes or has waited for the budget. */
   private usesBudget = false;
@@ -116,8 +123,9 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     else if (!this.finished) this.cancelCallback = callback;
   }
 
-  whenAvailable(callback: () => void): void {
+  whenAvailable(callback: () => void, restBytes?: number): void {
     const { budget } = this.connection;
+    this.restBytes = restBytes;
     if (this.finished || budget.isAvailableFor(this)) {
       callback();
       return;
@@ -150,7 +158,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
    * Ends a call that the handler has not ended. It notifies the handler, as for a cancellation by the client, so that
    * the handler releases its resources.
    */
-  protected abandon(code: number, message: string): void {
+  abandon(code: number, message: string): void {
     if (this.finished) return;
     const callback = this.cancelCallback;
     this.cancelled = true;
@@ -162,6 +170,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   protected refusesLength(length: number): boolean {
     if (length <= sentMessageBytesMax) return false;
     const callback = this.cancelCallback;
+    this.connection.reportRefusal('response-size');
     const text = `grpc: trying to send message larger than max (${length} vs. ${sentMessageBytesMax})`;
     this.cancelled = true;
     this.finishWith(GrpcStatus.resourceExhausted, text);
@@ -179,6 +188,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   protected settle(code: number): void {
     this.finished = true;
     this.cancelCallback = null;
+    if (this.isSendingSource) this.closeSource();
     if (this.unfinishedBytes > 0) this.connection.receiver.accountUnfinished(this, 0, 0);
     if (this.wheelBucket >= 0) this.connection.deadlines.remove(this);
     if (this.usesBudget) this.connection.budget.release(this);
@@ -193,7 +203,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     if (this.finished) return;
     const callback = this.cancelCallback;
     this.cancelled = true;
-    if (this.queue !== null && this.queue.bytes > 0) {
+    if (this.isSendingSource || (this.queue !== null && this.queue.bytes > 0)) {
       this.settle(GrpcStatus.deadlineExceeded);
       this.connection.resetStream(this, Http2Code.cancel);
     } else {
@@ -210,5 +220,21 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     callback?.();
   }
 
-  onDrained(_bytes: number): void {}
+  onDrained(): void {
+    if (this.isSendingSource) this.connection.longMessages.resume(this);
+  }
+
+  protected sendSource(source: ByteSource): void {
+    this.isSendingSource = true;
+    this.connection.longMessages.add(this, source);
+  }
+
+  onSourceSent(): void {
+    this.closeSource();
+  }
+
+  private closeSource(): void {
+    this.isSendingSource = false;
+    this.connection.longMessages.remove(this);
+  }
 }

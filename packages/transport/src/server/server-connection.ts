@@ -1,4 +1,4 @@
-import { type TurnQueue, utf8ToBytes } from '@quorate/base';
+import { type LimitName, type TurnQueue, utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -16,6 +16,7 @@ import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
 import { HttpServerCall } from './http-server-call.ts';
+import { type LongMessageBudget, LongMessages } from './long-messages.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { type RequestHead, RequestKind, readRequestHead } from './request-head.ts';
 import { ResponseBudget } from './response-budget.ts';
@@ -29,7 +30,7 @@ import {
 import type { RouteTable } from './route.ts';
 import type { ServerCall } from './server-call.ts';
 import type { GrpcServerOptions } from './server-options.ts';
-import type { MemoryAccount, SharedMemory } from './shared-memory.ts';
+import { admissionTo, type MemoryAccount, type SharedMemory } from './shared-memory.ts';
 import { StreamServerCall } from './stream-server-call.ts';
 import { UnaryServerCall } from './unary-server-call.ts';
 
@@ -44,6 +45,7 @@ export interface ServerShared extends Http2Deps {
   readonly decompressTurns: TurnQueue;
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
+  readonly longMessages: LongMessageBudget;
   /** The estimated memory of the open calls. */
   readonly openCalls: { bytes: number };
   readonly onConnectionEnd: (connection: ServerConnection) => void;
@@ -85,6 +87,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly decompressTurns: TurnQueue;
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
+  readonly longMessages: LongMessages<ServerCall>;
+  private readonly responseMemory: SharedMemory;
   private readonly allStreamBytes: StreamBytes;
   private readonly requestAccount: MemoryAccount;
   private readonly responseAccount: MemoryAccount;
@@ -121,15 +125,21 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.decompressTurns = shared.decompressTurns;
     this.allStreamBytes = shared.streamBytes;
     this.allCalls = shared.openCalls;
-    const disconnect = () => this.disconnectForMemory();
-    this.requestAccount = shared.requestMemory.open({
-      disconnect,
-      resume: () => this.holdReading(!this.requestAccount.mayGrow(true)),
+    this.longMessages = new LongMessages(this, shared.longMessages);
+    const { requestMemory, responseMemory } = shared;
+    const holder = { address: this.peer.address, disconnect: () => this.disconnectForMemory() };
+    const { windows } = this.receiver;
+    const requests = {
+      ...holder,
+      resume: () => windows.grantNext(),
       stalledSinceMs: () => this.receiver.stalledSinceMs(),
-    });
-    this.responseAccount = shared.responseMemory.open({
-      disconnect,
-      resume: () => this.budget.onBytesReleased(),
+    };
+    this.requestAccount = requestMemory.open(requests);
+    if (Number.isFinite(requestMemory.limits.fullBytes)) windows.shared = admissionTo(requestMemory, requests);
+    this.responseMemory = responseMemory;
+    this.responseAccount = responseMemory.open({
+      ...holder,
+      resume: () => this.budget.resumeCalls(),
       stalledSinceMs: () => (this.sender.queuedBytes > 0 ? this.sender.progressMs : Number.POSITIVE_INFINITY),
     });
     this.sender.account = this.responseAccount;
@@ -145,10 +155,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
 
   override onData(chunk: Uint8Array): void {
     if (this.prefaceBytes === clientPreface.length) {
-      const { bytes } = this.requestAccount;
       this.receive(chunk, 0);
-      // A connection whose requests have not grown may only be reading responses, which releases memory.
-      if (this.requestAccount.bytes > bytes && !this.requestAccount.mayGrow(true)) this.holdReading(true);
       return;
     }
     let position = 0;
@@ -187,6 +194,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       this.releaseFields();
       if (this.decoder.listBytes > this.limits.headerListBytesMax) {
         head.kind = RequestKind.rejected;
+        this.reportRefusal('header-size');
         head.httpStatus = 431;
         head.code = GrpcStatus.resourceExhausted;
         head.message = 'request header list larger than the limit';
@@ -211,7 +219,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     if (!this.canAcceptCall(head)) {
-      this.refuse(streamId);
+      this.refuse(streamId, 'open-calls');
       return;
     }
     this.open(streamId, endStream, head);
@@ -229,7 +237,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
    * Refuses a request, which the client then sends again later. This is not an error of the client, so it does not
    * count as one.
    */
-  private refuse(streamId: number): void {
+  private refuse(streamId: number, limit: LimitName): void {
+    this.reportRefusal(limit);
     this.recordReset(streamId);
     sendReset(this.output, streamId, Http2Code.refusedStream);
     this.scheduleFlush();
@@ -268,7 +277,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     }
     if (fallback !== null && this.sender.streamBytes > this.limits.streamBytesMax) {
       // Responses without backpressure, such as a whole page, must not increase the amount of unread data.
-      this.refuse(streamId);
+      this.refuse(streamId, 'unread-responses');
       return;
     }
     const route = head.route;
@@ -418,7 +427,17 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     return this.budget.waitingCount < waitingRequestsMax && this.receiver.unfinishedBytes + bytes <= unfinishedBytesMax;
   }
 
+  /** Returns true if the call may have a whole message of this size in memory, without making others wait. */
+  hasRoomFor(call: ServerCall, bytes: number): boolean {
+    const { responseMemory } = this;
+    return (
+      responseMemory.bytes + bytes <= responseMemory.limits.waitBytes &&
+      this.responseAccount.bytes - call.reservedBytes + bytes <= this.limits.answerBytesMax
+    );
+  }
+
   override onQueueShrunk(): void {
+    this.longMessages.schedule();
     this.budget.onBytesReleased();
   }
 
@@ -463,7 +482,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (!this.bandwidthPings.hold(source, start)) super.onPing(source, start);
     else if (this.bandwidthPings.isDue) this.scheduleFlush();
     if (this.pings.isTooMany(this.streams.size)) {
-      this.connectionError(Http2Code.enhanceYourCalm, 'too_many_pings');
+      this.exceedLimit('control-frames', 'too_many_pings');
     }
   }
 
@@ -499,6 +518,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   protected override onConnectionEnd(): void {
     // A negative zero is no small integer for V8, which would discard all code that it has compiled for connections.
     this.countCalls(0 - this.callBytes);
+    this.longMessages.releaseWrite();
+    this.receiver.windows.close();
     this.requestAccount.close();
     this.responseAccount.close();
     this.onEnded(this);
@@ -530,6 +551,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       this.sendFinalGoaway();
       return;
     }
+    this.longMessages.housekeep();
     this.keepAlive(nowMs);
     this.checkCalls(nowMs);
     if (this.streams.size === 0 && nowMs - this.lastStreamMs >= this.limits.idleMs) this.drain();
@@ -552,7 +574,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     // A client may stop reading a watch for any time, and the handler limits what is queued for it. But a client always
     // reads some of its unary responses.
     if (this.sender.queuedBytes > 0 && nowMs - this.sender.progressMs >= this.limits.stallMs) {
-      this.connectionError(Http2Code.enhanceYourCalm, 'responses are not read');
+      this.exceedLimit('unread-responses', 'responses are not read');
       return;
     }
     if (nowMs < this.nextReceiveCheckMs) return;
@@ -561,6 +583,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (nowMs - this.receiver.progressMs < this.limits.unaryReceiveMs) return;
     for (const call of this.streams.values()) {
       if (call.hasBackpressure || call.remoteClosed || nowMs - call.startedMs < this.limits.unaryReceiveMs) continue;
+      if (call.awaitsWindow) continue;
+      this.reportRefusal('unfinished-requests');
       call.fail(GrpcStatus.deadlineExceeded, 'request not received in time');
     }
   }

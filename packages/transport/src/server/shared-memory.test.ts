@@ -8,16 +8,18 @@ import { GrpcStatus } from '../grpc/status.ts';
 import { FrameType, Http2Code } from '../http2/constants.ts';
 import { frame, message, openCall, unaryRequest } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
-import { SharedMemory } from './shared-memory.ts';
+import { WindowedClient } from '../testing/windowed-client.ts';
+import { type MemoryAccount, SharedMemory } from './shared-memory.ts';
 
 const large = 100_000;
 
-function start() {
+function start(fullBytes = 10 * large) {
   const clock = new ManualClock();
   const events: string[] = [];
-  const memory = new SharedMemory(clock, { add() {} }, { waitBytes: 2.5 * large, fullBytes: 10 * large });
+  const memory = new SharedMemory(clock, () => {}, { waitBytes: 2.5 * large, fullBytes });
   const open = (name: string, bytes: number, stalledSinceMs = Number.POSITIVE_INFINITY) => {
     const account = memory.open({
+      address: name,
       resume: () => events.push(`resume ${name}`),
       disconnect: () => events.push(`disconnect ${name}`),
       stalledSinceMs: () => stalledSinceMs,
@@ -28,26 +30,31 @@ function start() {
   return { clock, events, memory, open };
 }
 
-test('above the first limit, large messages continue one at a time, and small ones pass', () => {
-  const { clock, events, open } = start();
-  const [a, b, c, small] = [open('a', large), open('b', large), open('c', large), open('small', 100)];
-  assert.deepEqual([a.mayGrow(true), b.mayGrow(true), c.mayGrow(true)], [true, false, false]);
-  assert.deepEqual([small.mayGrow(false), a.mayGrow(false)], [true, false]);
-  a.set(5 * large);
-  a.set(0);
-  a.set(2 * large);
+test('old messages wait for a reservation in their order, while young and small ones pass', () => {
+  const { clock, events, open } = start(100 * large);
+  const [slow, second, third] = [open('slow', 3 * large), open('second', large), open('third', large)];
+  const ask = (...accounts: MemoryAccount[]) => accounts.map((account) => account.request(4 * large));
+  assert.deepEqual(ask(slow, second, third), [4 * large, 128 * 1024, 128 * 1024]);
+  clock.advance(500);
+  assert.deepEqual(ask(slow, second, third, open('fast', large)), [4 * large, 0, 0, 128 * 1024]);
+  assert.ok(open('small', 100).mayGrow(false));
+  clock.advance(600_000);
+  assert.deepEqual(events, [], 'a client that makes progress is not disconnected');
+  slow.close();
+  assert.deepEqual(ask(third), [0]);
   clock.settle();
-  assert.equal(b.mayGrow(true), false, 'the first client has not given back what it took');
-  events.length = 0;
-  a.set(0.9 * large);
-  clock.settle();
-  assert.ok(events.includes('resume b'));
-  assert.deepEqual([c.mayGrow(true), b.mayGrow(true), a.mayGrow(true)], [false, true, false]);
+  assert.deepEqual(
+    [events, ask(second, third)],
+    [
+      ['resume second', 'resume third'],
+      [4 * large, 0],
+    ],
+  );
 });
 
 test('a client without progress is disconnected only while others wait for it', () => {
   const { clock, events, memory, open } = start();
-  const stalled = open('stalled', 3 * large, clock.nowMs());
+  const stalled = open('stalled', 7 * large, clock.nowMs());
   const other = open('other', large);
   assert.ok(stalled.mayGrow(true));
   clock.advance(60_000);
@@ -57,29 +64,32 @@ test('a client without progress is disconnected only while others wait for it', 
   assert.deepEqual([events, memory.bytes], [['disconnect stalled', 'resume other'], large]);
 });
 
-test('a client that keeps its turn for too long loses it', () => {
-  const { clock, open } = start();
-  const [slow, other] = [open('slow', 3 * large), open('other', large)];
-  assert.deepEqual([slow.mayGrow(true), other.mayGrow(true)], [true, false]);
-  clock.advance(5200);
-  assert.deepEqual([slow.mayGrow(true), other.mayGrow(true)], [false, true]);
-});
-
-test('a client with the turn waits for slow readers, and they are disconnected only if it gets nothing for long', () => {
-  const { clock, events, open } = start();
-  const [reader, next] = [open('reader', 7 * large), open('next', large)];
-  for (let i = 0; i < 3; i++) {
-    assert.equal(next.mayGrow(true), false);
-    clock.advance(9000);
-    reader.add(-0.6 * large);
-    clock.settle();
-    assert.equal(next.mayGrow(true), true);
-    next.add(0.6 * large);
+test('a long request waits for its window, while a short call on its connection passes', () => {
+  const requestMemory = { waitBytes: large, fullBytes: 10 * large };
+  const harness = new ServerHarness({ requestMemory, limits: { streamWindowBytes: 16_384 } });
+  const lengths: number[] = [];
+  harness.server.registerUnary('/t.T/Put', (call, { length }) => {
+    lengths.push(length);
+    call.replyChunks([]);
+  });
+  const other = harness.server.requestMemory.open({
+    address: '',
+    resume() {},
+    disconnect: assert.fail,
+    stalledSinceMs: () => Infinity,
+  });
+  other.request(2 * large);
+  other.set(7 * large);
+  const client = new WindowedClient(harness);
+  for (const [i, length] of [2 * large, 2 * large, 20_000, 10].entries()) {
+    client.open(2 * i + 1, openCall(1, '/t.T/Put').subarray(9), message(new Uint8Array(length)));
+    client.run();
   }
-  assert.deepEqual(new Set(events.splice(0)), new Set(['resume next']));
-  assert.equal(next.mayGrow(true), false);
-  clock.advance(10_200);
-  assert.deepEqual(events, ['disconnect reader', 'resume next']);
+  harness.clock.advance(200_000);
+  assert.deepEqual(lengths, [20_000, 10]);
+  other.close();
+  client.run();
+  assert.deepEqual([lengths.length, harness.server.requestMemory.bytes], [4, 0]);
 });
 
 test('while the memory is full everybody waits, and the largest client is disconnected if that lasts', () => {

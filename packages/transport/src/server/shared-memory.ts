@@ -1,9 +1,10 @@
-import type { Clock, Counter, Timer } from '@quorate/base';
+import type { Clock, Timer } from '@quorate/base';
+import type { SharedAdmission } from '../http2/stream-bytes.ts';
 
 export interface SharedMemoryLimits {
-  /** Above this size, only one client at a time may continue a large message. Small messages still pass. */
+  /** Up to this size, no message waits. */
   readonly waitBytes: number;
-  /** Above this size, all clients wait. If that lasts, the client that holds the most is disconnected. */
+  /** Above this size, the clients that hold the most are disconnected. Flow control keeps real clients below it. */
   readonly fullBytes: number;
 }
 
@@ -12,8 +13,10 @@ export const unlimitedMemory: SharedMemoryLimits = {
   fullBytes: Number.POSITIVE_INFINITY,
 };
 
-/** A connection, or a request that has a connection of its own. */
+/** A connection, or one of its calls. */
 export interface MemoryHolder {
+  /** The address of the client. */
+  readonly address: string;
   /** The account may allow now what it has refused. The holder must ask again. */
   resume(): void;
   /** Returns since when the client has neither read nor sent what it should, or Infinity. */
@@ -22,28 +25,24 @@ export interface MemoryHolder {
   disconnect(): void;
 }
 
-/** A client that holds at most this size does not wait for the large messages of others. */
+/** A client that holds at most this size does not wait for the long messages of others. */
 const smallBytes = 32 * 1024;
-/** While clients wait, the limits of time are checked at this interval. */
+/** A message without a reservation continues in steps of this size. */
+const stepBytes = 128 * 1024;
+/** A message needs no reservation during this time, in which a fast client completes it. */
+const youngMs = 500;
+/** These shares of `fullBytes` limit messages without a reservation, all messages, and a short excess. */
+const shareMax = { young: 0.4, reserved: 0.8, excess: 1.25 };
 const checkEveryMs = 100;
 /** While others wait, a client is disconnected after this time without progress. */
-const stallMs = 3000;
-/** A client loses its turn after this time. */
-const turnMs = 5000;
-/** If the client with the turn gets no memory for this time, the clients that hold the most are disconnected. */
-const blockedMs = 10_000;
-
-interface Turn {
-  readonly account: MemoryAccount;
-  /** The bytes of the account at the beginning. */
-  readonly bytes: number;
-  readonly sinceMs: number;
-  allowedMs: number;
-}
+const stallMs = 10_000;
 
 /** The bytes that one holder has in a {@link SharedMemory}. */
 export class MemoryAccount {
   bytes = 0;
+  /** The reservation for the current message, and the time at which that message first needed memory. */
+  reservedBytes = 0;
+  startedMs: number | undefined = undefined;
   readonly holder: MemoryHolder;
   private readonly memory: SharedMemory;
   private isClosed = false;
@@ -56,7 +55,8 @@ export class MemoryAccount {
   add(bytes: number): void {
     if (this.isClosed) return;
     this.bytes += bytes;
-    this.memory.changed(this, bytes);
+    this.memory.changed(bytes);
+    if (bytes < 0 && this.bytes <= smallBytes) this.finishMessage();
   }
 
   set(bytes: number): void {
@@ -66,13 +66,34 @@ export class MemoryAccount {
   /**
    * Returns whether the holder may take more memory. If not, its `resume` runs later.
    * @param isStarted the memory is for a message that has some memory already
+   * @param restBytes the memory that the message still needs, if that is known
    */
-  mayGrow(isStarted: boolean): boolean {
-    return this.isClosed || this.memory.allows(this, isStarted);
+  mayGrow(isStarted: boolean, restBytes?: number): boolean {
+    const { memory } = this;
+    if (this.isClosed || !memory.isTight) return true;
+    if (this.bytes + (restBytes ?? 0) <= smallBytes)
+      return memory.bytes <= memory.limits.fullBytes || memory.wait(this);
+    if (!isStarted && restBytes === undefined) return memory.wait(this);
+    return this.request(Math.max(restBytes ?? Number.POSITIVE_INFINITY, 1)) > 0;
+  }
+
+  /**
+   * Returns how many bytes of the rest of its message the holder may take. After 0, its `resume` runs later.
+   * @param isBlocking the message keeps one with a reservation from arriving
+   */
+  request(restBytes: number, isBlocking = false): number {
+    return this.memory.request(this, restBytes, isBlocking);
+  }
+
+  /** Gives up the reservation. The bytes still count. */
+  finishMessage(): void {
+    this.startedMs = undefined;
+    if (this.reservedBytes > 0) this.memory.unreserve(this);
   }
 
   close(): void {
     this.set(0);
+    this.finishMessage();
     this.isClosed = true;
     this.memory.remove(this);
   }
@@ -81,26 +102,32 @@ export class MemoryAccount {
 /**
  * Limits the memory that all clients of a server hold together, for their requests or for their responses.
  *
- * Unfinished messages could fill the memory without any of them being complete. So above the first limit, the clients
- * take turns: one of them continues until it has given back what it took.
+ * Unfinished messages could fill the memory without any of them being complete. So a long message waits until it has a
+ * reservation for all its bytes. Slow clients keep their reservations for long. A young message therefore continues
+ * without one, in memory of which a slow client can take only little in that time.
  */
 export class SharedMemory {
   bytes = 0;
   readonly limits: SharedMemoryLimits;
   private readonly clock: Clock;
-  private readonly disconnects: Counter;
+  private readonly onDisconnect: (address: string) => void;
   private readonly accounts = new Set<MemoryAccount>();
-  /** The value tells whether the account waits with a started message. Only such an account gets a turn. */
-  private waiting = new Map<MemoryAccount, boolean>();
-  private turn: Turn | undefined;
+  private waiting = new Set<MemoryAccount>();
+  private reservedBytes = 0;
+  /** A message waits for a reservation, so no later one gets one. */
+  private hasQueue = false;
   private wasFull = false;
-  private isResumeScheduled = false;
+  private isScheduled = false;
   private timer: Timer | undefined;
 
-  constructor(clock: Clock, disconnects: Counter, limits: SharedMemoryLimits) {
+  constructor(clock: Clock, onDisconnect: (address: string) => void, limits: SharedMemoryLimits) {
     this.clock = clock;
-    this.disconnects = disconnects;
+    this.onDisconnect = onDisconnect;
     this.limits = limits;
+  }
+
+  get isTight(): boolean {
+    return this.bytes > this.limits.waitBytes;
   }
 
   /** The holder must close the account when it ends. */
@@ -112,85 +139,68 @@ export class SharedMemory {
 
   remove(account: MemoryAccount): void {
     this.accounts.delete(account);
-    this.waiting.delete(account);
-    if (this.turn?.account === account) this.passTurn();
+    if (this.waiting.delete(account)) this.scheduleResume();
     if (this.accounts.size > 0) return;
     this.timer?.cancel();
     this.timer = undefined;
   }
 
-  allows(account: MemoryAccount, isStarted: boolean): boolean {
+  /** See {@link MemoryAccount.request}. */
+  request(account: MemoryAccount, restBytes: number, isBlocking: boolean): number {
     const { waitBytes, fullBytes } = this.limits;
-    if (this.bytes <= waitBytes || (account.bytes <= smallBytes && this.bytes <= fullBytes)) return true;
-    if (isStarted) this.turn ??= this.turnFor(account);
-    if (isStarted && this.turn?.account === account && this.hasRoomForTurn) {
-      this.turn.allowedMs = this.clock.nowMs();
-      return true;
-    }
-    this.waiting.set(account, isStarted || this.waiting.get(account) === true);
+    if (account.reservedBytes > 0 || this.bytes + restBytes <= waitBytes) return restBytes;
+    if (isBlocking && this.bytes + restBytes <= shareMax.reserved * fullBytes) return restBytes;
+    const isKnown = Number.isFinite(restBytes);
+    if (isKnown && this.reserve(account, restBytes)) return restBytes;
+    const nowMs = this.clock.nowMs();
+    account.startedMs ??= nowMs;
+    const hasRoom = this.bytes - this.reservedBytes <= shareMax.young * fullBytes;
+    if (hasRoom && nowMs - account.startedMs < youngMs) return Math.min(restBytes, stepBytes);
+    if (!isKnown && this.reserve(account, waitBytes)) return restBytes;
+    this.hasQueue = true;
+    this.wait(account);
+    return 0;
+  }
+
+  /** One message can always continue. Otherwise none could after many messages have started. */
+  private reserve(account: MemoryAccount, bytes: number): boolean {
+    const { waitBytes, fullBytes } = this.limits;
+    const fits = this.reservedBytes + bytes <= 2 * waitBytes && this.bytes + bytes <= shareMax.reserved * fullBytes;
+    if (this.hasQueue || (this.reservedBytes > 0 && !fits)) return false;
+    account.reservedBytes = bytes;
+    this.reservedBytes += bytes;
+    return true;
+  }
+
+  unreserve(account: MemoryAccount): void {
+    this.reservedBytes -= account.reservedBytes;
+    account.reservedBytes = 0;
+    if (this.waiting.size > 0) this.scheduleResume();
+  }
+
+  wait(account: MemoryAccount): false {
+    this.waiting.add(account);
     this.scheduleCheck();
     return false;
   }
 
-  changed(account: MemoryAccount, bytes: number): void {
-    const before = this.bytes;
+  changed(bytes: number): void {
     this.bytes += bytes;
-    const { waitBytes, fullBytes } = this.limits;
-    if (bytes > 0 && this.bytes > fullBytes) this.scheduleCheck();
-    if (bytes >= 0 || before <= waitBytes) return;
-    if (this.bytes <= fullBytes) this.wasFull = false;
-    const isFullOver = before > fullBytes && this.bytes <= fullBytes;
-    const isSmallAgain = account.bytes <= smallBytes && this.waiting.has(account);
-    if (
-      this.bytes <= waitBytes ||
-      isFullOver ||
-      isSmallAgain ||
-      this.isTurnOver ||
-      (this.isTurnWaiting && this.hasRoomForTurn)
-    )
-      this.scheduleResume();
-  }
-
-  /** The client that has the turn leaves some memory for small messages. */
-  private get hasRoomForTurn(): boolean {
-    return this.bytes <= this.limits.fullBytes - this.limits.waitBytes;
-  }
-
-  private get isTurnWaiting(): boolean {
-    return this.turn !== undefined && this.waiting.get(this.turn.account) === true;
-  }
-
-  private get isTurnOver(): boolean {
-    const { turn } = this;
-    return turn !== undefined && (turn.account.bytes < turn.bytes || this.bytes <= this.limits.waitBytes);
-  }
-
-  private turnFor(account: MemoryAccount): Turn {
-    const nowMs = this.clock.nowMs();
-    return { account, bytes: account.bytes, sinceMs: nowMs, allowedMs: nowMs };
-  }
-
-  private passTurn(): void {
-    this.endTurn();
-    this.scheduleResume();
-  }
-
-  private endTurn(): void {
-    const last = this.turn?.account;
-    const next = [...this.waiting].find(([account, isStarted]) => isStarted && account !== last);
-    this.turn = next && this.turnFor(next[0]);
+    const { fullBytes } = this.limits;
+    if (this.bytes > fullBytes) this.scheduleCheck();
+    else this.wasFull = false;
+    if (bytes < 0 ? this.waiting.size > 0 : this.bytes > shareMax.excess * fullBytes) this.scheduleResume();
   }
 
   /** The decision comes later, because a complete response is released just before it is counted as unsent. */
   private scheduleResume(): void {
-    if (this.isResumeScheduled) return;
-    this.isResumeScheduled = true;
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     this.clock.defer(() => {
-      this.isResumeScheduled = false;
-      if (this.isTurnOver) this.endTurn();
+      if (this.bytes > shareMax.excess * this.limits.fullBytes) this.disconnectLargest();
       const { waiting } = this;
-      this.waiting = new Map();
-      for (const { holder } of waiting.keys()) holder.resume();
+      [this.waiting, this.hasQueue, this.isScheduled] = [new Set(), false, false];
+      for (const { holder } of waiting) holder.resume();
     });
   }
 
@@ -201,26 +211,34 @@ export class SharedMemory {
 
   private check(): void {
     this.timer = undefined;
-    if (this.bytes <= this.limits.waitBytes) return;
     const nowMs = this.clock.nowMs();
     for (const account of this.waiting.size > 0 ? this.accounts : []) {
-      if (account.bytes > smallBytes && nowMs - account.holder.stalledSinceMs() >= stallMs) this.disconnect(account);
+      const isInWay = account.bytes > smallBytes || account.reservedBytes > 0;
+      if (isInWay && nowMs - account.holder.stalledSinceMs() >= stallMs) this.disconnect(account);
     }
-    const { turn, isTurnWaiting, limits } = this;
-    const isBlocked = isTurnWaiting && nowMs - (turn?.allowedMs ?? nowMs) >= blockedMs;
-    if (this.wasFull || isBlocked) {
-      for (const account of [...this.accounts].sort((a, b) => b.bytes - a.bytes)) {
-        if (isBlocked ? this.hasRoomForTurn : this.bytes <= limits.fullBytes) break;
-        this.disconnect(account);
-      }
-    } else if (turn !== undefined && !isTurnWaiting && nowMs - turn.sinceMs >= turnMs) this.passTurn();
-    this.wasFull = this.bytes > limits.fullBytes;
+    if (this.wasFull) this.disconnectLargest();
+    this.wasFull = this.bytes > this.limits.fullBytes;
     if (this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
   }
 
+  private disconnectLargest(): void {
+    for (const account of [...this.accounts].sort((a, b) => b.bytes - a.bytes)) {
+      if (this.bytes <= this.limits.fullBytes) return;
+      this.disconnect(account);
+    }
+  }
+
   private disconnect(account: MemoryAccount): void {
-    this.disconnects.add(1);
+    this.onDisconnect(account.holder.address);
     account.close();
     account.holder.disconnect();
   }
 }
+
+/** Lets the long requests of a connection ask for memory one by one. The account of the connection counts the bytes. */
+export const admissionTo = (memory: SharedMemory, holder: MemoryHolder): SharedAdmission => ({
+  get isTight() {
+    return memory.isTight;
+  },
+  open: () => memory.open(holder),
+});

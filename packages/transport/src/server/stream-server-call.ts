@@ -1,4 +1,4 @@
-import { ByteQueue, copyBytes } from '@quorate/base';
+import { ByteQueue, type ByteSource, copyBytes } from '@quorate/base';
 import { MessageReader, ReadResult } from '../grpc/message-reader.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { StreamCall } from './calls.ts';
@@ -90,6 +90,22 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     return this.hasCapacity();
   }
 
+  writeSource(source: ByteSource): boolean {
+    if (this.finished || this.isEnding || this.refusesLength(source.length)) {
+      source.close?.();
+      return true;
+    }
+    const { compressed, connection } = this;
+    if (compressed !== null && !connection.isOverStreamLimit && connection.hasRoomFor(this, source.length)) {
+      this.reserve(source.length);
+      return false;
+    }
+    this.beforeMessage(source.length);
+    if (compressed === null) this.sendSource(source);
+    else compressed.whenSent(() => (this.finished ? source.close?.() : this.sendSource(source)));
+    return true;
+  }
+
   private beforeMessage(length: number): void {
     this.sendHeaders();
     (this.head.route as Route).sent.add(1);
@@ -109,6 +125,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
 
   private sendCompressed(chunks: readonly Uint8Array[]): void {
     if (this.finished) return;
+    if (this.reservedBytes > 0) this.reserve(0);
     this.connection.sender.sendOwnedMessage(this, chunks, true);
     this.onDrained();
   }
@@ -197,6 +214,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
         reader.release();
       } else {
         const problem = prefixProblem(result, reader.length, this.connection.limits.messageBytesMax);
+        if (result === ReadResult.tooLarge) this.connection.reportRefusal('request-size');
         this.abandon(problem.code, problem.message);
       }
       // The call has ended and does not need the rest.
@@ -232,6 +250,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     if (isCompressed) {
       const result = decompressMessage(this.connection, this.head.gzip, message);
       if (!(result instanceof Uint8Array)) {
+        if (result.code === GrpcStatus.resourceExhausted) this.connection.reportRefusal('request-size');
         this.abandon(result.code, result.message);
         return;
       }

@@ -1,4 +1,4 @@
-import { copyBytes, emptyBytes } from '@quorate/base';
+import { type ByteSource, copyBytes, emptyBytes } from '@quorate/base';
 import { MessageReader, ReadResult } from '../grpc/message-reader.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import { Http2Code } from '../http2/constants.ts';
@@ -26,6 +26,8 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private isDelivered = false;
   private requestBytes = 0;
   private responseBytes = 0;
+  /** As in etcd, the duration of a call leaves out the time in which the client reads the response. */
+  private respondedMs: number | undefined = undefined;
   private endCode: number = GrpcStatus.ok;
 
   onBody(source: Uint8Array, start: number, end: number, ended: boolean): void {
@@ -52,6 +54,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private readParts(source: Uint8Array, start: number, end: number, ended: boolean): void {
     this.reader ??= new MessageReader(this.connection.limits.messageBytesMax, this.connection.messageBuffers);
     const reader = this.reader;
+    reader.savesMemory = !this.isGranted && this.connection.receiver.windows.shared?.isTight === true;
     let position = start;
     while (position < end) {
       const result = reader.read(source, position, end);
@@ -110,6 +113,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   }
 
   private refuse(): void {
+    this.connection.reportRefusal('unread-responses');
     this.connection.resetStream(this, Http2Code.refusedStream);
     this.onAborted(Http2Code.refusedStream);
   }
@@ -133,6 +137,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   }
 
   private failWith(problem: { code: number; message: string }): void {
+    if (problem.code === GrpcStatus.resourceExhausted) this.connection.reportRefusal('request-size');
     this.fail(problem.code, problem.message);
   }
 
@@ -178,6 +183,30 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     });
   }
 
+  replySource(source: ByteSource): boolean {
+    const { connection } = this;
+    if (this.finished || this.isCompressing || this.refusesLength(source.length)) {
+      source.close?.();
+      return true;
+    }
+    // The prefix has the compressed length. gRPC allows an uncompressed message if there is no memory to find that.
+    if (this.compress !== null && connection.hasRoomFor(this, source.length)) {
+      this.reserve(source.length);
+      return false;
+    }
+    if (this.compress === null && this.reservedBytes > 0) connection.budget.release(this);
+    this.respondedMs = connection.clock.nowMs();
+    this.countSent(source.length);
+    this.headersSent = true;
+    connection.sendHeaders(this);
+    this.sendSource(source);
+    return true;
+  }
+
+  override onSourceSent(): void {
+    this.finishWith(GrpcStatus.ok, '');
+  }
+
   /** @param length the length of the message before compression */
   private send(chunks: readonly Uint8Array[], length: number, isCompressed: boolean, onSent?: () => void): void {
     this.countSent(length);
@@ -201,7 +230,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   }
 
   reportDuration(endedMs: number): void {
-    const tookMs = endedMs - this.startedMs;
+    const tookMs = (this.respondedMs ?? endedMs) - this.startedMs;
     this.head.route?.observe?.(tookMs, this.endCode);
     this.meter?.ended(this.endCode, tookMs);
     this.reportIfSlow(tookMs);

@@ -22,6 +22,7 @@ export abstract class WritableServerCall extends ServerCall {
   }
 
   override onDrained(): void {
+    super.onDrained();
     if (!this.needsDrain || this.finished) return;
     if (!this.isWithinLimit(this.queuedBytes, this.connection.options.streamHighWaterBytes / 2)) return;
     this.needsDrain = false;

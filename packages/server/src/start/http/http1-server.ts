@@ -1,13 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import {
-  type HeaderList,
-  type HttpHandler,
-  type HttpRequest,
-  type HttpResponse,
-  type RequestHeaders,
-  sendWithBackpressure,
-} from '@quorate/gateway';
+import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import type { SharedMemory } from '@quorate/transport';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
 import { Pipeline } from './pipeline.ts';
@@ -119,7 +112,7 @@ export function responseOf(message: IncomingMessage, response: ServerResponse): 
   // The event `close` reports clients that disconnect. Without a listener for `error` the process would end.
   message.on('error', () => {});
   response.on('error', () => {});
-  const common = {
+  return {
     budget: undefined,
     send: (status: number, headers: HeaderList, body: string | Uint8Array) => {
       if (response.headersSent || response.destroyed) return;
@@ -132,6 +125,7 @@ export function responseOf(message: IncomingMessage, response: ServerResponse): 
     },
     write: (text: string | Uint8Array) => response.writableEnded || response.destroyed || response.write(text),
     end: () => void response.end(),
+    abort: () => void response.destroy(),
     onDrain: (callback: () => void) => void response.on('drain', callback),
     onClose: (callback: () => void) => {
       response.once('close', () => {
@@ -139,5 +133,4 @@ export function responseOf(message: IncomingMessage, response: ServerResponse): 
       });
     },
   };
-  return { ...common, sendPieces: (status, headers, pieces) => sendWithBackpressure(common, status, headers, pieces) };
 }

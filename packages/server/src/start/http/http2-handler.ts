@@ -1,5 +1,5 @@
-import { type HeaderList, type HttpHandler, type HttpResponse, sendWithBackpressure } from '@quorate/gateway';
-import { type HttpResponse as Http2Response, type HttpFallback, originTarget } from '@quorate/transport';
+import type { HeaderList, HttpHandler, HttpResponse } from '@quorate/gateway';
+import { GrpcStatus, type HttpResponse as Http2Response, type HttpFallback, originTarget } from '@quorate/transport';
 
 /** Serves HTTP/2 requests that are not gRPC. */
 export function http2Handler(handler: HttpHandler): HttpFallback {
@@ -25,17 +25,17 @@ export function http2Handler(handler: HttpHandler): HttpFallback {
 }
 
 function responseOf(response: Http2Response): HttpResponse {
-  const common = {
+  return {
     budget: response.budget,
     send: (status: number, headers: HeaderList, body: string | Uint8Array) =>
       response.send(status, toHttp2Headers(headers), typeof body === 'string' ? Buffer.from(body) : body),
     begin: (status: number, headers: HeaderList) => response.begin(status, toHttp2Headers(headers)),
     write: (text: string | Uint8Array) => response.write(typeof text === 'string' ? Buffer.from(text) : text),
     end: () => response.end(),
+    abort: () => response.fail?.(GrpcStatus.internal, ''),
     onDrain: (callback: () => void) => response.onDrain(callback),
     onClose: (callback: () => void) => response.onCancel(callback),
   };
-  return { ...common, sendPieces: (status, headers, pieces) => sendWithBackpressure(common, status, headers, pieces) };
 }
 
 /** Returns the headers for HTTP/2. It adds the date, which Node.js adds itself for HTTP/1. */

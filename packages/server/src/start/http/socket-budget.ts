@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { CallBudget, MemoryAccount, SharedMemory } from '@quorate/transport';
+import { peerOfSocket } from '@quorate/transport/node';
 
 /** Counts the memory of a request that has a socket of its own, in the memory that all clients share. */
 export class SocketBudget implements CallBudget {
@@ -24,10 +25,10 @@ export class SocketBudget implements CallBudget {
     if (!this.isClosed) this.open().set(bytes);
   }
 
-  whenAvailable(callback: () => void): void {
+  whenAvailable(callback: () => void, restBytes?: number): void {
     const account = this.isClosed ? undefined : this.open();
-    if (account === undefined || account.mayGrow(account.bytes > 0)) callback();
-    else this.waiting.push(callback);
+    if (account === undefined || account.mayGrow(account.bytes > 0, restBytes)) callback();
+    else this.waiting.push(() => this.whenAvailable(callback, restBytes));
   }
 
   /** The request has ended. */
@@ -39,6 +40,7 @@ export class SocketBudget implements CallBudget {
 
   private open(): MemoryAccount {
     this.account ??= this.memory.open({
+      address: peerOfSocket(this.socket).address,
       resume: () => this.resume(),
       stalledSinceMs: () => this.stalledSinceMs(),
       disconnect: () => this.socket.destroy(),
@@ -47,7 +49,8 @@ export class SocketBudget implements CallBudget {
   }
 
   private resume(): void {
-    for (const callback of this.waiting.splice(0)) this.whenAvailable(callback);
+    if (this.socket.writableLength === 0) this.progressMs = performance.now();
+    for (const askAgain of this.waiting.splice(0)) askAgain();
   }
 
   private stalledSinceMs(): number {

@@ -7,7 +7,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { SocketBudget } from './socket-budget.ts';
 
 /** A writer waits while more bytes than this are buffered for the client. */
-const highWaterBytes = 256 * 1024;
+const highWaterBytes = 64 * 1024;
 /** A client may send frames up to this size. */
 const frameBytesMax = 16 * 1024 * 1024;
 const bearer = 'Bearer';
@@ -145,10 +145,8 @@ class WebSocketResponse implements HttpResponse {
     this.end();
   }
 
-  /** The whole response must be one frame. */
-  sendPieces(_status: number, _headers: unknown, pieces: readonly Uint8Array[]): void {
-    this.write(Buffer.concat(pieces));
-    this.end();
+  abort(): void {
+    this.webSocket.terminate();
   }
 
   /** A WebSocket has no status and no headers. */

@@ -1,9 +1,9 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
-import { type Clock, concatBytes, finishSteps, latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
+import { type Clock, finishSteps, latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { type Backend, createMemoryBackend } from '@quorate/storage';
 import { AuthStore, anonymous, type Identity } from '../../auth/index.ts';
 import { Lessor } from '../../lease/index.ts';
-import { chunksOf } from '../../mvcc/index.ts';
+import { bytesOf } from '../../mvcc/index.ts';
 import {
   checkDeleteRangeRequest,
   checkPutRequest,
@@ -133,9 +133,7 @@ export class TestMachine {
     const { TxnResponseRaw, TxnResponse, ResponseHeader } = etcdserverpb;
     const header = ResponseHeader.encode(ResponseHeader.create({ revision: this.store.currentRevision }));
     const { succeeded, responses } = result;
-    return TxnResponse.decode(
-      TxnResponseRaw.encode({ header, succeeded, responses: responses.map((one) => concatBytes(chunksOf(one))) }),
-    );
+    return TxnResponse.decode(TxnResponseRaw.encode({ header, succeeded, responses: responses.map(bytesOf) }));
   }
 
   compact(revision: number): ApplyResult | ErrorSymbol {

@@ -1,0 +1,86 @@
+import type { etcdserverpb } from '@quorate/api';
+import { Fifo, type Steps } from '@quorate/base';
+import { encodeField, KeyValueList, type MvccStore, type RangeReader } from '@quorate/state-machine';
+import type { StreamCall } from '@quorate/transport';
+import type { Recheck } from './access.ts';
+import type { HeaderBytes } from './header-bytes.ts';
+import { LongResponse, type LongResponseDeps } from './long-response.ts';
+import { rangeParts } from './range-response.ts';
+
+interface RangeStreamDeps {
+  readonly store: MvccStore;
+  readonly header: HeaderBytes;
+  readonly requestBytesMax: number;
+  readonly responses: LongResponseDeps;
+}
+
+/** The number of keys in the first chunk. It doubles while chunks are small, and halves when they are large. */
+const firstChunkKeys = 10;
+const keysPerStep = 256;
+/** After many short values, the number of keys alone would allow a chunk of any size. */
+const chunkRequestsMax = 16;
+
+/** Sends the range in chunks, divided as in etcd. Only the last chunk has a header, count and more. */
+export async function streamRange(
+  deps: RangeStreamDeps,
+  call: StreamCall,
+  request: etcdserverpb.RangeRequest,
+  requestBytes: number,
+  recheck: Recheck | undefined,
+): Promise<void> {
+  const { store, header, requestBytesMax } = deps;
+  const response = new LongResponse(deps.responses, call);
+  const { size } = response;
+  /** The keys that the reader has found, and that no chunk has yet. */
+  const found = new Fifo<number>();
+  const add = (id: number) => {
+    found.push(id);
+    return 0;
+  };
+  const reader = store.openRange(request, { add });
+  if (typeof reader === 'string') return response.fail(reader);
+  const revision = request.revision > 0 ? request.revision : store.currentRevision;
+  // One pin serves the reader and all chunks, so that the progress of the client counts for all of them.
+  reader.pinWith(size.pin(store.pins, revision));
+  for (let chunkKeys = firstChunkKeys; ; ) {
+    [size.bytes, size.heldBytes] = [0, requestBytes];
+    const list = new KeyValueList(store, 2, size, { ...request, revision }, 'part');
+    const isFull = () => list.count === chunkKeys || list.bytes >= chunkRequestsMax * requestBytesMax;
+    const addFound = (id: number) => (store.index.findAt(id, revision) ? list.add(id) : 0);
+    if ((await response.prepare(fillChunk({ reader, found, isFull, addFound }))) === undefined) return;
+    const isLast = found.length === 0;
+    const error = reader.error ?? (isLast ? recheck?.() : undefined);
+    if (error !== undefined) return response.fail(error);
+    const parts = isLast ? rangeParts(header, reader.result, list.finish()) : [list.finish()];
+    const isOpen = await response.write(size.source([encodeField(1, parts)]));
+    if (isOpen && isLast) call.end();
+    if (!isOpen || isLast) return response.close();
+    await whenWritable(call);
+    if (list.bytes < requestBytesMax / 2) chunkKeys = 2 * list.count;
+    else chunkKeys = list.bytes > requestBytesMax * 2 ? Math.max(1, list.count >> 1) : list.count;
+  }
+}
+
+interface Chunk {
+  readonly reader: RangeReader;
+  readonly found: Fifo<number>;
+  isFull(): boolean;
+  addFound(id: number): number;
+}
+
+/** Only a further key shows that a full chunk is not the last one. */
+function* fillChunk({ reader, found, isFull, addFound }: Chunk): Steps<void> {
+  for (; found.length === 0 ? !reader.isDone : !isFull(); yield) {
+    if (found.length === 0) reader.step(keysPerStep);
+    for (let bytes = 0; found.length > 0 && !isFull() && bytes < 1024 * keysPerStep; )
+      bytes += addFound(found.shift() as number);
+  }
+}
+
+function whenWritable(call: StreamCall): Promise<void> | undefined {
+  if (call.hasCapacity()) return undefined;
+  return new Promise((resolve) => {
+    call.onCancel(resolve);
+    call.onDrain(resolve);
+  });
+}

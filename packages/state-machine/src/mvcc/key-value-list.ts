@@ -1,0 +1,201 @@
+import { allocate, type etcdserverpb, varintLength, writeField } from '@quorate/api';
+import { assert, type BytePart, copyBytes, type Steps } from '@quorate/base';
+import { ItemSource, shortItemBytes } from './item-source.ts';
+import { Pins } from './pins.ts';
+import { isInIndexOrder, type KeyReceiver, keyValueOf, RangeReader } from './range-reader.ts';
+import { fieldHead, type ResponseSize } from './response-size.ts';
+import type { StoreState } from './store-state.ts';
+import { hasDamage, knownLengthOfFound, locateRecord, StoredRecord } from './stored-record.ts';
+
+const idsPerBatch = 256;
+/** The estimated memory of a list without its ids, and of a batch of ids. */
+const listBytes = 1024;
+const batchBytes = 4 * idsPerBatch + 200;
+/** Finding the length of an old record takes about as long as reading this many bytes. */
+const lookupBytes = 8 * 1024;
+
+const fieldBytes = (length: number): number => 1 + varintLength(length) + length;
+
+/** Describes the key-values of a list. */
+interface Content {
+  readonly store: StoreState;
+  readonly field: number;
+  /** The key-values are those of this revision, except for {@link ownChanges}. */
+  readonly revision: number;
+  readonly request: etcdserverpb.RangeRequest | undefined;
+  /** The changes of the open transaction that the list has seen, by the ids of their keys. */
+  ownChanges: Map<number, number> | undefined;
+}
+
+/**
+ * Collects a repeated field of key-values. While the response is short, it reads them. Afterwards it only counts their
+ * lengths, and remembers the keys, unless a second scan of the index finds them again.
+ */
+export class KeyValueList implements KeyReceiver {
+  /** The size of the encoded field. */
+  bytes = 0;
+  count = 0;
+  /** The key-values of a short list. */
+  inline: Uint8Array[] | undefined = [];
+  private readonly content: Content;
+  private readonly size: ResponseSize;
+  private readonly mayScanAgain: boolean;
+  private readonly batches: Int32Array[] = [];
+  private ids: number[] = [];
+  private readsAll = false;
+
+  /** @param extent tells whether the list gets all keys of the request's result */
+  constructor(
+    store: StoreState,
+    field: number,
+    size: ResponseSize,
+    request?: etcdserverpb.RangeRequest,
+    extent: 'all' | 'part' = 'all',
+  ) {
+    const isPast = request !== undefined && request.revision > 0;
+    const revision = isPast ? request.revision : store.currentRevision;
+    this.content = { store, field, revision, request, ownChanges: undefined };
+    this.size = size;
+    this.mayScanAgain =
+      extent === 'all' &&
+      request !== undefined &&
+      isInIndexOrder(request) &&
+      (isPast || store.readRevision === revision);
+  }
+
+  add(id: number): number {
+    const { content, size } = this;
+    if (size.isDiscarded) return 0;
+    const { store, request } = content;
+    const { foundMain: main, foundSub: sub } = store.index;
+    if (main > content.revision) {
+      content.ownChanges ??= new Map();
+      content.ownChanges.set(id, sub);
+    }
+    const knownLength = knownLengthOfFound(store, id);
+    let keyValue = request?.keysOnly === true ? keyValueOf(store, request, id, main, sub) : undefined;
+    const length = keyValue?.length ?? knownLength ?? locateRecord(store, main, sub).length;
+    this.bytes += fieldBytes(length);
+    size.bytes += fieldBytes(length);
+    if (this.inline !== undefined && size.inlineBytesLeft < 0) this.becomeLong();
+    if (this.inline !== undefined || this.readsAll) keyValue ??= store.record(main, sub);
+    this.inline?.push(keyValue as Uint8Array);
+    this.remember(id);
+    return (keyValue?.length ?? 0) + (knownLength === undefined ? lookupBytes : 0);
+  }
+
+  private becomeLong(): void {
+    const { store, revision } = this.content;
+    this.inline = undefined;
+    this.readsAll = hasDamage(store);
+    this.size.heldBytes += listBytes;
+    this.size.pin(store.pins, revision);
+  }
+
+  private remember(id: number): void {
+    const { store, revision } = this.content;
+    if (++this.count % idsPerBatch === 0 && this.inline === undefined) this.size.pin(store.pins, revision);
+    if (this.mayScanAgain && this.count > idsPerBatch) return;
+    if (this.ids.push(id) < idsPerBatch || this.mayScanAgain) return;
+    this.batches.push(Int32Array.from(this.ids));
+    this.ids = [];
+    this.size.heldBytes += batchBytes;
+  }
+
+  /** Returns the encoded field. */
+  finish(): BytePart {
+    const { content, inline } = this;
+    if (inline === undefined) {
+      const scansAgain = this.mayScanAgain && this.count > idsPerBatch;
+      return new StoredKeyValues(
+        content,
+        this.bytes,
+        scansAgain ? scanAgain(content) : [...this.batches, this.ids].values(),
+      );
+    }
+    const bytes = allocate(this.bytes);
+    let position = 0;
+    for (const keyValue of inline) position = writeField((content.field << 3) | 2, keyValue, bytes, position);
+    this.size.heldBytes += this.bytes;
+    return bytes;
+  }
+}
+
+/** Runs the remaining steps of a reader whose receiver is a list, and closes the reader. */
+export function* finishRange(reader: RangeReader, size: ResponseSize): Steps<void> {
+  let sortedBytes = 0;
+  try {
+    for (; !size.isDiscarded && !reader.step(idsPerBatch); yield) {
+      size.heldBytes += reader.sortedBytes - sortedBytes;
+      sortedBytes = reader.sortedBytes;
+    }
+    if (!size.isDiscarded) size.heldBytes -= sortedBytes;
+  } finally {
+    reader.close();
+  }
+}
+
+function* scanAgain({ store, request, revision }: Content): Iterator<number[]> {
+  const ids: number[] = [];
+  const add = (id: number) => {
+    ids.push(id);
+    return 0;
+  };
+  // The response has pinned the revision already.
+  const reader = new RangeReader(store, { ...(request as etcdserverpb.RangeRequest), revision }, new Pins(), { add });
+  while (!reader.isDone) {
+    ids.length = 0;
+    reader.step(idsPerBatch);
+    yield ids;
+  }
+}
+
+/** Reads the key-values of a long list while the response is sent. */
+class StoredKeyValues extends ItemSource {
+  private readonly content: Content;
+  private readonly batches: Iterator<ArrayLike<number>>;
+  private ids: ArrayLike<number> = [];
+  private next = 0;
+
+  constructor(content: Content, length: number, batches: Iterator<ArrayLike<number>>) {
+    super(length);
+    this.content = content;
+    this.batches = batches;
+  }
+
+  protected writeItems(target: Uint8Array, end: number): number {
+    const { store, field, request } = this.content;
+    if (this.next === this.ids.length) this.nextBatch();
+    let position = 0;
+    while (this.next < this.ids.length && position < end) {
+      const id = this.ids[this.next++] as number;
+      this.find(id);
+      const { foundMain: main, foundSub: sub } = store.index;
+      const keyValue = request?.keysOnly === true ? keyValueOf(store, request, id, main, sub) : undefined;
+      const length = keyValue?.length ?? knownLengthOfFound(store, id) ?? locateRecord(store, main, sub).length;
+      if (length > shortItemBytes || position + fieldBytes(length) > end) {
+        const body = keyValue === undefined ? new StoredRecord(store, main, sub, length) : copyBytes(keyValue);
+        this.continueWith([fieldHead(field, length), body]);
+        break;
+      }
+      position = writeField((field << 3) | 2, keyValue ?? store.record(main, sub), target, position);
+      // A key without its value may have needed the whole record.
+      if (keyValue !== undefined && store.superseded.liveBytes(id) > shortItemBytes && this.next % 8 === 0) break;
+    }
+    return position;
+  }
+
+  private nextBatch(): void {
+    const batch = this.batches.next();
+    assert(batch.done !== true, 'a list has the keys that it has counted');
+    [this.ids, this.next] = [batch.value, 0];
+  }
+
+  private find(id: number): void {
+    const { store, revision, ownChanges } = this.content;
+    const { index } = store;
+    const ownSub = ownChanges?.get(id);
+    if (ownSub === undefined) assert(index.findAt(id, revision), 'a pinned key exists');
+    else [index.foundMain, index.foundSub] = [revision + 1, ownSub];
+  }
+}

@@ -1,0 +1,64 @@
+import { compareBytes, copyBytes } from '@quorate/base';
+import { ChunkedList } from './chunked-list.ts';
+import { viewBytes } from './response-size.ts';
+import type { StoreState } from './store-state.ts';
+import { locateRecord } from './stored-record.ts';
+
+/** Most values differ near their beginning, so a comparison reads parts of a growing size. */
+const partBytes = { first: 256, max: 256 * 1024 };
+/** Finding a record takes about as long as reading this many bytes. */
+const lookupBytes = 2048;
+const numbersPerPlace = 4;
+
+/** Compares the values of a range. It keeps the first values in memory, and reads the others for each comparison. */
+export class ValueOrder {
+  heldBytes = 0;
+  /** The bytes that all comparisons have read. */
+  readBytes = 0;
+  private readonly store: StoreState;
+  private readonly kept = new ChunkedList<Uint8Array>();
+  /** The revision, the start and the length of each further value. */
+  private readonly places = new ChunkedList<number>();
+
+  constructor(store: StoreState) {
+    this.store = store;
+  }
+
+  get isInMemory(): boolean {
+    return this.places.length === 0;
+  }
+
+  /** Adds the value `record[start, end)`. */
+  add(main: number, sub: number, record: Uint8Array, start: number, end: number): void {
+    if (this.heldBytes < this.store.sortedBytesMax) {
+      this.kept.push(this.store.keepable(record.subarray(start, end)));
+      this.heldBytes += record.length + viewBytes;
+      return;
+    }
+    for (const number of [main, sub, start, end - start]) this.places.push(number);
+    this.heldBytes += 8 * numbersPerPlace;
+  }
+
+  /** Compares two values by the order of their addition. */
+  compare(a: number, b: number): number {
+    const { kept } = this;
+    if (a < kept.length && b < kept.length) return compareBytes(kept.at(a), kept.at(b));
+    for (let at = 0, size = partBytes.first; ; at += size, size = Math.min(16 * size, partBytes.max)) {
+      const first = copyBytes(this.part(a, at, at + size));
+      const order = compareBytes(first, this.part(b, at, at + size));
+      this.readBytes += 2 * (lookupBytes + first.length);
+      if (order !== 0 || first.length < size) return order;
+    }
+  }
+
+  private part(position: number, from: number, to: number): Uint8Array {
+    const { kept, places } = this;
+    if (position < kept.length) return kept.at(position).subarray(from, to);
+    const at = numbersPerPlace * (position - kept.length);
+    const [start, length] = [places.at(at + 2), places.at(at + 3)];
+    return locateRecord(this.store, places.at(at), places.at(at + 1)).subarray(
+      start + from,
+      start + Math.min(to, length),
+    );
+  }
+}
