@@ -88,13 +88,13 @@ groups:
           runbook: docs/autopilot.md#monitoring
 
       - alert: QuorateFilesHealed
-        expr: time() - quorate_healed_timestamp_seconds < 24 * 3600
+        expr: time() - quorate_healed_timestamp_seconds < 24 * 3600 or time() - quorate_salvaged_timestamp_seconds < 24 * 3600
         labels: { severity: warning }
         annotations:
           summary: A member has healed damaged files.
           description: >-
-            {{ $labels.instance }} healed its files {{ $value | humanizeDuration }} ago, and no write is lost. Unless a
-            power cut explains the damage, replace the disk.
+            {{ $labels.instance }} healed or salvaged its files {{ $value | humanizeDuration }} ago. Its log names any
+            losses. Unless a power cut explains the damage, replace the disk.
           runbook: docs/disks.md#bad-disks-and-power-cuts
 
       - alert: QuorateDiskDamaged

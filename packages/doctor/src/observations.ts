@@ -102,6 +102,7 @@ export interface MetricsDetails {
         readonly damagedPages?: number;
         readonly mendedPages?: number;
         readonly healedMs: number;
+        readonly salvagedMs?: number;
         readonly incompleteLogMs?: number;
       }
     | undefined;

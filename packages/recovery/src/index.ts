@@ -25,6 +25,7 @@ export { type DatabaseOverview, describeDatabase } from './directory/database-ov
 export {
   isOptionalFile,
   listHealings,
+  listSalvages,
   logReservePath,
   namesIn,
   reservePath,

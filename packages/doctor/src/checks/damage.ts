@@ -18,8 +18,19 @@ export function checkDamage({ view, observations }: Context): Result[] {
     return damage === undefined ? [] : [{ ...damage, id: now.id, name: view.nameOf(now.id) }];
   });
   const findings = members.flatMap((member): Finding[] => {
-    const { id, name, findings, healedMs, incompleteLogMs = 0, damagedPages = 0, mendedPages = 0 } = member;
+    const {
+      id,
+      name,
+      findings,
+      healedMs,
+      incompleteLogMs = 0,
+      damagedPages = 0,
+      mendedPages = 0,
+      salvagedMs = 0,
+    } = member;
     if (damagedPages > 0) return [damagedPagesFinding(id, name, damagedPages, view.voters.length === 1)];
+    if (salvagedMs > 0 && observations.nowMs - salvagedMs < recentHealingMs)
+      return [salvageFinding(id, name, salvagedMs)];
     // In a cluster, other members have the entries.
     const mayLackWrites = incompleteLogMs > 0 && view.voters.length === 1;
     const incomplete = `${name} has found the last write to its log incomplete at ${timeText(incompleteLogMs)}.`;
@@ -62,14 +73,23 @@ export function checkDamage({ view, observations }: Context): Result[] {
   return clean.length === 0 ? findings : [...findings, confirmation];
 }
 
+function salvageFinding(id: bigint, name: string, timeMs: number): Finding {
+  const summary = `${name} has salvaged damaged files at ${timeText(timeMs)}, and has compacted its history.`;
+  const steps = [
+    step('Read member/salvage-*.jsonl in its data directory, which lists any losses.'),
+    step('Unless a power cut explains the damage, replace the disk.'),
+  ];
+  return { code: 'disk-damaged', severity: 'warning', summary, members: [id], steps };
+}
+
 function damagedPagesFinding(id: bigint, name: string, pages: number, isAlone: boolean): Finding {
   const summary = `${name} has ${counted(pages, 'damaged page')} that it cannot repair. It serves the other pages, but it cannot start again or save a snapshot.`;
   const recover = `stop ${name}, and run \`quorate recover\` with its usual flags`;
   const steps = isAlone
     ? [
-        step('Do not restart the member. Its log names the keys whose values are in these pages.'),
-        step('Put or delete these keys, and then compact at the current revision. That removes the pages.'),
-        step(`If the pages stay, ${recover}, or restore a backup.`),
+        step('The log of the member names the keys whose values are in these pages.'),
+        step(`If you need these values, ${recover}, or restore a backup.`),
+        step('Otherwise put or delete these keys, and then compact at the current revision. That removes the pages.'),
       ]
     : [step(`When the other members work, ${recover}. It gets the data from them.`)];
   steps.push(step('Unless a power cut explains the damage, replace the disk.'));

@@ -80,6 +80,11 @@ export async function listHealings(disk: Disk, { snap, wal }: Layout): Promise<n
   return [...new Set((await listFiles(disk, 'broken', snap, wal)).map(({ timeMs }) => timeMs))];
 }
 
+/** Does the same for the salvages that a member has made by itself. */
+export async function listSalvages(disk: Disk, { member }: Layout): Promise<number[]> {
+  return (await listFiles(disk, 'automaticMark', member)).map(({ timeMs }) => timeMs);
+}
+
 /** Returns the data directory and the time of a path that names a database which is set aside. */
 export function parseAsidePath(path: string): { readonly root: string; readonly timeMs: number } | undefined {
   const [, root, time] = /^(.*)\/member\/snap[./]aside-(\d+)$/.exec(path) ?? [];

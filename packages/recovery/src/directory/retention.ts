@@ -1,7 +1,7 @@
 import { type Disk, hasCode, type Logger, parentOf } from '@quorate/base';
 import { type DataDirectoryLayout, isInnerCopy, readInstanceId } from '@quorate/storage';
 import { checkSpace } from './check-space.ts';
-import { automaticMarkPath, listFiles, listHealings, salvageReportPath } from './file-names.ts';
+import { automaticMarkPath, listFiles, listHealings, listSalvages, salvageReportPath } from './file-names.ts';
 import { RepairHistory } from './repair-history.ts';
 import { layoutOfCopy } from './set-aside.ts';
 
@@ -31,7 +31,7 @@ const retentions = {
   },
   salvage: {
     copiesMax: 3,
-    times: async (disk, { member }) => (await listFiles(disk, 'automaticMark', member)).map(({ timeMs }) => timeMs),
+    times: listSalvages,
     async paths(disk, layout, timeMs) {
       const { snap, wal } = await layoutOfCopy(disk, layout, timeMs);
       return [snap, wal, salvageReportPath(layout, timeMs), automaticMarkPath(layout, timeMs)];

@@ -1,4 +1,4 @@
-import { type DataDirectoryLayout, readInstanceRecord } from '@quorate/storage';
+import { type DataDirectoryLayout, readInstanceRecord, readLogRecord } from '@quorate/storage';
 import { readRevision } from '../directory/database-overview.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { listCopies } from '../directory/set-aside.ts';
@@ -19,10 +19,10 @@ export async function trySalvage(
   return { result, record, otherRevision: await readEarlierRevision(deps, layout) };
 }
 
-/** Returns the highest revision in the files that were set aside. */
+/** Returns the highest revision in the files that were set aside, and of the restore that has begun a separate log. */
 export async function readEarlierRevision(deps: InspectionDeps, layout: DataDirectoryLayout): Promise<number> {
   const reading = { ...deps, disk: new TolerantDisk(deps.disk) };
-  let revision = 0;
+  let revision = (await readLogRecord(reading.disk, layout))?.instance.revision ?? 0;
   for (const { database } of await listCopies(deps.disk, layout))
     revision = Math.max(revision, await readRevision(reading, database));
   return revision;

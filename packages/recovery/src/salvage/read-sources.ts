@@ -121,6 +121,8 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
     return { name: input.name, sources, checkpoints: newest, logs: [] };
   }
   const { layout } = input;
+  // The log comes last, because that of a running member is ahead of all that was read before.
+  const savedIndex = await readSavedIndex(disk, path);
   const log = await SalvagedLog.read(deps, layout.wal);
   if (log !== undefined && checkpoints.some((one) => agreementOf(one, log) === false)) {
     const problem =
@@ -131,7 +133,6 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
   if (log === undefined)
     notes.push(`${layout.wal} has no log. If the log is elsewhere, name the directory as DATA-DIR+WAL-DIR.`);
   const instance = (await readInstanceRecord(disk, layout))?.instance;
-  const savedIndex = await readSavedIndex(disk, path);
   return { name: layout.root, sources, checkpoints, logs: log === undefined ? [] : [log], instance, savedIndex };
 }
 

@@ -29,7 +29,7 @@ export interface DamageMonitorDeps {
 const examineAgainMs = 600_000;
 
 const advice =
-  'Do not restart this member: it cannot start with these pages. If it is the only member, put or delete the named keys, and compact, which removes the pages. Otherwise stop this member, and run `quorate recover` with its usual flags';
+  'This member cannot start with these pages. If no key is named, a compaction removes them. Otherwise stop this member, and run `quorate recover` with its usual flags: it restores the values that the log or other members have. To give up these values instead, put or delete the keys, and compact';
 
 /** The damage that the member has examined, and cannot repair by itself. */
 interface Verdict {

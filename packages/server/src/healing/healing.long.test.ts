@@ -82,12 +82,15 @@ class Machine {
     }
   }
 
-  async expectKeys(revisionJump = 0): Promise<void> {
+  async expectKeys({ hasNewRevision = false } = {}): Promise<void> {
     const member = await this.start();
     const values = await Promise.all(Array.from({ length: this.keys }, (_, i) => read(member, `k${i}`)));
     const revision = member.revision();
     await member.stop();
-    assert.deepEqual([values, revision], [values.map((_, i) => textOf(i)), this.keys + 1 + revisionJump]);
+    assert.deepEqual(
+      [values, revision],
+      [values.map((_, i) => textOf(i)), hasNewRevision ? Math.max(revision, 1e9) : this.keys + 1],
+    );
   }
 
   async expectHealing(how: RegExp): Promise<void> {
@@ -139,9 +142,17 @@ test('a member does not rebuild from the log of a restore, but salvages what los
   const running = await machine.start();
   await machine.flip('database', 30);
   await assert.rejects(read(running, 'k30'), { code: 'bbolt/corrupt' });
-  await assert.rejects(machine.failure.promise, { code: 'member/needs-repair' });
+  // The log grows during the trial of the salvage.
+  let hasFailed = false;
+  const failed = assert.rejects(machine.failure.promise, { code: 'member/needs-repair' }).then(() => {
+    hasFailed = true;
+  });
+  while (!hasFailed) {
+    assert.doesNotMatch(machine.lines.join('\n'), /cannot repair/);
+    await Promise.race([put(running, 'k0', textOf(0)).catch(() => {}), failed]);
+  }
   await running.stop();
-  await machine.expectKeys(1e9);
+  await machine.expectKeys({ hasNewRevision: true });
   assert.match(machine.lines.join('\n'), /no checkpoint of the database is intact/);
 });
 

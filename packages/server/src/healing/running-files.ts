@@ -11,23 +11,23 @@ export interface RunningFilesDeps {
 
 /**
  * Shows the files of a running member as its next start would find them: without the member's lock of the database,
- * and without the writes to the log that were not finished when the reader listed the segments.
+ * and without the writes to the log that were not finished when the reader first listed the segments.
  */
 export class RunningFiles extends TolerantDisk {
   private readonly deps: RunningFilesDeps;
-  private end: Wal['writtenEnd'];
+  private end: Wal['writtenEnd'] | undefined;
   override readonly list: Disk['list'] = async (path) => {
     const { disk, layout, wal } = this.deps;
     if (path !== layout.wal) return disk.list(path);
-    this.end = wal.writtenEnd;
-    return (await disk.list(path)).filter((name) => !name.endsWith('.wal') || name <= this.end.name);
+    this.end ??= wal.writtenEnd;
+    const { end } = this;
+    return (await disk.list(path)).filter((name) => !name.endsWith('.wal') || name <= end.name);
   };
 
   constructor(deps: RunningFilesDeps) {
     // Zeros would look like the end of the log.
     super(deps.disk, { filler: 0xff, isWritable: true });
     this.deps = deps;
-    this.end = deps.wal.writtenEnd;
   }
 
   /** Reads throw the code `io/stopped` as soon as the member stops. */
@@ -35,7 +35,8 @@ export class RunningFiles extends TolerantDisk {
     const file = await super.open(path, options);
     if (options?.write === true) return file;
     const { layout, isStopped } = this.deps;
-    const endPosition = path === `${layout.wal}/${this.end.name}` ? this.end.position : Number.POSITIVE_INFINITY;
+    const { end = this.deps.wal.writtenEnd } = this;
+    const endPosition = path === `${layout.wal}/${end.name}` ? end.position : Number.POSITIVE_INFINITY;
     const cut = (target: Uint8Array, position: number, count: number) => {
       if (isStopped()) throw new CodedError('io/stopped', 'the member stops');
       target.fill(0, Math.max(0, endPosition - position), count);

@@ -11,7 +11,7 @@ import {
   messageOf,
 } from '@quorate/base';
 import type { ScrubStep } from '@quorate/bbolt';
-import { incompleteLogGauge, listHealings } from '@quorate/recovery';
+import { incompleteLogGauge, listHealings, listSalvages } from '@quorate/recovery';
 import { type Backend, type DataDirectoryLayout, type ScanEvent, scanWal, type Wal } from '@quorate/storage';
 import type { MemberPart } from '../member/member-part.ts';
 
@@ -108,6 +108,12 @@ export class Scrubber implements MemberPart {
       'The time at which this member has last healed damaged files that it still keeps; 0 without such files.';
     const gauge = metrics.gauge('quorate_healed_timestamp_seconds', help);
     gauge.set(((await listHealings(disk, layout)).at(-1) ?? 0) / 1000);
+    metrics
+      .gauge(
+        'quorate_salvaged_timestamp_seconds',
+        'The time at which this member has last salvaged its files by itself, or 0.',
+      )
+      .set(((await listSalvages(disk, layout)).at(-1) ?? 0) / 1000);
   }
 
   private async pass(): Promise<void> {

@@ -43,7 +43,7 @@ export function openAccess(
   };
   const { tokens, logger } = deps;
   return new Access(
-    { ...parts, auth, tokens, logger, proposals: replica, committedIndex, fingerprint },
+    { ...parts, auth, tokens, logger, proposals: replica, reads: replica, committedIndex, fingerprint },
     { clientCertAuth: config.clientTls.clientCertAuth },
   );
 }

@@ -28,26 +28,30 @@ export async function predictRepair(
   void stopped.then(() => {
     isStopped = true;
   });
-  const disk = new RunningFiles({ disk: deps.disk, layout, wal: storage.wal, isStopped: () => isStopped });
-  const [trial, repairConfig] = [{ disk, clock, random, passwords, logger }, repairConfigOf(config)];
+  const { disk } = deps;
+  const files = () => new RunningFiles({ disk, layout, wal: storage.wal, isStopped: () => isStopped });
+  const [trial, repairConfig] = [() => ({ disk: files(), clock, random, passwords, logger }), repairConfigOf(config)];
   const firstSegment = async () => (await disk.list(layout.wal)).find((name) => name.endsWith('.wal'));
   const [first, staged] = [await firstSegment(), stagingIn(layout.member, clock.wallMs())];
   await removeStagings(disk, layout.member);
   let findings = await examine(context);
+  // No later commit may reuse a page while a trial reads the file.
+  const view = await Promise.race([context.state.backend.openView(), stopped.then(() => undefined)]);
   try {
     for (;;) {
       const step = planRepair(findings, permissionsOf(config));
       if (step.kind === 'try-healing') {
         const request = { layout, place: step.place, makesRoom: true };
-        findings = { ...findings, healing: await tryHealing(trial, repairConfig, request, staged) };
+        findings = { ...findings, healing: await tryHealing(trial(), repairConfig, request, staged) };
       } else if (step.kind === 'try-salvage') {
-        const salvage = trySalvage(trial, repairConfig, layout, staged).finally(() => disk.removeAll(staged.root));
+        const salvage = trySalvage(trial(), repairConfig, layout, staged).finally(() => disk.removeAll(staged.root));
         findings = { ...findings, salvage: await salvage };
       } else if (step.kind === 'ask-members') {
         const isIntact = await Promise.race([hasIntactMajority(), stopped]);
         findings = { ...findings, cluster: isIntact === true ? 'intact' : { reason: 'no majority is intact' } };
       } else {
-        if (step.kind !== 'give-up') await checkSpace(deps.disk, layout, step.space);
+        if (step.kind === 'give-up') logger.warn('cannot repair the database', { reason: step.reason });
+        else await checkSpace(disk, layout, step.space);
         // The member may have purged a segment that a trial has read.
         return step.kind === 'replace' || (await firstSegment()) === first ? step.kind : 'give-up';
       }
@@ -56,6 +60,8 @@ export async function predictRepair(
     if (!isNoSpace(error)) throw error;
     logger.warn('the disk has no room to repair the database', { error: messageOf(error) });
     return 'give-up';
+  } finally {
+    view?.close();
   }
 }
 

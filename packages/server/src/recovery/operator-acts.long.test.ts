@@ -160,3 +160,14 @@ test('a separate log needs no instance file if it has the last request of the da
   await other.disk.remove('/log/quorate.instance');
   await assert.rejects(other.read(), { code: 'datadir/foreign-log' });
 });
+
+test('a second restore of a backup repeats no revision if only the separate log is left', async () => {
+  const machine = new Machine('--wal-dir=/log');
+  await machine.run((client) => client.put([['key', 'value']]));
+  await machine.write('/backup.db', await savedSnapshot(machine));
+  for (const billions of [1, 2]) {
+    await machine.recover({ keep: { kind: 'snapshot', text: '/backup.db', path: '/backup.db' } });
+    assert.equal(Math.floor((await machine.read()).revision / billion), billions);
+    await machine.disk.removeAll('/data');
+  }
+});

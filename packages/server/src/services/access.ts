@@ -5,6 +5,7 @@ import type { Call } from '@quorate/transport';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { WriteLimits } from '../limits/write-limits.ts';
 import type { IndexAdmission } from '../maintenance/index-admission.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
 import { connectionOf } from './call-address.ts';
 import type { ProposalGate } from './proposal-gate.ts';
@@ -21,6 +22,7 @@ export interface AccessDeps {
   readonly appliedIndex: () => number;
   /** Returns the index of the last entry that is known to be committed. */
   readonly committedIndex: () => number;
+  readonly reads?: Pick<LinearizableReads, 'linearizableRead'>;
   readonly logger: Logger;
   /** Tells whether a request would add data that the disks cannot store. */
   readonly lacksSpaceFor?: (field: number, request: Uint8Array) => boolean;
@@ -62,6 +64,8 @@ export class Access {
   private readonly deps: AccessDeps;
   private readonly options: AccessOptions;
   private readonly waiting = new Set<WaitingCall>();
+  /** These calls have the token of another log, such as the one before a restore or a salvage. */
+  private readonly withForeignToken = new WeakSet<Caller>();
 
   constructor(deps: AccessDeps, options: AccessOptions) {
     this.deps = deps;
@@ -225,10 +229,20 @@ export class Access {
     const tokenIndex = tokens.entryIndexOf(token);
     // A token contains the index before that of its own entry. That entry may not exist.
     const index = tokenIndex < committedIndex() ? tokenIndex + 1 : tokenIndex;
-    if (index <= appliedIndex()) return false;
+    if (index <= appliedIndex() || this.withForeignToken.has(call)) return false;
     if (this.waiting.size >= waitingMax) this.removeCancelled();
     if (this.waiting.size >= waitingMax) return false;
-    this.waiting.add({ index, call, resume });
+    const waiting = { index, call, resume };
+    this.waiting.add(waiting);
+    // The cluster has committed the entry of each of its tokens, so a read index covers that entry.
+    const readable = () => {
+      if (!this.waiting.delete(waiting) || call.cancelled) return;
+      this.withForeignToken.add(call);
+      resume();
+    };
+    // The caller copies its request after this method has returned.
+    if (index > committedIndex())
+      void Promise.resolve().then(() => this.deps.reads?.linearizableRead({ readable, failed() {} }));
     return true;
   }
 

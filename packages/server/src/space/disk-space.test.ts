@@ -75,7 +75,7 @@ test('a write on a full disk gets the reserve, and the disk is full until the re
   volume.fill();
   await (await create('db')).write(bytes, 0);
   assert.deepEqual([space.isFull, volume.reserveBytes, lines], [true, 0, ['the disk is full']]);
-  volume.otherBytes -= mebibyte - 1;
+  volume.otherBytes -= mebibyte / 8 - 1;
   await pass(2);
   assert.deepEqual([space.isFull, volume.reserveBytes], [true, 0]);
   volume.otherBytes -= 1;

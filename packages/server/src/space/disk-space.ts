@@ -200,7 +200,7 @@ export class DiskSpace {
     if (this.isFull) return;
     this.isFull = true;
     this.fullGauge.set(1);
-    const hint = 'free space or enlarge the volume; the member then continues by itself';
+    const hint = 'free space or enlarge the volume; the member continues by itself as soon as 36 MiB are free';
     this.deps.logger.error('the disk is full', { ...fields, hint });
     if (this.timer !== undefined) this.scheduleCheck();
   }
@@ -250,8 +250,8 @@ export class DiskSpace {
     const bytes = this.keepsReserve ? reserveBytesFor(space.totalBytes) : 0;
     const missingBytes = bytes - (reserve.bytes ?? 0);
     if (missingBytes <= 0) return true;
-    // The member resumes with as much free space as the reserve has, so that the state does not alternate.
-    if (space.availableBytes < missingBytes + bytes) {
+    // The member resumes with some free space besides the reserve, so that the state does not alternate.
+    if (space.availableBytes < missingBytes + bytes / 8) {
       if (reserve.bytes === 0) this.becomeFull({ path: directory });
       return false;
     }

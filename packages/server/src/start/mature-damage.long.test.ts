@@ -197,3 +197,28 @@ test('a put to a damaged key ends the watch that needs its previous value, and n
   await ended;
   assert.equal((await client.get('k/40'))?.value, 'new');
 });
+
+test('a client logs in again after a salvage, although its token names an index that the new log lacks', async (t) => {
+  const dataDir = await makeMature();
+  const flags = { 'scrub-interval': '100ms', 'continue-after-damage': true, 'bcrypt-cost': '4' };
+  const { member, client, logged } = await start(t, dataDir, flags);
+  const [url] = member.clientUrls;
+  const post = async (path: string, body: object, authorization = '') =>
+    (
+      await fetch(`${url}/v3/${path}`, {
+        method: 'POST',
+        body: JSON.stringify(body),
+        headers: { authorization, connection: 'close' },
+      })
+    ).text();
+  for (let i = 0; i < 20; i++) await client.put('other', '');
+  const root = { name: 'root', password: 'p' };
+  await post('auth/user/add', root);
+  await post('auth/user/grant', { user: 'root', role: 'root' });
+  await post('auth/enable', {});
+  const { token } = JSON.parse(await post('auth/authenticate', root));
+  await damage(dataDir, 7);
+  await logged(/continuing after damage/);
+  assert.match(await post('kv/range', { key: btoa('last') }, token), /invalid auth token/);
+  assert.match(await (await fetch(`${url}/metrics`)).text(), /^quorate_salvaged_timestamp_seconds [1-9]/m);
+});

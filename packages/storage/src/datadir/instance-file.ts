@@ -79,6 +79,10 @@ const readIfReadable = (disk: Disk, path: string): Promise<InstanceRecord | unde
     return undefined;
   });
 
+/** Returns the copy in a WAL directory of its own. */
+export const readLogRecord = (disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> =>
+  readIfReadable(disk, copyPath(layout));
+
 async function writeWithSpare(disk: Disk, layout: DataDirectoryLayout, record: InstanceRecord): Promise<void> {
   await writeFile(disk, sparePath(layout), record);
   await writeFile(disk, instancePath(layout), record);
@@ -137,7 +141,7 @@ export async function checkLogPair(
   { isReadOnly = false, provesPair = async (_: InstanceRecord): Promise<boolean> => false } = {},
 ): Promise<void> {
   if (!hasSeparateLog(layout)) return;
-  const [own, copy] = [await readInstanceRecord(disk, layout), await readIfReadable(disk, copyPath(layout))];
+  const [own, copy] = [await readInstanceRecord(disk, layout), await readLogRecord(disk, layout)];
   if (own?.pairId === '' || (own?.pairId === undefined && copy === undefined)) return;
   const isPair = own?.pairId === copy?.pairId;
   const isSameId = own?.instance.id === copy?.instance.id;
