@@ -45,7 +45,7 @@ need_etcd() {
     flock:util-linux script:bsdutils pgrep:procps ip:iproute2 systemd-analyze:systemd busybox
   # The Go of Debian is too old for etcd.
   need go 'go-nocgo>=1.26'
-  node conformance/scripts/build-go.mjs etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck twinload
+  node conformance/scripts/build-go.mjs etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck twinload honestclient
   need_build
   export QUORATE_NO_SKIPS=1
 }

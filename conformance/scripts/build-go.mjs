@@ -18,7 +18,7 @@ const programs = [
 ];
 
 /**
- * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for
+ * These programs are built only by name: for the suites `clients`, `guards`, `upstream` and `robustness`, and for
  * benchmarks. With `test` the tests of a package are built.
  */
 const optionalPrograms = [
@@ -33,6 +33,7 @@ const optionalPrograms = [
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },
   { name: 'faultload', package: './faultload' },
+  { name: 'honestclient', package: './honestclient' },
   { name: 'twinload', package: './twinload' },
   { name: 'raftbench', package: './raftbench' },
   { name: 'raft.test', package: 'go.etcd.io/raft/v3', test: true },

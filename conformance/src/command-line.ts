@@ -19,7 +19,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --client 3.4,3.7         etcdctl versions to run (default both; each has its own server as reference)
   --tools t                3.7 or quorate: the etcdctl and etcdutl of the suite upstream (default 3.7)
   --filter text            only step files and gRPC parts whose name contains text
-  --only p                 chart, controllers, leader, load or scenario: one part of the suite kubernetes
+  --only p                 chart, controllers, leader, load, memory or scenario: one part of the suite kubernetes
   --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
@@ -28,7 +28,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --etcd-every n           the suite damage runs etcd and bbolt surgery on every nth damage (default 10; 0 for none)
 ${soakUsage}
   --minutes n              duration of the suites chaos, partition, client, robustness, guards, monitoring, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
-  --memory-mib n           memory cap of the member in the suite guards (default 512)
+  --memory-mib n           memory cap of the member that gets the expensive requests of the suite guards (default 512)
   --no-cgroup              the suite guards caps the memory with --memory-limit, even if it can create a cgroup
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
   --mix-with a,b           other servers of the suites mixed, agreement and twin, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
@@ -120,7 +120,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     filter:
       values.only === undefined
         ? values.filter || (values['only-sqlite'] ? 'sqlite' : '')
-        : oneOf(values.only, ['chart', 'controllers', 'leader', 'load', 'scenario'], 'only'),
+        : oneOf(values.only, ['chart', 'controllers', 'leader', 'load', 'memory', 'scenario'], 'only'),
     verbose: values.verbose,
     keep: values.keep,
     quick: values.quick,

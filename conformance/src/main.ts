@@ -32,7 +32,7 @@ async function main(): Promise<number> {
   // The exit event follows every end of the process, also an uncaught error, so no server remains.
   process.once('exit', () => cleanUp(keep));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  // These suites need no Go program, and CI runs the suite `replica` while it still builds those programs.
+  // These suites need no Go program or build their own. CI runs `replica` while it still builds the programs.
   if (options.suites.some((name) => !['replica', 'autopilot-soak', 'guards', 'full-disk', 'monitoring'].includes(name)))
     buildMissingPrograms(report);
   await runSuites(options, report);

@@ -10,7 +10,7 @@ import type { Measurement } from './ordinary-client.ts';
 import { type Case, planPasses, randomFor } from './plan.ts';
 import { Sender } from './sender.ts';
 
-const WAIT_MS_MAX = 500;
+export const WAIT_MS_MAX = 500;
 const METRICS_BYTES_MAX = MEBIBYTE;
 const METRICS_TIMEOUT_MS = 10_000;
 /** After the load, the memory must fall below this share of the cap. */

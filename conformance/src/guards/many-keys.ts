@@ -1,14 +1,12 @@
 import { type Client, connect } from '@quorate/client';
 import { launch, prepareServer } from '@quorate/harness';
-import { MEBIBYTE } from '../maintenance/memory.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { fill, LARGE_VALUES } from './data.ts';
-import { MemoryCap, mebibytes } from './memory-cap.ts';
+import { MemoryCap, mebibytes, SMALL_CAP_BYTES } from './memory-cap.ts';
 import { MemorySampler } from './memory-sampler.ts';
 
 export const MANY_KEYS = 'many keys';
-const CAP_BYTES = 256 * MEBIBYTE;
 /** The manual promises this number of keys of 40 bytes for the cap. */
 const KEYS = 400_000;
 const PREFIX = 'many/'.padEnd(33, 'k');
@@ -26,7 +24,7 @@ async function deleteAndCompact(client: Client): Promise<number> {
 /** A member gets a small container after it had none. It stores, deletes and compacts as many keys as it may have. */
 export async function runManyKeys(options: Options, report: Report): Promise<void> {
   const prepared = await prepareServer(options.serverUnderTest);
-  const cap = new MemoryCap('many-keys', CAP_BYTES, options.mayUseCgroup);
+  const cap = new MemoryCap('many-keys', SMALL_CAP_BYTES, options.mayUseCgroup);
   let server = await launch(prepared);
   const client = connect(server.endpoint, { timeoutMs: CALL_TIMEOUT_MS });
   const sampler = new MemorySampler(() => server.child.pid ?? 0);
@@ -39,7 +37,7 @@ export async function runManyKeys(options: Options, report: Report): Promise<voi
     const events = await deleteAndCompact(client);
     const peakBytes = sampler.takePeakBytes();
     report.note(`${MANY_KEYS}: ${events} keys; memory cap ${cap}; the largest memory was ${mebibytes(peakBytes)}`);
-    const problems = peakBytes > CAP_BYTES ? [`the member held ${mebibytes(peakBytes)}`] : [];
+    const problems = peakBytes > SMALL_CAP_BYTES ? [`the member held ${mebibytes(peakBytes)}`] : [];
     report.verdict(`${MANY_KEYS}: a member starts, deletes and compacts in a small container`, problems);
   } finally {
     sampler.stop();

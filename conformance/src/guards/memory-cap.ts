@@ -3,6 +3,8 @@ import { join, relative } from 'node:path';
 import { commandOf, type LaunchOptions, serverProgram } from '@quorate/harness';
 import { MEBIBYTE } from '../maintenance/memory.ts';
 
+/** The memory of a small container. */
+export const SMALL_CAP_BYTES = 256 * MEBIBYTE;
 const ENTER_AND_RUN = 'echo $$ > "$0" && exec "$@"';
 const REMOVE_ATTEMPTS = 250;
 const REMOVE_RETRY_MS = 20;

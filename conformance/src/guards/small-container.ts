@@ -6,12 +6,11 @@ import { snapshotArgs } from '../support/cluster.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { DATA, fill, inParallel, keyAt } from './data.ts';
-import { MemoryCap, mebibytes } from './memory-cap.ts';
+import { MemoryCap, mebibytes, SMALL_CAP_BYTES } from './memory-cap.ts';
 import { MemorySampler } from './memory-sampler.ts';
 import { randomFor } from './plan.ts';
 
 export const SMALL_CONTAINER = 'small container';
-const CAP_BYTES = 256 * MEBIBYTE;
 const VALUE_BYTES = 10_000;
 const CALL_TIMEOUT_MS = 30_000;
 const CATCH_UP_TIMEOUT_MS = 300_000;
@@ -136,7 +135,7 @@ class SmallContainers {
     const canGoOn = problems.length === 0;
     const peaks = this.samplers.map((sampler) => sampler.takePeakBytes());
     this.peakBytes = Math.max(this.peakBytes, ...peaks);
-    if (Math.max(...peaks) > CAP_BYTES) problems.push(`a member held ${mebibytes(Math.max(...peaks))}`);
+    if (Math.max(...peaks) > SMALL_CAP_BYTES) problems.push(`a member held ${mebibytes(Math.max(...peaks))}`);
     const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
     this.report.note(`${SMALL_CONTAINER}: ${name}: ${seconds} s, ${peaks.map(mebibytes).join(', ')}`);
     this.report.verdict(`${SMALL_CONTAINER}: ${name}`, problems);
@@ -179,7 +178,7 @@ export async function runSmallContainer(options: Options, report: Report): Promi
     ...(options.quick ? snapshotArgs(kind, 500, 100) : []),
   ];
   const members = await prepareCluster([kind, kind, kind], { extraArgs });
-  const caps = members.map(({ membership }) => new MemoryCap(membership.name, CAP_BYTES, options.mayUseCgroup));
+  const caps = members.map(({ membership }) => new MemoryCap(membership.name, SMALL_CAP_BYTES, options.mayUseCgroup));
   report.note(`${SMALL_CONTAINER}: memory cap ${caps[0]}`);
   const servers = members.map((member, index) => spawnServer((caps[index] as MemoryCap).applyTo(member)));
   const containers = new SmallContainers(servers, report);

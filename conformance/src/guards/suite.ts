@@ -1,16 +1,17 @@
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { runExpensiveRequests } from './expensive-requests.ts';
+import { HONEST, runHonestClients } from './honest-clients.ts';
 import { MANY_KEYS, runManyKeys } from './many-keys.ts';
 import { planPasses } from './plan.ts';
 import { runSmallContainer, SMALL_CONTAINER } from './small-container.ts';
 
-/** The short form starts no further case after this time. */
+const ABUSIVE = 'abusive';
+/** The short form starts no further abusive case after this time. */
 const QUICK_MS = 35_000;
 
 /** Checks that neither an expensive request nor a small container stops a member or delays its other clients. */
-export async function runGuardsSuite(options: Options, report: Report): Promise<void> {
-  if (process.platform !== 'linux') return report.missing('guards', 'the suite needs Linux');
+async function runAbusiveHalf(options: Options, report: Report): Promise<void> {
   const hasRequests = planPasses(options.seed, options.filter).length > 0;
   const hasContainers = SMALL_CONTAINER.includes(options.filter);
   const hasManyKeys = !options.quick && MANY_KEYS.includes(options.filter);
@@ -19,4 +20,12 @@ export async function runGuardsSuite(options: Options, report: Report): Promise<
   if (hasContainers) await report.guard(SMALL_CONTAINER, () => runSmallContainer(options, report));
   if (hasManyKeys) await report.guard(MANY_KEYS, () => runManyKeys(options, report));
   if (hasRequests) await report.guard('guards', () => runExpensiveRequests(options, report, quickEndMs));
+}
+
+export async function runGuardsSuite(options: Options, report: Report): Promise<void> {
+  if (process.platform !== 'linux') return report.missing('guards', 'the suite needs Linux');
+  const { filter } = options;
+  const isOnlyHonest = filter.startsWith(HONEST);
+  if (!isOnlyHonest) await runAbusiveHalf({ ...options, filter: filter === ABUSIVE ? '' : filter }, report);
+  if (isOnlyHonest || filter === '') await runHonestClients(options, report);
 }

@@ -7,6 +7,7 @@ import type { Report } from '../support/report.ts';
 import { kubernetesProgram } from './api-server.ts';
 import { checkControllers } from './controllers.ts';
 import { checkGreedyTenant } from './greedy-tenant.ts';
+import { checkLargeSecrets } from './large-secrets.ts';
 import { checkLeaderKills } from './leader-kills.ts';
 import { checkRestore } from './restore.ts';
 import { checkWriteLimit } from './write-limit.ts';
@@ -55,6 +56,7 @@ export function runKubernetesSuite(options: Options, report: Report): Promise<vo
     { name: 'load', run: checkGreedyTenant },
     { name: 'limit', run: checkWriteLimit },
     { name: 'leader', run: checkLeaderKills },
+    { name: 'memory', isQuick: true, run: checkLargeSecrets },
     { name: 'scenario', run: runScenario },
     ...['installs', 'upgrades'].map((part) => ({
       name: `chart ${part}`,

@@ -3,6 +3,12 @@ import { join } from 'node:path';
 import { conformanceDir, missingPrograms, onPath } from '@quorate/harness';
 import type { Report } from './report.ts';
 
+/** Builds the named Go programs, or the default programs, unless they are up to date. Returns whether that worked. */
+export function buildPrograms(...names: string[]): boolean {
+  const script = join(conformanceDir, 'scripts', 'build-go.mjs');
+  return spawnSync(process.execPath, [script, ...names], { stdio: 'inherit' }).status === 0;
+}
+
 /**
  * Builds the missing Go programs when Go is installed, and reports it. Suites that need a missing program are skipped.
  */
@@ -18,9 +24,7 @@ export function buildMissingPrograms(report: Report): void {
     return;
   }
   report.note(`${names}: not built yet; building them with Go (once, one or two minutes)`);
-  const script = join(conformanceDir, 'scripts', 'build-go.mjs');
-  const { status } = spawnSync(process.execPath, [script], { stdio: 'inherit' });
-  if (status !== 0) {
+  if (!buildPrograms()) {
     report.note(
       'the build failed, so the suites that need these programs are skipped. To build again: npm run build-go -w @quorate/conformance',
     );
