@@ -60,6 +60,7 @@ class Fixture {
         logger: silentLogger,
         metrics: noMetrics,
         quota: {} as Quota,
+        index: { inUseBytes: 0, historyBytes: 0, limitBytes: Number.POSITIVE_INFINITY },
         history: undefined,
         member: this.makeMember(),
         peerClient: this.makePeerClient() as PeerClient,

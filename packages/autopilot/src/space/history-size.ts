@@ -27,7 +27,7 @@ export class HistorySize {
   /** Tells whether the key index may still have revisions that are compacted. */
   get isCompacting(): boolean {
     const store = this.currentStore();
-    return this.finished?.store !== store || this.finished.revision !== store.compactRevision;
+    return store.compactRevision !== (this.finished?.store === store ? this.finished.revision : -1);
   }
 
   get clientCompacts(): boolean {

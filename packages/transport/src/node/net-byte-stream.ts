@@ -9,7 +9,7 @@ import { FairSocketReader } from './fair-socket-reader.ts';
 /** The fake timers of a test replace `process.nextTick` and `queueMicrotask`, but not promises. */
 const resolved = Promise.resolve();
 
-function addressText(address: string | undefined, port: number | undefined): string {
+export function addressText(address: string | undefined, port: number | undefined): string {
   if (address === undefined) return 'unix';
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
