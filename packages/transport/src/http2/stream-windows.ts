@@ -101,12 +101,17 @@ export class StreamWindows<S extends Http2Stream> {
   }
 
   private sendInitialWindow(isSmall: boolean): void {
-    const { limits, output } = this.connection;
+    const { limits } = this.connection;
     this.isSmall = isSmall;
     this.windowBytes = isSmall ? limits.smallWindowBytes : limits.streamWindowBytes;
+    this.sendSettings([SettingId.initialWindowSize, this.windowBytes]);
+  }
+
+  /** All later SETTINGS pass here, because the enforced window depends on their acknowledgements. */
+  sendSettings(settings: readonly number[]): void {
     this.unacknowledged++;
     this.updateEnforcedBytes();
-    sendSettings(output, [SettingId.initialWindowSize, this.windowBytes]);
+    sendSettings(this.connection.output, settings);
     this.connection.scheduleFlush();
   }
 

@@ -31,6 +31,7 @@ import type { RouteTable } from './route.ts';
 import type { ServerCall } from './server-call.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { admissionTo, type MemoryAccount, type SharedMemory } from './shared-memory.ts';
+import { StreamAllowance } from './stream-allowance.ts';
 import { StreamServerCall } from './stream-server-call.ts';
 import { UnaryServerCall } from './unary-server-call.ts';
 
@@ -94,6 +95,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   private readonly responseAccount: MemoryAccount;
   private readonly allCalls: { bytes: number };
   private callBytes = 0;
+  private readonly allowance: StreamAllowance;
   private readonly routes: RouteTable;
   private readonly fallback: HttpFallback | null;
   private readonly heads = new HeadCache();
@@ -149,7 +151,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.pings = new PingPolicy(shared.clock, shared.options.keepalive);
     this.lastStreamMs = this.startedMs;
     this.nextReceiveCheckMs = this.startedMs + this.limits.unaryReceiveMs / 4;
-    const streamsMax = this.limits.streamsMax;
+    this.allowance = new StreamAllowance(this.limits.streamsMax, this.options.allCallBytesMax);
+    const streamsMax = this.allowance.streams;
     this.sendFirstFrames(streamsMax < 0xffff_ffff ? [SettingId.maxConcurrentStreams, streamsMax] : []);
   }
 
@@ -552,9 +555,19 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     this.longMessages.housekeep();
+    this.allowStreams(nowMs);
     this.keepAlive(nowMs);
     this.checkCalls(nowMs);
     if (this.streams.size === 0 && nowMs - this.lastStreamMs >= this.limits.idleMs) this.drain();
+  }
+
+  private allowStreams(nowMs: number): void {
+    const { allowance } = this;
+    const result = allowance.update(this.streams.size, this.allCalls.bytes);
+    if (result === 'changed') this.receiver.windows.sendSettings([SettingId.maxConcurrentStreams, allowance.streams]);
+    // While streams end, the further calls only wait a little.
+    else if (result === 'exhausted' && nowMs - this.lastStreamMs >= this.limits.floodWindowMs)
+      this.reportRefusal('open-calls');
   }
 
   private keepAlive(nowMs: number): void {

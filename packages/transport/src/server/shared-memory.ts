@@ -29,8 +29,11 @@ export interface MemoryHolder {
 const smallBytes = 32 * 1024;
 /** A message without a reservation continues in steps of this size. */
 const stepBytes = 128 * 1024;
-/** A message needs no reservation during this time, in which a fast client completes it. */
-const youngMs = 500;
+/**
+ * A message needs no reservation during this many checks, in which a fast client completes it. Unlike a time, they last
+ * longer while the member itself is slow.
+ */
+const youngChecks = 5;
 /** These shares of `fullBytes` limit messages without a reservation, all messages, and a short excess. */
 const shareMax = { young: 0.4, reserved: 0.8, excess: 1.25 };
 const checkEveryMs = 100;
@@ -40,9 +43,9 @@ const stallMs = 10_000;
 /** The bytes that one holder has in a {@link SharedMemory}. */
 export class MemoryAccount {
   bytes = 0;
-  /** The reservation for the current message, and the time at which that message first needed memory. */
+  /** The reservation for the current message, and the check at which that message first needed memory. */
   reservedBytes = 0;
-  startedMs: number | undefined = undefined;
+  firstCheck: number | undefined = undefined;
   readonly holder: MemoryHolder;
   private readonly memory: SharedMemory;
   private isClosed = false;
@@ -71,10 +74,10 @@ export class MemoryAccount {
   mayGrow(isStarted: boolean, restBytes?: number): boolean {
     const { memory } = this;
     if (this.isClosed || !memory.isTight) return true;
-    if (this.bytes + (restBytes ?? 0) <= smallBytes)
+    if (restBytes === 0 || this.bytes + (restBytes ?? 0) <= smallBytes)
       return memory.bytes <= memory.limits.fullBytes || memory.wait(this);
     if (!isStarted && restBytes === undefined) return memory.wait(this);
-    return this.request(Math.max(restBytes ?? Number.POSITIVE_INFINITY, 1)) > 0;
+    return this.request(restBytes ?? Number.POSITIVE_INFINITY) > 0;
   }
 
   /**
@@ -87,7 +90,7 @@ export class MemoryAccount {
 
   /** Gives up the reservation. The bytes still count. */
   finishMessage(): void {
-    this.startedMs = undefined;
+    this.firstCheck = undefined;
     if (this.reservedBytes > 0) this.memory.unreserve(this);
   }
 
@@ -116,6 +119,8 @@ export class SharedMemory {
   private reservedBytes = 0;
   /** A message waits for a reservation, so no later one gets one. */
   private hasQueue = false;
+  private checks = 0;
+  private lastYoungCheck = 0;
   private wasFull = false;
   private isScheduled = false;
   private timer: Timer | undefined;
@@ -152,10 +157,11 @@ export class SharedMemory {
     if (isBlocking && this.bytes + restBytes <= shareMax.reserved * fullBytes) return restBytes;
     const isKnown = Number.isFinite(restBytes);
     if (isKnown && this.reserve(account, restBytes)) return restBytes;
-    const nowMs = this.clock.nowMs();
-    account.startedMs ??= nowMs;
+    account.firstCheck ??= this.checks;
+    this.lastYoungCheck = Math.max(this.lastYoungCheck, account.firstCheck + youngChecks);
+    this.scheduleCheck();
     const hasRoom = this.bytes - this.reservedBytes <= shareMax.young * fullBytes;
-    if (hasRoom && nowMs - account.startedMs < youngMs) return Math.min(restBytes, stepBytes);
+    if (hasRoom && this.checks - account.firstCheck < youngChecks) return Math.min(restBytes, stepBytes);
     if (!isKnown && this.reserve(account, waitBytes)) return restBytes;
     this.hasQueue = true;
     this.wait(account);
@@ -218,7 +224,7 @@ export class SharedMemory {
     }
     if (this.wasFull) this.disconnectLargest();
     this.wasFull = this.bytes > this.limits.fullBytes;
-    if (this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
+    if (++this.checks < this.lastYoungCheck || this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
   }
 
   private disconnectLargest(): void {
