@@ -1,5 +1,5 @@
 import type { AnyMethod } from '@quorate/api';
-import type { SliceScheduler } from '@quorate/base';
+import type { LimitName, SliceScheduler } from '@quorate/base';
 import type { GrpcStatusError, LocalClient, Peer } from '@quorate/transport';
 
 /** The gateway makes this gRPC call for a request. */
@@ -19,4 +19,5 @@ export interface GatewayCall {
   readonly countedBodies: WeakSet<Uint8Array>;
   /** Resolves with an error unless the caller may send long requests. */
   checkCaller(): Promise<GrpcStatusError | undefined>;
+  reportRefusal(limit: LimitName): void;
 }

@@ -1,5 +1,5 @@
 import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, loadMethods, services } from '@quorate/api';
-import type { SliceScheduler } from '@quorate/base';
+import type { LimitName, Refusals, SliceScheduler } from '@quorate/base';
 import { GrpcStatus, type GrpcStatusError, type LocalClient, localPeer, type Peer } from '@quorate/transport';
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
@@ -13,6 +13,7 @@ export interface JsonGatewayOptions {
   readonly messageBytesMax: number;
   /** The member accepts messages with up to this number of fields. */
   readonly fieldsMax?: number;
+  readonly refusals?: Refusals | undefined;
   /** Resolves with an error if the member has users, and the call identifies none of them. */
   readonly checkCaller?: (metadata: GatewayCall['metadata'], peer: Peer) => Promise<GrpcStatusError | undefined>;
 }
@@ -80,6 +81,7 @@ export class JsonGateway {
         jsonValuesMax,
         countedBodies,
         checkCaller,
+        reportRefusal: (limit: LimitName) => this.options.refusals?.report(limit, request.remoteAddress),
       };
       if (method.serverStreaming) serveStream(call, request, response);
       else serveUnary(call, request, response);

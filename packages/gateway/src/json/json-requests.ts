@@ -14,7 +14,10 @@ export type ParsedRequest = Uint8Array | GrpcStatusError;
  */
 export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest | Promise<ParsedRequest> {
   if (json.length <= shortJsonBytes) return encode(call, json);
-  return call.checkCaller().then<ParsedRequest>((error) => error ?? call.slices.run(() => encode(call, json)));
+  return call.checkCaller().then<ParsedRequest>((error) => {
+    if (error !== undefined) call.reportRefusal('request-without-user');
+    return error ?? call.slices.run(() => encode(call, json));
+  });
 }
 
 function encode({ method, jsonValuesMax }: GatewayCall, json: Uint8Array): ParsedRequest {

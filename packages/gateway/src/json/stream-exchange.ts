@@ -86,6 +86,7 @@ function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream,
           if (parsed instanceof GrpcStatusError) return finish();
           if (!stream.write(parsed)) await pauseFor(new Promise<void>((resolve) => stream.onDrain(resolve)));
         }
+        if (splitter.bytes > call.jsonBytesMax) call.reportRefusal('request-size');
         if (isInvalid) return finish();
         budget.reserve(splitter.bytes + (start + bytesPerTurn < chunk.length ? chunk.length : 0));
         const capacity = whenCapacity(budget);

@@ -35,6 +35,7 @@ export function readRequest(
       return;
     }
     chunks.length = 0;
+    call.reportRefusal('request-size');
     sendStatus(response, GrpcStatus.resourceExhausted, `the request is larger than ${jsonBytesMax} bytes`);
   });
   const onParsed = (parsed: ParsedRequest) => {

@@ -1,4 +1,5 @@
 import { listed, shellWord } from '@quorate/text-formats';
+import { keepFlag } from '../directory/advice.ts';
 import { bootstrapTerm } from '../directory/inspect-directory.ts';
 import { revisionOf } from '../directory/read-contents.ts';
 import { noChecksumsText } from '../directory/salvage-files.ts';
@@ -20,16 +21,7 @@ import {
   withData,
 } from './findings.ts';
 import { planSalvage } from './plan-salvage.ts';
-import {
-  askForChoice,
-  backupText,
-  keepFlag,
-  needless,
-  type Plan,
-  refused,
-  startText,
-  type Verdict,
-} from './verdict.ts';
+import { askForChoice, backupText, needless, type Plan, refused, startText, type Verdict } from './verdict.ts';
 
 const cutLogText = 'The last write to the log was incomplete. It is lost if the disk has damaged it after its sync.';
 

@@ -1,3 +1,4 @@
+import { keepFlag } from '../directory/advice.ts';
 import type { Progress } from '../directory/recovery-file.ts';
 import { planRepair } from '../plan/plan-repair.ts';
 import {
@@ -14,7 +15,7 @@ import {
 } from './findings.ts';
 import { asOnlyMember, planContinuation, planRestore, planSalvagedCluster } from './plan-new-cluster.ts';
 import { planRejoin } from './plan-rejoin.ts';
-import { askForChoice, backupText, keepFlag, refused, startText, type Verdict } from './verdict.ts';
+import { askForChoice, backupText, refused, startText, type Verdict } from './verdict.ts';
 
 /** Chooses the one recovery that the findings justify. Where they allow several, the operator must choose. */
 export function planRecovery(findings: Findings): Verdict {

@@ -1,6 +1,7 @@
 import type { MemberInfo } from '@quorate/api';
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
+import { keepFlag } from '../directory/advice.ts';
 import type { Space } from '../directory/check-space.ts';
 import {
   type Copy,
@@ -16,7 +17,7 @@ import {
   type RunningMember,
   urlsOf,
 } from './findings.ts';
-import { askForChoice, keepFlag, needless, refused, startText, type Verdict } from './verdict.ts';
+import { askForChoice, needless, refused, startText, type Verdict } from './verdict.ts';
 
 /** Plans to give up the files for the data of these members, which have a majority. */
 export function planRejoin(

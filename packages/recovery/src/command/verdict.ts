@@ -1,5 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
-import { shellWord } from '@quorate/text-formats';
+import { keepFlag } from '../directory/advice.ts';
 import type { Space } from '../directory/check-space.ts';
 import type { Progress, Work } from '../directory/recovery-file.ts';
 import { type Copy, type Findings, isSameCluster, type RunningMember, withData } from './findings.ts';
@@ -47,7 +47,6 @@ export type Verdict =
     };
 
 export const refused = (reason: string, mayPass = false): Verdict => ({ kind: 'refused', reason, mayPass });
-export const keepFlag = (value: string): string => `--keep=${shellWord(value)}`;
 export const startText = 'Start this member as usual.';
 export const backupText = 'To restore a saved snapshot, add --keep=FILE.';
 export const needless = (reason: string): Verdict => ({ kind: 'needless', reason: `${reason} ${startText}` });

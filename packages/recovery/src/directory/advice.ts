@@ -1,8 +1,8 @@
 import { CodedError, findDamage } from '@quorate/base';
 import { shellWord } from '@quorate/text-formats';
 
-const command = (keep?: string): string =>
-  `\`quorate recover${keep === undefined ? '' : ` --keep=${shellWord(keep)}`}\``;
+export const keepFlag = (value: string): string => `--keep=${shellWord(value)}`;
+const command = (keep?: string): string => `\`quorate recover${keep === undefined ? '' : ` ${keepFlag(keep)}`}\``;
 const run = (keep?: string, who = 'this member'): string =>
   `stop ${who}, and run ${command(keep)} with its usual flags`;
 

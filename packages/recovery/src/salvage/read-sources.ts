@@ -1,7 +1,7 @@
 import { type CleanupStack, CodedError, equalBytes } from '@quorate/base';
 import { DamagedFile, readSavedIndex, Slice } from '@quorate/bbolt';
 import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@quorate/storage';
-import { keepFlag } from '../command/verdict.ts';
+import { keepFlag } from '../directory/advice.ts';
 import { listFiles, namesIn } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import type { TolerantDisk } from '../directory/tolerant-disk.ts';

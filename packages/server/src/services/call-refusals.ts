@@ -1,9 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
-import type { LimitName, Refusals } from '@quorate/base';
-import type { Call, HandlerWrapper } from '@quorate/transport';
+import type { LimitName } from '@quorate/base';
+import type { Call } from '@quorate/transport';
 import { addressOf } from './call-address.ts';
-
-type ReportingCall = Call & { refusals?: Refusals };
 
 /** The errors that mean that a limit has refused a call. */
 export const limitOfError: Partial<Record<ErrorSymbol, LimitName>> = {
@@ -17,22 +15,8 @@ export const limitOfError: Partial<Record<ErrorSymbol, LimitName>> = {
   MemoryFull: 'key-index',
 };
 
-/** Gives each call the `Refusals` of its member, because most code that fails a call knows only the call. */
-export function attachRefusals(refusals: Refusals): HandlerWrapper {
-  return {
-    unary: (handler) => (call, message) => {
-      (call as ReportingCall).refusals = refusals;
-      handler(call, message);
-    },
-    stream: (handler) => (call) => {
-      (call as ReportingCall).refusals = refusals;
-      handler(call);
-    },
-  };
-}
-
 /** Reports that a limit refuses a call. For a call that a lock or an election makes, it names their client. */
 export function reportRefusal(refused: Pick<Call, 'fail'>, limit: LimitName): void {
-  const call = refused as ReportingCall;
+  const call = refused as Call;
   call.refusals?.report(limit, addressOf(call.parent ?? call));
 }

@@ -44,7 +44,7 @@ export function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberConte
   const { access } = member;
   const denial = bytes.length > shortRequestBytes ? access.authorize(call, access.checkUser) : undefined;
   if (denial !== undefined) {
-    failCall(call, denial);
+    failCall(call, denial, denial === 'ErrGRPCUserEmpty' ? 'request-without-user' : undefined);
     return;
   }
   const request = decodeRequest(call, TxnRequest, bytes, source.txnOpsMax);

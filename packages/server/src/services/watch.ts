@@ -3,6 +3,7 @@ import { copyBytes } from '@quorate/base';
 import type { WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
 import { meterOf } from '../load/request-meter.ts';
+import { reportRefusal } from './call-refusals.ts';
 import { LongResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseStream } from './preconditions.ts';
@@ -100,6 +101,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, serv
     {
       authorize,
       endsAtDamage,
+      onNoMemory: () => reportRefusal(call, 'watches'),
       onResume: resumeReading,
       ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }),
     },

@@ -52,6 +52,7 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
     ? new JsonGateway(grpc.local, member.slices, {
         messageBytesMax: grpc.options.limits.messageBytesMax,
         fieldsMax: requestFieldsMax(config.txnOpsMax),
+        refusals: member.refusals,
         checkCaller: (metadata, peer) => checkCaller(member, metadata, peer),
       })
     : undefined;

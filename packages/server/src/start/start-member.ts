@@ -20,7 +20,6 @@ import { openPilotedMember, type PilotedMemberDeps } from '../member/open-pilote
 import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
-import { attachRefusals } from '../services/call-refusals.ts';
 import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { CertificateMonitor } from './certificate-monitor.ts';
@@ -139,8 +138,8 @@ async function openAndServe(
   startProcessMetrics(platform, cleanup);
   const recentCalls = config.recentCalls ? new RecentCalls(platform.clock) : undefined;
   const auditLog = audit === undefined ? undefined : makeAuditLog(platform, member, audit);
-  // Tracing is the last wrapper that replaces the call, because the services use its calls to create spans.
-  const wrapper = combineWrappers([recentCalls, auditLog, tracing?.spans, attachRefusals(platform.refusals)]);
+  // Tracing is the innermost wrapper, because the services use its call objects to create spans.
+  const wrapper = combineWrappers([recentCalls, auditLog, tracing?.spans]);
   const grpc = cleanup.add(makeGrpcServer(platform, member, config, wrapper));
   member.serveOn(grpc);
   if (heap !== undefined) heap.onFull = () => grpc.disconnectSlowestReader(memory.streamBytes / 4);

@@ -18,7 +18,10 @@ export interface CatchUpHost {
   becomeBlocked(watcher: Watcher, nextRevision: number): void;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
-  /** The events of the revision are too large for the memory. The host sends them, and removes the watcher from catch-up. */
+  /**
+   * The events of the revision are too large for the memory. The host sends them, and removes the watcher from
+   * catch-up.
+   */
   becomeLarge(watcher: Watcher, revision: number): void;
   /** The events or their previous key-values lie in a damaged page. The host removes the watcher from catch-up. */
   becomeDamaged(watcher: Watcher): void;

@@ -64,6 +64,8 @@ export interface StreamOptions {
   readonly endsAtDamage?: () => boolean;
   /** The stream calls it when it may no longer be backlogged, although the output has not drained. */
   readonly onResume?: () => void;
+  /** The stream calls it when it rejects a watch for lack of memory. */
+  readonly onNoMemory?: () => void;
 }
 
 export const watchCancelReason = {
@@ -187,8 +189,10 @@ export class WatchStream {
     if (request.watchId !== 0 && this.watchers.has(request.watchId))
       return this.rejectCreate(watchCancelReason.duplicateId);
     const isOwnShare = (this.watchers.size + 1) * bytesOfWatcher(interval) <= ownWatcherBytes;
-    if (!isOwnShare && this.hub.watcherBytes > this.hub.options.watcherBytesMax)
+    if (!isOwnShare && this.hub.watcherBytes > this.hub.options.watcherBytesMax) {
+      this.options.onNoMemory?.();
       return this.rejectCreate(watchCancelReason.noMemory);
+    }
     const id = request.watchId === 0 ? this.nextWatchId() : request.watchId;
     const watcher = new Watcher(this, id, interval, {
       flags: watchFlagsOf(request),
@@ -267,7 +271,9 @@ export class WatchStream {
     return this.output.long !== undefined && this.hub.history.records !== undefined;
   }
 
-  /** Sends the events of a revision as fast as the client reads them. Only the hub calls it, if the output is not full. */
+  /**
+   * Sends the events of a revision as fast as the client reads them. Only the hub calls it, if the output is not full.
+   */
   sendLarge(watcher: Watcher, revision: number): void {
     const [{ records }, { long }] = [this.hub.history, this.output];
     assert(records !== undefined && long !== undefined, 'the stream sends large revisions');

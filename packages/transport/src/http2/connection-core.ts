@@ -46,7 +46,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   private isFlushScheduled = false;
   /** True while the peer leaves too much of the output unread. */
   private readingPaused = false;
-  private readonly refusals: Refusals | undefined;
+  readonly refusals: Refusals | undefined;
   private writeStartedMs = 0;
   private endedMs = Number.POSITIVE_INFINITY;
   private lingerMs: number;

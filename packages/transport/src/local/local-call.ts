@@ -1,4 +1,4 @@
-import type { ByteSource, Clock } from '@quorate/base';
+import type { ByteSource, Clock, Refusals } from '@quorate/base';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
@@ -14,6 +14,7 @@ import type { GrpcServerOptions } from '../server/server-options.ts';
 export interface LocalCallContext {
   readonly clock: Clock;
   readonly options: GrpcServerOptions;
+  readonly refusals: Refusals | undefined;
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   /** The calls that have not ended. */
@@ -61,6 +62,10 @@ export abstract class LocalCall implements Call, DeadlineEntry {
     route.started.add(1);
     host.options.counterOf?.(metadata, route.stream !== null).add(1);
     if (deadlineMs !== Number.POSITIVE_INFINITY) host.deadlines.add(this);
+  }
+
+  get refusals(): Refusals | undefined {
+    return this.context.refusals;
   }
 
   onCancel(callback: () => void): void {
@@ -150,6 +155,7 @@ export abstract class LocalCall implements Call, DeadlineEntry {
   protected isTooLarge(message: Uint8Array): boolean {
     const { messageBytesMax } = this.context.options.limits;
     if (message.length <= messageBytesMax) return false;
+    this.refusals?.report('request-size', this.peer.address);
     this.abandon(
       GrpcStatus.resourceExhausted,
       `grpc: received message larger than max (${message.length} vs. ${messageBytesMax})`,

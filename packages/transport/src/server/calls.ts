@@ -1,4 +1,4 @@
-import type { ByteSource } from '@quorate/base';
+import type { ByteSource, Refusals } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
@@ -29,6 +29,8 @@ export interface Call extends ReleasedBudget {
   readonly budget?: CallBudget | undefined;
   /** It is undefined if the server does not measure the call. */
   readonly meter?: CallMeter | undefined;
+  /** A handler reports here that a limit refuses the call. */
+  readonly refusals?: Refusals | undefined;
   /** Ends the call with an error. After the end, and after a cancellation, all methods do nothing. */
   fail(code: number, message: string): void;
 }

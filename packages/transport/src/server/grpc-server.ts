@@ -121,6 +121,7 @@ export class GrpcServer {
         options,
         deadlines,
         counters: this.shared.counters,
+        refusals: deps.refusals,
         calls: this.localCalls,
         onCallEnd: () => this.checkDrained(),
       },

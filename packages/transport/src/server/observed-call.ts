@@ -1,4 +1,4 @@
-import type { ByteSource } from '@quorate/base';
+import type { ByteSource, Refusals } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import { type CallBudget, whenAvailable } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
@@ -41,6 +41,10 @@ abstract class ObservedCall<C extends Call> implements Call {
 
   get parent(): Call | undefined {
     return this.inner.parent;
+  }
+
+  get refusals(): Refusals | undefined {
+    return this.inner.refusals;
   }
 
   get budget(): CallBudget | undefined {

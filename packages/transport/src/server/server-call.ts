@@ -1,4 +1,4 @@
-import type { ByteSource, LimitName, TurnQueue } from '@quorate/base';
+import type { ByteSource, Refusals, TurnQueue } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
@@ -30,7 +30,6 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly isOverStreamLimit: boolean;
   readonly longMessages: LongMessages<ServerCall>;
   hasRoomFor(call: ServerCall, bytes: number): boolean;
-  reportRefusal(limit: LimitName): void;
   canQueueRequest(bytes: number): boolean;
   replyUnary(call: ServerCall, source: Uint8Array, start: number, end: number): void;
   replyUnaryChunks(call: ServerCall, chunks: readonly Uint8Array[], isCompressed: boolean, onSent?: () => void): void;
@@ -107,6 +106,10 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
    */
   get compress(): Compress | null {
     return this.head.gzip ? this.connection.options.gzip : null;
+  }
+
+  get refusals(): Refusals | undefined {
+    return this.connection.refusals;
   }
 
   get budget(): CallBudget {

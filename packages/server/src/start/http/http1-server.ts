@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Refusals } from '@quorate/base';
 import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import type { SharedMemory } from '@quorate/transport';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
@@ -22,13 +23,14 @@ export interface Http1Server {
 export interface Http1Limits {
   /** Above this number of idle connections, those that have been idle for long are closed. */
   readonly idleConnectionsMax?: number;
+  readonly refusals?: Refusals | undefined;
   readonly headBytesMax?: number | undefined;
   /** The bodies of requests and the responses count towards this memory. */
   readonly memory?: SharedMemory | undefined;
 }
 
 export function createHttp1Server(handler: HttpHandler, { memory, ...limits }: Http1Limits = {}): Http1Server {
-  const pipeline = new Pipeline();
+  const pipeline = new Pipeline(limits.refusals);
   const connections = new Set<Socket>();
   let isFinishing = false;
   const { server, closeIdle } = createHttpServer({
@@ -49,7 +51,7 @@ export function createHttp1Server(handler: HttpHandler, { memory, ...limits }: H
     shouldUpgrade: isWebSocketRequest,
     onUpgrade: (message, socket, head) => upgrade(message, socket, head),
   });
-  const upgrade = webSocketUpgrade(server, handler, memory);
+  const upgrade = webSocketUpgrade(server, handler, memory, limits.refusals);
   server.on('connection', (socket: Socket) => {
     connections.add(socket);
     socket.once('close', () => connections.delete(socket));

@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Refusals } from '@quorate/base';
 import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import { type CallBudget, originTarget, type SharedMemory } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
@@ -21,6 +22,7 @@ export function webSocketUpgrade(
   server: Server,
   handler: HttpHandler,
   memory: SharedMemory | undefined,
+  refusals: Refusals | undefined,
 ): (message: IncomingMessage, socket: Socket, head: Buffer) => void {
   const webSocketServer = new WebSocketServer({
     noServer: true,
@@ -32,7 +34,7 @@ export function webSocketUpgrade(
   return (message, socket, head) => {
     if (isWebSocketRequest(message)) {
       webSocketServer.handleUpgrade(message, socket, head, (webSocket) =>
-        serveWebSocket(message, webSocket, handler, memory),
+        serveWebSocket(message, webSocket, handler, memory, refusals),
       );
     } else {
       serveWithoutUpgrade(server, message, socket, head);
@@ -65,9 +67,13 @@ function serveWebSocket(
   webSocket: WebSocket,
   handler: HttpHandler,
   memory: SharedMemory | undefined,
+  refusals: Refusals | undefined,
 ): void {
   // An error of the client closes its socket. Without a listener for `error` the process would end.
-  webSocket.on('error', () => webSocket.terminate());
+  webSocket.on('error', ({ code }: NodeJS.ErrnoException) => {
+    if (code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') refusals?.report('request-size', address);
+    webSocket.terminate();
+  });
   const { address, secure, certificate } = peerOfSocket(message.socket);
   const request: HttpRequest = {
     method: 'POST',
