@@ -34,6 +34,9 @@ export class JsonError extends Error {
   }
 }
 
+/** Reports JSON that has more values than the caller allows. */
+export class JsonLimitError extends JsonError {}
+
 /** Limits the nesting of arrays and objects. */
 const requestDepthMax = 500;
 
@@ -105,7 +108,7 @@ class Parser {
 
   readValue(depth: number): JsonValue {
     const { depthMax, valuesMax } = this.options;
-    if (++this.values > valuesMax) throw new JsonError(`more than ${valuesMax} values in the JSON input`);
+    if (++this.values > valuesMax) throw new JsonLimitError(`more than ${valuesMax} values in the JSON input`);
     if (depth > depthMax) throw new JsonError(`nested deeper than ${depthMax}`);
     const first = this.text[this.position];
     switch (first) {

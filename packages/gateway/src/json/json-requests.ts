@@ -1,4 +1,4 @@
-import { decodeUtf8, fromJsonText, JsonError } from '@quorate/api';
+import { decodeUtf8, fromJsonText, JsonError, JsonLimitError } from '@quorate/api';
 import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
 import type { GatewayCall } from './gateway-call.ts';
 
@@ -20,7 +20,8 @@ export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest
   });
 }
 
-function encode({ method, jsonValuesMax }: GatewayCall, json: Uint8Array): ParsedRequest {
+function encode(call: GatewayCall, json: Uint8Array): ParsedRequest {
+  const { method, jsonValuesMax } = call;
   if (method.isJson) return json;
   try {
     const text = decodeUtf8(json, 0, json.length);
@@ -28,6 +29,7 @@ function encode({ method, jsonValuesMax }: GatewayCall, json: Uint8Array): Parse
     return method.request.encode(fromJsonText(method.request, text.trim() === '' ? '{}' : text, jsonValuesMax));
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;
+    if (error instanceof JsonLimitError) call.reportRefusal('request-size');
     return new GrpcStatusError(GrpcStatus.invalidArgument, error.message);
   }
 }

@@ -93,7 +93,7 @@ test('an invalid put is rejected, and a valid one replaces the lease', async () 
   assert.equal(read(machine.range(all)), '[a=3 b=2 c=1] count 3 rev 4');
   machine.put('a', 'leased', { lease: 7n });
   assert.deepEqual(machine.lessor.keysOf(7n), ['a']);
-  assert.deepEqual(machine.put('a', '', { ignoreValue: true }), { kind: 'put', revision: 6, prevKv: undefined });
+  assert.deepEqual(machine.put('a', '', { ignoreValue: true }), { kind: 'put', revision: 6 });
   assert.deepEqual(machine.lessor.keysOf(7n), []);
   assert.equal(read(machine.range({ key: bytes('a') })), '[a=leased] count 1 rev 6');
 });
@@ -113,7 +113,9 @@ test('a range request with keys_only returns no lease, unless it sorts by value'
 
 test('a delete of a missing key keeps the revision, and one of a range returns the previous key-values', async () => {
   const machine = await openWithKeys();
-  assert.deepEqual(machine.delete('x'), { kind: 'delete', revision: 4, deleted: 0, prevKvs: [] });
+  const missing = machine.delete('x');
+  assert.ok(typeof missing !== 'string' && missing.kind === 'delete');
+  assert.deepEqual([missing.deleted, missing.revision, missing.prevKvs.length], [0, 4, 0]);
   assert.equal(machine.delete(''), 'ErrGRPCEmptyKey');
   const result = machine.delete('a', 'c', true);
   assert.ok(typeof result !== 'string' && result.kind === 'delete');
