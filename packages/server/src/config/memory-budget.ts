@@ -11,6 +11,7 @@ export const memoryLimitBytesMin = 128 * mebibyte;
 const grpcExtraBytes = 512 * kibibyte;
 const cachedRecordBytes = 2 * kibibyte;
 const connectionBytes = 16 * kibibyte;
+const tlsConnectionBytes = 96 * kibibyte;
 
 /** The sizes of all that takes memory in a member (docs/spec/overload.md#under-a-memory-limit). */
 export interface MemoryBudget {
@@ -37,6 +38,9 @@ export interface MemoryBudget {
   readonly messageBytes: number;
   readonly headerBytes: number;
   readonly connections: number;
+  readonly tlsConnections: number;
+  /** The buffers that TLS connections keep after long writes. */
+  readonly tlsWriteBytes: number;
   readonly requests: SharedMemoryLimits;
   readonly responses: SharedMemoryLimits;
   /** A client may send this much of a request before the member has memory for all of it. */
@@ -90,6 +94,8 @@ export function memoryBudgetOf(config: {
     messageBytes,
     headerBytes: Math.max(share(2048, 16 * mebibyte), 64 * kibibyte),
     connections: share(connectionBytes),
+    tlsConnections: share(tlsConnectionBytes),
+    tlsWriteBytes: share(24, 512 * mebibyte),
     requests: { waitBytes: share(32), fullBytes: share(3) + 3 * messageBytes },
     requestWindowBytes: Math.max(powerOfTwoBelow(share(8192, 512 * kibibyte)), 16 * kibibyte),
     responses: { waitBytes: share(16), fullBytes: share(8) + responseBytes },

@@ -15,6 +15,7 @@ import {
   splitTls,
 } from '@quorate/transport/node';
 import type { MemberConfig } from '../config/config.ts';
+import type { MemoryBudget } from '../config/memory-budget.ts';
 import { createHttp1Server, type Http1Server } from './http/http1-server.ts';
 import { http2Handler } from './http/http2-handler.ts';
 import { PendingListener } from './pending-listener.ts';
@@ -27,8 +28,7 @@ export interface ClientListenerDeps {
   readonly tls: TlsMaterial | undefined;
   /** Each listener accepts up to this number of connections, and closes further ones immediately. */
   readonly connectionsMax: number;
-  /** Lowers the limit for the head of an HTTP/1 request. */
-  readonly headerBytesMax?: number;
+  readonly memory: Pick<MemoryBudget, 'headerBytes' | 'tlsConnections' | 'tlsWriteBytes'>;
 }
 
 type Traffic = 'grpc+http' | 'grpc' | 'http' | 'metrics';
@@ -53,6 +53,7 @@ interface HttpEndpoint {
 /** Listens for clients. The addresses are bound before the member can serve, and early connections wait, as in etcd. */
 export class ClientListeners {
   private readonly deps: ClientListenerDeps;
+  private readonly tlsWriteMemory: ListenOptions['tlsWriteMemory'];
   private readonly bound: BoundAddress[] = [];
   private readonly http: Http1Server[] = [];
   private readonly silent: IdleConnections;
@@ -63,6 +64,7 @@ export class ClientListeners {
 
   private constructor(deps: ClientListenerDeps) {
     this.deps = deps;
+    this.tlsWriteMemory = { freeBytes: deps.memory.tlsWriteBytes };
     this.silent = silentConnections(deps.refusals);
     const headBytes = deps.headerBytesMax ?? defaultHttp2Limits.headerListBytesMax;
     this.emptyGrpcServer = createGrpcServer(deps, {
@@ -100,13 +102,19 @@ export class ClientListeners {
     const [url] = urls as [MemberUrl];
     // The socket file of a member that was killed still exists, and binding would fail.
     if (isUnix(url)) rmSync(url.host, { force: true });
-    const { logger, refusals, connectionsMax } = this.deps;
+    const { logger, refusals } = this.deps;
+    const connectionsMax = this.connectionsMax(urls.some(isSecure));
     const listener = await PendingListener.bind(addressOf(url), { connectionsMax }, refusals);
     // Without a listener for this event the process would end.
     listener.onError((error) => logger.warn('failed to accept a connection', { error: error.message }));
     const address = { urls, traffic, listener };
     this.bound.push(address);
     return address;
+  }
+
+  private connectionsMax(hasTls: boolean): number {
+    const { connectionsMax, memory } = this.deps;
+    return hasTls ? Math.min(connectionsMax, memory.tlsConnections) : connectionsMax;
   }
 
   /** Serves metrics and health on separate addresses, even before the member knows a leader. */
@@ -149,9 +157,9 @@ export class ClientListeners {
 
   private makeHttpServer(handler: HttpHandler, memory?: SharedMemory): Http1Server {
     // The other connections are free for gRPC.
-    const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.deps.connectionsMax / 2));
-    const { headerBytesMax: headBytesMax, refusals } = this.deps;
-    const limits = { idleConnectionsMax: idleMax, headBytesMax, memory, refusals };
+    const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.connectionsMax(this.deps.tls !== undefined) / 2));
+    const { refusals } = this.deps;
+    const limits = { idleConnectionsMax: idleMax, headBytesMax: this.deps.memory.headerBytes, memory, refusals };
     const http = createHttp1Server(handler, limits);
     this.http.push(http);
     return http;
@@ -169,6 +177,7 @@ export class ClientListeners {
     const material = secure ? this.deps.tls : undefined;
     const options: ListenOptions = {
       silent: this.silent,
+      tlsWriteMemory: this.tlsWriteMemory,
       ...(material === undefined ? {} : { tls: material.serverOptions }),
       ...(httpEndpoint === undefined ? {} : { httpServer: httpEndpoint.http.server }),
       ...(httpEndpoint === undefined || material === undefined

@@ -101,12 +101,7 @@ async function openAndServe(
     resolvedConfig.listenMetricsUrls,
   );
   const certificates = cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
-  const clients = cleanup.add(
-    await ClientListeners.open(
-      { ...platform, tls, connectionsMax, headerBytesMax: memory.headerBytes },
-      resolvedConfig,
-    ),
-  );
+  const clients = cleanup.add(await ClientListeners.open({ ...platform, tls, connectionsMax, memory }, resolvedConfig));
   if (resolvedConfig.autoCompactionProblem !== '') {
     const message = `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`;
     throw new CodedError('config/start', message, { reason: 'config/retention' });

@@ -6,6 +6,7 @@ import { type IdleConnections, silentConnections } from './idle-connections.ts';
 import { NetByteStream } from './net-byte-stream.ts';
 import { sniffProtocol } from './sniff.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
+import type { TlsWriteMemory } from './tls-writer.ts';
 
 export interface ListenAddress {
   /** All addresses if it is empty or missing. */
@@ -39,6 +40,7 @@ export interface ListenOptions extends ListenAddress {
   readonly silent?: IdleConnections;
   /** The number of open connections. Further ones are closed. */
   readonly connectionsMax?: number;
+  readonly tlsWriteMemory?: TlsWriteMemory | undefined;
 }
 
 /** A bound port. */
@@ -85,7 +87,7 @@ export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server 
     sniffProtocol(
       socket,
       httpServer,
-      (http2) => grpc.accept(new NetByteStream(http2), options.onHttpRequest),
+      (http2) => grpc.accept(new NetByteStream(http2, undefined, options.tlsWriteMemory), options.onHttpRequest),
       firstBytesMs,
       silent,
     );

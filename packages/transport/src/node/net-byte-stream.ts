@@ -5,6 +5,7 @@ import { tryWrite } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
 import { FairSocketReader } from './fair-socket-reader.ts';
+import { type TlsWriteMemory, TlsWriter } from './tls-writer.ts';
 
 /** The fake timers of a test replace `process.nextTick` and `queueMicrotask`, but not promises. */
 const resolved = Promise.resolve();
@@ -44,17 +45,19 @@ export class NetByteStream implements ByteStream {
   private readonly socket: Socket;
   private readonly readBytes: number;
   private readonly reader: FairSocketReader;
+  private readonly tlsWriter: TlsWriter | undefined;
   private handler: ByteStreamHandler | null = null;
   private error: Error | undefined;
   private writingBytes = 0;
   private readonly onSocketWritten: () => void;
 
   /** @param readBytes limits one read, and so the time for which its data can block the event loop */
-  constructor(socket: Socket, readBytes = 64 * 1024) {
+  constructor(socket: Socket, readBytes = 64 * 1024, tlsMemory?: TlsWriteMemory) {
     this.socket = socket;
     this.readBytes = readBytes;
     this.reader = new FairSocketReader(socket);
     this.peer = peerOfSocket(socket);
+    this.tlsWriter = this.peer.secure && tlsMemory !== undefined ? new TlsWriter(socket, tlsMemory) : undefined;
     const notify = () => this.handler?.onWritten();
     this.onSocketWritten = () => afterWrite(this.writingBytes, notify);
     socket.setNoDelay(true);
@@ -78,6 +81,10 @@ export class NetByteStream implements ByteStream {
     const last = chunks.length - 1;
     this.writingBytes = 0;
     for (let i = 0; i <= last; i++) this.writingBytes += (chunks[i] as Uint8Array).length;
+    if (this.tlsWriter !== undefined && this.writingBytes > this.tlsWriter.pieceBytes) {
+      this.tlsWriter.write(chunks, this.writingBytes, this.onSocketWritten);
+      return;
+    }
     if (last === 0) {
       const only = chunks[0] as Uint8Array;
       const written = tryWrite(this.socket, only);
@@ -100,7 +107,9 @@ export class NetByteStream implements ByteStream {
   }
 
   end(): void {
-    if (!this.socket.writableEnded) this.socket.end();
+    if (this.socket.writableEnded) return;
+    this.tlsWriter?.flush();
+    this.socket.end();
   }
 
   destroy(): void {

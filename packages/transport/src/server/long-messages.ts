@@ -26,8 +26,8 @@ interface Message {
   readonly bytes: JoinedSource;
 }
 
-/** One write has a quarter of the free memory, within these limits. The smaller one fits into one slab. */
-const writeBytes = { min: 28 * 1024, max: 1024 * 1024 };
+/** One write has a quarter of the free memory, within these limits. The smaller one fits into one TLS record. */
+const writeBytes = { min: 15 * 1024, max: 1024 * 1024 };
 /** A call sends this much before the next call of its connection gets its turn. */
 const turnBytesMax = 256 * 1024;
 /** One piece of this size may wait for the connection's window, so that other streams do not get all of that window. */
