@@ -43,7 +43,7 @@ func rangesAtOnce(readers, rangeBytes int) func(*trial) {
 }
 
 func listsAtOnce(t *trial) {
-	clients, data := t.connectMany(500), t.store("list/", 500*kb, kb)
+	clients, data := t.connectMany(500), t.store("list/", 500*kb, size(kb, 10*kb))
 	t.begin()
 	t.within(10*time.Second, "the lists", func() {
 		t.atOnce(len(clients), func(index int) { t.list(clients[index], data) })
@@ -76,4 +76,29 @@ func enableAuthentication(t *trial, reader string, data *dataset) {
 	}
 	check(client.RoleGrantPermission(t.ctx, reader, data.prefix, data.end(), clientv3.PermissionType(clientv3.PermRead)))
 	check(client.AuthEnable(t.ctx))
+}
+
+func sortsAtOnce(t *trial) {
+	clients, data := t.connectMany(400), t.store("list/", 600*kb, 3*kb)
+	byValue := clientv3.WithSort(clientv3.SortByValue, clientv3.SortDescend)
+	t.begin()
+	t.atOnce(len(clients), func(index int) {
+		response, err := clients[index].Get(t.ctx, data.prefix, clientv3.WithPrefix(), byValue, clientv3.WithLimit(5))
+		t.check("a sorted range", err)
+		t.require(len(response.Kvs) == 5, "a sorted range has %d of 5 keys", len(response.Kvs))
+	})
+}
+
+// putsAtOnce sends more bytes than the member can hold, while a fast client watches them.
+func putsAtOnce(t *trial) {
+	clients, value := t.connectMany(size(500, 120)), string(make([]byte, 500*kb))
+	watch := t.watch(t.connect(), "burst", clientv3.WithPrevKV())
+	t.begin()
+	watched := start(func() {
+		for events := 0; events < len(clients); {
+			events += len(t.nextEvents(watch))
+		}
+	})
+	t.atOnce(len(clients), func(index int) { t.put(clients[index], "burst", value) })
+	t.await(watched)
 }

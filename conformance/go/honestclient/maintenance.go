@@ -64,3 +64,16 @@ func stoppedReader(t *trial) {
 	changeLastKeys(t, admin, data)
 	t.within(compactionLimit, "the physical compaction", func() { compactPhysically(t, admin) })
 }
+
+// passedReader is slow with a response that fits into memory, so a compaction neither waits for it nor ends it.
+func passedReader(t *trial) {
+	admin, data, link := t.connect(), t.store("long/", 8*mb, 50*kb), newSlowLink(500*kb)
+	t.begin()
+	done := start(func() { t.list(t.connect(over(link)), data) })
+	t.await(link.receiving)
+	link.setRate(10 * kb)
+	changeLastKeys(t, admin, data)
+	t.within(5*time.Second, "the physical compaction", func() { compactPhysically(t, admin) })
+	link.setRate(100 * mb)
+	t.await(done)
+}

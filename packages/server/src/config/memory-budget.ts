@@ -89,7 +89,8 @@ export function memoryBudgetOf(config: {
     snapshotEveryBytes: share(5, 256 * mebibyte),
     startLogBytes: share(5),
     entriesInFlightBytes: Math.max(share(24), 2 * messageBytes),
-    waitingWritesBytes: Math.max(share(8), 4 * messageBytes),
+    // This is more than flow control admits of long requests, so that a burst of them waits and is not refused.
+    waitingWritesBytes: Math.max(share(4) + messageBytes, 4 * messageBytes),
     waitingCalls: share(4 * kibibyte, 100_000),
     messageBytes,
     headerBytes: Math.max(share(2048, 16 * mebibyte), 64 * kibibyte),

@@ -14,10 +14,13 @@ import {
 import { reportRefusal } from './call-refusals.ts';
 import { damageErrorOf } from './damaged-pages.ts';
 import type { MemberContext } from './member-context.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { failCall, replyChunks, shortRequestBytes } from './responses.ts';
 
 /** A response that holds less memory is covered by the limit for open calls. */
 const uncountedBytesMax = shortRequestBytes;
+/** Without a memory limit, responses move into memory only while all responses together are below this size. */
+const aheadBytesMax = 256 * 1024 * 1024;
 
 export interface LongResponseDeps {
   readonly member: MemberContext;
@@ -101,9 +104,26 @@ export class LongResponse<C extends Call> {
   /** Sends the response of a unary call, and closes this object afterwards. */
   reply(this: LongResponse<UnaryCall>, parts: readonly Encoded[]): void {
     const { call } = this;
-    const source = this.size.source(parts);
+    const source = new ReadAhead(this.size.source(parts));
+    this.size.onInWay(() => void this.moveIntoMemory(source));
     const whole = (bytes: Uint8Array) => call.replyChunks([bytes]);
     void this.send(source, (one) => call.replySource?.(one), whole).then(() => this.close());
+  }
+
+  /** Lets a compaction pass a slow reader, if there is memory for the rest of its response. */
+  private async moveIntoMemory(source: ReadAhead): Promise<void> {
+    const { member, memory } = this.deps;
+    if (memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
+    this.size.onInWay(() => {});
+    this.size.heldBytes += source.leftBytes;
+    this.readMs = member.clock.nowMs();
+    this.count();
+    try {
+      await member.slices.finishSteps(source.readRest(() => this.isClosed));
+      this.size.release();
+    } catch (error) {
+      this.failWith(error);
+    }
   }
 
   /** Sends one message of a stream. @returns false if the call has ended */
@@ -128,7 +148,7 @@ export class LongResponse<C extends Call> {
     if (memory.bytes <= memory.limits.fullBytes / 2) account?.finishMessage();
     let leftBytes = source.length;
     const read = (bytesMax: number) => {
-      if (account !== undefined) this.readMs = member.clock.nowMs();
+      if (this.account !== undefined) this.readMs = member.clock.nowMs();
       try {
         const bytes = source.read(bytesMax);
         leftBytes -= bytes.length;

@@ -5,7 +5,7 @@ import { type Clock, CodedError, type Logger, type Refusals } from '@quorate/bas
 import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/text-formats';
 import { guardServer, type TlsMaterial } from '@quorate/tls/node';
-import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type SharedMemory } from '@quorate/transport';
+import { createGrpcServer, type GrpcServer, type SharedMemory } from '@quorate/transport';
 import {
   feedingServer,
   type IdleConnections,
@@ -66,7 +66,7 @@ export class ClientListeners {
     this.deps = deps;
     this.tlsWriteMemory = { freeBytes: deps.memory.tlsWriteBytes };
     this.silent = silentConnections(deps.refusals);
-    const headBytes = deps.headerBytesMax ?? defaultHttp2Limits.headerListBytesMax;
+    const headBytes = deps.memory.headerBytes;
     this.emptyGrpcServer = createGrpcServer(deps, {
       limits: { headerListBytesMax: headBytes, headerBlockBytesMax: headBytes },
     });

@@ -7,10 +7,14 @@ export interface Pin {
   isBroken: boolean;
   /** The reader sets it whenever it makes progress. */
   isUsed: boolean;
+  /** It is called again and again while the reader makes a compaction wait. */
+  onInWay?: () => void;
 }
 
 /** A wait checks this often whether the readers have finished, and less often when that takes long. */
 const pollMs = { first: 5, max: 100 };
+/** A fast reader finishes within this time. */
+const inWayMs = 500;
 
 export const brokenPinCode = 'mvcc/broken-pin';
 
@@ -54,6 +58,7 @@ export class Pins {
       if (below.length === 0) break;
       const isRoomNeeded = this.isRoomNeeded();
       for (const pin of below) {
+        if (nowMs - startMs >= inWayMs) pin.onInWay?.();
         if (pin.isUsed) usedMs.set(pin, nowMs);
         pin.isUsed = false;
         if (nowMs - (isRoomNeeded ? startMs : (usedMs.get(pin) ?? startMs)) < idleMsMax) continue;

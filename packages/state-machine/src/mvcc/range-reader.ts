@@ -36,6 +36,9 @@ export interface KeyReceiver {
 /** A key that is sorted or filtered takes this much memory. */
 const collectedKeyBytes = 32;
 
+/** A sort keeps the values that it reads, and its caller can wait for memory only between two steps. */
+const valuesPerStepMax = 16;
+
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
 /**
@@ -132,7 +135,8 @@ export class RangeReader {
     }
     if (this.pin !== undefined) this.pin.isUsed = true;
     this.work = 0;
-    if (this.phase === 'scan') this.scan(items);
+    const keepsValues = this.request.sortTarget === SortTarget.VALUE;
+    if (this.phase === 'scan') this.scan(keepsValues ? Math.min(items, valuesPerStepMax) : items);
     if (this.phase === 'sort' && this.work < items) this.work += this.sort(items - this.work);
     if (this.phase === 'fetch') this.fetch(items);
     if (this.phase === 'done') this.close();

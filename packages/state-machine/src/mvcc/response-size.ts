@@ -43,6 +43,11 @@ export class ResponseSize {
     return pin;
   }
 
+  /** See {@link Pin.onInWay}. */
+  onInWay(callback: () => void): void {
+    if (this.pinned !== undefined) this.pinned.pin.onInWay = callback;
+  }
+
   /** Lets compactions remove the records. The owner of a response must call it. */
   release(): void {
     this.pinned?.pins.release(this.pinned.pin);

@@ -164,6 +164,8 @@ export class GrpcServer {
    * share their messages, so only the caller can know that they fill the memory.
    */
   disconnectSlowestReader(bytesMin: number): void {
+    // Otherwise the streams keep to their share, and something else has filled the memory.
+    if (this.shared.streamBytes.queued <= 4 * this.options.allStreamBytesMax) return;
     let slowest: ServerConnection | undefined;
     for (const connection of this.connections) {
       if (connection.sender.streamBytes >= (slowest?.sender.streamBytes ?? bytesMin)) slowest = connection;

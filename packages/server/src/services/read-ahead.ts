@@ -1,0 +1,42 @@
+import { type ByteSource, copyBytes, Fifo, type Steps } from '@quorate/base';
+
+const bytesPerStep = 256 * 1024;
+
+/** A source that can move its unread bytes into memory while it is read. */
+export class ReadAhead implements ByteSource {
+  readonly length: number;
+  /** The bytes that only the inner source has. */
+  leftBytes: number;
+  private readonly source: ByteSource;
+  private readonly chunks = new Fifo<Uint8Array>();
+  private offset = 0;
+
+  constructor(source: ByteSource) {
+    this.source = source;
+    this.length = source.length;
+    this.leftBytes = source.length;
+  }
+
+  read(bytesMax: number): Uint8Array {
+    const chunk = this.chunks.peek();
+    if (chunk === undefined) return this.readSource(bytesMax);
+    const bytes = chunk.subarray(this.offset, this.offset + bytesMax);
+    this.offset += bytes.length;
+    if (this.offset === chunk.length) {
+      this.chunks.shift();
+      this.offset = 0;
+    }
+    return bytes;
+  }
+
+  *readRest(isStopped: () => boolean): Steps<void> {
+    for (; this.leftBytes > 0 && !isStopped(); yield)
+      this.chunks.push(copyBytes(this.readSource(Math.min(bytesPerStep, this.leftBytes))));
+  }
+
+  private readSource(bytesMax: number): Uint8Array {
+    const bytes = this.source.read(bytesMax);
+    this.leftBytes -= bytes.length;
+    return bytes;
+  }
+}
