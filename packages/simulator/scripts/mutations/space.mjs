@@ -9,7 +9,7 @@ export const space = [
     name: 'live data counts as history',
     why: 'If current values fill 75% of the quota, the autopilot compacts the whole history.',
     test: 'autopilot/dist/space/decide-compaction.test.js',
-    edits: [edit('space/decide-compaction.js', 'superseded.bytes >= freeBytes', 'true')],
+    edits: [edit('space/decide-compaction.js', 'historyBytes >= freeBytes', 'true')],
   },
   {
     name: 'client that compacts is overtaken',

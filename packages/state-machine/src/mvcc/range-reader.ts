@@ -135,8 +135,8 @@ export class RangeReader {
     }
     if (this.pin !== undefined) this.pin.isUsed = true;
     this.work = 0;
-    const keepsValues = this.request.sortTarget === SortTarget.VALUE;
-    if (this.phase === 'scan') this.scan(keepsValues ? Math.min(items, valuesPerStepMax) : items);
+    const isShort = this.request.sortTarget === SortTarget.VALUE && Number.isFinite(items);
+    if (this.phase === 'scan') this.scan(isShort ? Math.min(items, valuesPerStepMax) : items);
     if (this.phase === 'sort' && this.work < items) this.work += this.sort(items - this.work);
     if (this.phase === 'fetch') this.fetch(items);
     if (this.phase === 'done') this.close();
