@@ -85,6 +85,7 @@ export function planContinuation(findings: Findings, copy: Copy): Verdict {
   const files = rebuilds ? `a database that is rebuilt from the log in ${layout.wal}` : `the data in ${layout.root}`;
   const losses = [
     ...(contents.mayLackEntries ? ['This log may lack writes that the member has acknowledged.'] : []),
+    ...(copy !== own && own.contents.hasWrites ? [`Writes that only ${own.layout.root} has are lost.`] : []),
     ...(contents.isLogCut ? [cutLogText] : []),
     ...(hasAllWrites ? [] : [jumpText(revision)]),
     ...(isMoved ? [`The member ${nameOfMember(self)} moves from ${self.peerUrls} to ${advertisedUrls}.`] : []),

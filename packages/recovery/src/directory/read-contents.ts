@@ -16,6 +16,7 @@ import {
   readInstanceRecord,
   unknownInstance,
 } from '@quorate/storage';
+import { isLogMarkedCut } from './cut-log.ts';
 import { checkDatabase, checkMark, checkNewerChecksums, noDatabaseError } from './damage-errors.ts';
 import { type DatabaseOverview, describeDatabase } from './database-overview.ts';
 import { namesIn } from './file-names.ts';
@@ -128,7 +129,7 @@ export async function readContents(given: InspectionDeps, layout: DataDirectoryL
     hasWrites: (database?.revision ?? 1) > 1 || (log?.lastWriteIndex ?? 0) > appliedIndex,
     hasWholeLog: isLogUsable && snapshotIndex === 0 && log?.entries?.first === 1,
     mayLackEntries: status === 'lost' || status === 'recovering' || status === 'stale',
-    isLogCut: isTorn || (hasLog && (await hasCutLastSegment(disk, layout))),
+    isLogCut: isTorn || (hasLog && (await isLogMarkedCut(disk, layout.wal))),
     members,
     peerUrls: [...members.flatMap(({ peerUrls }) => peerUrls), ...repairs.peerUrls],
     damage: damages.find(({ kind }) => kind !== 'unusable') ?? damages[0],
@@ -226,12 +227,6 @@ async function checkLog(
     throw new CodedError('wal/corrupt', hole.message, { damage: { kind: 'unusable', place: 'log' } });
   if (log.metadata !== undefined) return { ...log, samples };
   throw new CodedError('wal/corrupt', 'the log names no member', { damage: { kind: 'unusable', place: 'log' } });
-}
-
-/** A start keeps what it cuts off a segment in SEGMENT.broken, as etcd does. */
-async function hasCutLastSegment(disk: InspectionDeps['disk'], { wal }: DataDirectoryLayout): Promise<boolean> {
-  const names = await namesIn(disk, wal);
-  return names.includes(`${names.findLast((name) => name.endsWith('.wal'))}.broken`);
 }
 
 /** A start reads no segment before its snapshot, so damage there does not count. */

@@ -11,6 +11,7 @@ import {
   zeroSnapshot,
 } from '@quorate/storage';
 import { recoverAdvice } from '../directory/advice.ts';
+import { isLogMarkedCut, markLogCut } from '../directory/cut-log.ts';
 import { brokenPathOf, healedPath, listHealings } from '../directory/file-names.ts';
 import { storedConfState } from '../directory/replay-membership.ts';
 import { purgeCopies, withRoom } from '../directory/retention.ts';
@@ -50,8 +51,10 @@ export async function healDirectory(
     const snapshot = await write(() => saveSnapshot(deps, layout, files));
     // The new log has a complete end, so the start cannot report this.
     if (plan.cutsLog) reportIncompleteLog(deps, files.log.end.lastIndex);
+    const isCut = plan.cutsLog || (await isLogMarkedCut(deps.disk, layout.wal));
     const options = { outline: files.log, metadata: plan.metadata, snapshot };
     await write(() => rewriteWal(deps, layout.wal, { ...options, brokenPathOf: (path) => brokenPathOf(path, timeMs) }));
+    if (isCut) await write(() => markLogCut(deps.disk, layout.wal));
     deps.logger.warn('healed the log: dropped a damaged part that the database contains', {
       damage: files.log.end.errors.map(messageOf),
       'first-index': snapshot.index + 1,

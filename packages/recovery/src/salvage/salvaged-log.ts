@@ -3,6 +3,7 @@ import { attempt, CodedError, crc32c, hasCode } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
 import { readV2Request } from '@quorate/state-machine';
 import { type ScanEvent, scanWal, type WalMetadata } from '@quorate/storage';
+import { isLogMarkedCut } from '../directory/cut-log.ts';
 import { bootstrapTerm, type InspectionDeps } from '../directory/inspect-directory.ts';
 
 export type Request = etcdserverpb.InternalRaftRequest;
@@ -64,6 +65,7 @@ export class SalvagedLog {
       if (hasCode(error, 'wal/not-found')) return undefined;
       throw error;
     }
+    if (log.end === 'clean' && (await isLogMarkedCut(deps.disk, directory))) log.end = 'torn';
     return log;
   }
 

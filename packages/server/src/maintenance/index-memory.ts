@@ -79,7 +79,9 @@ export class IndexMemory implements MemberPart {
     const { logger } = this.deps;
     const fields = { 'index-bytes': bytes, 'index-limit-bytes': indexBytes, 'memory-limit-bytes': limitBytes };
     const hint =
-      this.deps.history === undefined ? limitRemedies['key-index'] : 'Raise the memory limit, or delete keys.';
+      this.deps.history === undefined
+        ? limitRemedies['key-index']
+        : 'The autopilot compacts the history. If this warning stays, raise the memory limit, or delete keys.';
     if (level === 'full') logger.error('the key index has used up its memory; refusing new keys', { ...fields, hint });
     else if (level === 'high') logger.warn('the key index uses more than half of its memory', { ...fields, hint });
     else logger.info('the key index has enough memory again', fields);

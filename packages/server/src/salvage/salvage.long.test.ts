@@ -48,6 +48,14 @@ test('the checksums find a flipped bit, and the plan says that nothing is lost',
   assert.ok(revision > 1e9 && compacted === revision);
 });
 
+test('after a start has cut the log, a salvage says that writes may be lost', async () => {
+  const machine = await plain.clone();
+  const segment = (await machine.disk.list('/data/member/wal')).findLast((name) => name.endsWith('.wal'));
+  await (await machine.disk.open(`/data/member/wal/${segment}.broken`, { write: true, create: true })).close();
+  await machine.flip(databasePath, '<cold>');
+  assert.match(await machine.recover(), /torn record, so writes after revision \d+ may be lost/);
+});
+
 test('a page that is lost before the compaction loses its keys, and makes no other key doubtful', async () => {
   const machine = await plain.clone();
   await machine.zero(databasePath, '<cold>');
