@@ -10,7 +10,7 @@ export interface StoredValue {
   subarray(start: number, end: number): Uint8Array;
 }
 
-/** A shorter leaf is read whole, through the cache. */
+/** A shorter leaf is read whole, through the cache. So is any leaf for which the cache has room. */
 const longLeafBytes = 64 * 1024;
 
 /**
@@ -34,7 +34,7 @@ function readLongLeafHead(pager: Pager, id: number): Page | undefined {
   const [slots, headBytes] = [readUint32LE(slot, 12) + 1, pageHeaderBytes + readUint16LE(slot, 10) * elementBytes];
   const isLeaf = readUint64LE(slot, 0) === id && readUint16LE(slot, 8) === PageFlag.leaf;
   const isLong = slots * pager.pageSize >= longLeafBytes && id + slots <= pager.highWaterMark;
-  return isLeaf && isLong && headBytes <= slot.length
+  return isLeaf && isLong && headBytes <= slot.length && !pager.cache.hasRoomFor(slots * pager.pageSize)
     ? new Page(id, Uint8Array.from(slot.subarray(0, headBytes)))
     : undefined;
 }

@@ -28,6 +28,11 @@ export class PageCache {
     return page;
   }
 
+  /** Tells whether a page of this size would be cached without evicting another one. */
+  hasRoomFor(size: number): boolean {
+    return size * largestPageDivisor <= this.bytesMax && this.bytes + size <= this.bytesMax;
+  }
+
   /** Adds the page and replaces the one with the same id, if any. */
   put(page: Page): void {
     this.remove(page.id);

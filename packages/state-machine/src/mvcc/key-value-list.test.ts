@@ -33,7 +33,7 @@ const {
   TxnRequest,
 } = etcdserverpb;
 const seed = Number(process.env.QUORATE_SEED ?? 1);
-const keys = 700;
+const keys = 1400;
 const all = { key: latin1ToBytes('k'), rangeEnd: latin1ToBytes('l') };
 
 /** Returns a store whose values have all sizes, and are not in the page cache. */

@@ -8,6 +8,8 @@ import type { StoreState } from './store-state.ts';
 import { hasDamage, knownLengthOfFound, locateRecord, StoredRecord } from './stored-record.ts';
 
 const idsPerBatch = 256;
+/** For more keys, a second scan of the index is better than their ids, although it is slower. */
+const keptIdsMax = 4 * idsPerBatch;
 /** The estimated memory of a list without its ids, and of a batch of ids. */
 const listBytes = 1024;
 const batchBytes = 4 * idsPerBatch + 200;
@@ -75,8 +77,9 @@ export class KeyValueList implements KeyReceiver {
     const knownLength = knownLengthOfFound(store, id);
     let keyValue = request?.keysOnly === true ? keyValueOf(store, request, id, main, sub) : undefined;
     const length = keyValue?.length ?? knownLength ?? locateRecord(store, main, sub).length;
-    this.bytes += fieldBytes(length);
-    size.bytes += fieldBytes(length);
+    const bytes = fieldBytes(length);
+    this.bytes += bytes;
+    size.bytes += bytes;
     if (this.inline !== undefined && size.inlineBytesLeft < 0) this.becomeLong();
     if (this.inline !== undefined || this.readsAll) keyValue ??= store.record(main, sub);
     this.inline?.push(keyValue as Uint8Array);
@@ -95,9 +98,9 @@ export class KeyValueList implements KeyReceiver {
   private remember(id: number): void {
     const { store, revision } = this.content;
     if (++this.count % idsPerBatch === 0 && this.inline === undefined) this.size.pin(store.pins, revision);
-    if (this.mayScanAgain && this.count > idsPerBatch) return;
-    if (this.ids.push(id) < idsPerBatch || this.mayScanAgain) return;
-    this.batches.push(Int32Array.from(this.ids));
+    if (this.mayScanAgain && this.count > keptIdsMax) return;
+    if (this.ids.push(id) < idsPerBatch) return;
+    this.batches.push(new Int32Array(this.ids));
     this.ids = [];
     this.size.heldBytes += batchBytes;
   }
@@ -106,11 +109,11 @@ export class KeyValueList implements KeyReceiver {
   finish(): BytePart {
     const { content, inline } = this;
     if (inline === undefined) {
-      const scansAgain = this.mayScanAgain && this.count > idsPerBatch;
+      const scansAgain = this.mayScanAgain && this.count > keptIdsMax;
       return new StoredKeyValues(
         content,
         this.bytes,
-        scansAgain ? scanAgain(content) : [...this.batches, this.ids].values(),
+        scansAgain ? scanAgain(content) : [...this.batches, new Int32Array(this.ids)].values(),
       );
     }
     const bytes = allocate(this.bytes);
