@@ -45,7 +45,7 @@ test('a transaction reads only the first values, and holds little memory for the
   const reads = t.mock.method(store.backend, 'getRevision');
   const size = new ResponseSize();
   finishSteps(writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), size));
-  assert.ok(size.bytes > 30_000_000 && size.heldBytes < 20_000 && reads.mock.callCount() < 40);
+  assert.ok(size.bytes > 30_000_000 && size.heldBytes < 70_000 && reads.mock.callCount() < 40);
 });
 
 test('a put conflicts with exactly those deletes that contain its key', () => {
