@@ -25,7 +25,7 @@ export async function findPlacedSnapshot(
   const command = (path: string) => `\`quorate recover --keep=${shellWord(path)}\``;
   const keepLog = isOwn
     ? `To keep those writes instead, run ${command(layout.root)}.`
-    : 'To keep the data of the log instead, put its database back, or move this one away and run `quorate recover`.';
+    : 'To keep the data of the log instead, put the database back that was there.';
   return (
     `${layout.database} is a saved snapshot of revision ${snapshot.revision}, but the log ${isOwn ? 'has later writes' : 'is that of another cluster'}. ` +
     `To restore the snapshot, run ${command(layout.database)} with the member's usual flags. ${keepLog}`

@@ -176,7 +176,7 @@ export async function listSegments(
   for (const name of await listOrEmpty(disk, directory)) {
     const segment = parseSegmentName(name);
     if (segment !== undefined) segments.push(segment);
-    else if (name !== instanceFileName && !isInnerCopy(name) && !/\.(tmp|lock|\d+\.broken)$/.test(name))
+    else if (name !== instanceFileName && !isInnerCopy(name) && !/\.(tmp|lock|broken)$/.test(name))
       logger.warn('ignored file in WAL directory', { path: `${directory}/${name}` });
   }
   if (segments.length === 0) throw walError('wal/not-found', `wal: file not found: ${directory}`);
