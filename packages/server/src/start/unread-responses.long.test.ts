@@ -12,8 +12,6 @@ const methods = services.KV.methods;
 const values = 10;
 const valueBytes = 500_000;
 const requestCount = 15;
-/** A connection buffers 32 MiB, which is six responses of 5 MB, and begins one more. */
-const responsesMax = 7;
 
 const range = RangeRequest.create({ key: utf8ToBytes('k'), rangeEnd: utf8ToBytes('l') });
 const put = PutRequest.create({ key: utf8ToBytes('a') });
@@ -27,7 +25,9 @@ const requests: Readonly<Record<string, [string, Uint8Array]>> = {
   'transactions that write': [methods.Txn.path, encodeTxn(RequestOp.create({ requestPut: put }), readOp)],
 };
 
-test('a client that does not read its responses gets them only as it reads, and does not delay others', async (t) => {
+test('unread responses delay neither each other nor other clients, and are complete when they are read', {
+  timeout: 120_000,
+}, async (t) => {
   const { member, client } = await startWithClient(t);
   const value = new Uint8Array(valueBytes).fill(0x78);
   for (let i = 0; i < values; i++) await call(client, methods.Put, { key: utf8ToBytes(`k${i}`), value });
@@ -43,9 +43,7 @@ test('a client that does not read its responses gets them only as it reads, and 
       stream.end(Buffer.concat([prefix, request]));
       streams.push(stream);
     }
-    // During so many calls of another client the server could send all responses.
-    for (let i = 0; i < 50 || responseCount === 0; i++) await call(client, methods.Put, put);
-    assert.ok(responseCount <= responsesMax, `${name}: ${responseCount} responses`);
+    while (responseCount < requestCount) await call(client, methods.Put, put);
     const bodies = await Promise.all(streams.map((stream) => buffer(stream)));
     session.close();
     for (const { length } of bodies) assert.ok(length > values * valueBytes, `${name}: ${length} bytes`);

@@ -5,6 +5,7 @@ import { finishSteps, latin1ToBytes, MemoryDisk, nextBelow, nextTurn, SeededRand
 import { NodeClock } from '@quorate/base/node';
 import { openBackend } from '@quorate/storage';
 import { hashKeys } from '../mvcc/hash.ts';
+import { bytesOf } from '../mvcc/response-size.ts';
 import { readTxn } from '../mvcc/txn.ts';
 import { makeHeaderWriter } from '../watch/response-header.ts';
 import { createRequest, type DecodedEvent, TestOutput } from '../watch/testing/watch-response.ts';
@@ -15,6 +16,16 @@ import type { AppliedRequest, CommittedEntry } from './types.ts';
 const clock = new NodeClock();
 const { CompareResult, CompareTarget, InternalRaftRequest, RequestHeader, TxnRequest } = etcdserverpb;
 const keyCount = 3000;
+
+/** Reads the parts of a response that are still in the store. */
+function asSent(applied: AppliedRequest | undefined): unknown {
+  const result = applied?.result;
+  if (result?.kind !== 'txn' && result?.kind !== 'delete') return applied;
+  const parts =
+    result.kind === 'txn' ? { responses: result.responses.map(bytesOf) } : { prevKvs: bytesOf(result.prevKvs) };
+  result.size.release();
+  return { ...applied, result: { ...result, ...parts, size: result.size.bytes } };
+}
 
 /**
  * Runs two state machines with the same log. The test never interrupts `steady`. It interrupts `sliced` at random, and
@@ -108,7 +119,7 @@ class Pair {
     const sliced = await this.applySliced(index);
     if (sliced === 'crash') await this.crash();
     const result = this.steady.applier.apply(this.log[index - 1] as CommittedEntry);
-    if (sliced !== 'crash') assert.deepEqual(sliced, result);
+    if (sliced !== 'crash') assert.deepEqual(asSent(sliced), asSent(result));
     await this.compareReads();
   }
 

@@ -102,7 +102,7 @@ describe('a client port without TLS', () => {
     const range = JSON.stringify({ key: btoa('large'), range_end: btoa('largf') });
     const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: range });
     const text = await response.text();
-    assert.deepEqual([response.status, response.headers.get('content-length')], [200, String(text.length)]);
+    assert.deepEqual([response.status, response.headers.get('transfer-encoding')], [200, 'chunked']);
     const { kvs } = JSON.parse(text) as { kvs: { value: string }[] };
     assert.deepEqual(
       kvs.map(({ value }) => Buffer.from(value, 'base64').length),
