@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { copyBytes } from '@quorate/base';
 
 /** The memory that is left for the write buffers of TLS connections, beyond the buffer that each has anyway. */
 export interface TlsWriteMemory {
@@ -48,7 +49,8 @@ export class TlsWriter {
 
   /** Passes the rest of the pending write to the socket, which is about to end. */
   flush(): void {
-    for (const chunk of this.rest.splice(0).reverse()) this.socket.write(chunk);
+    // The caller reuses its chunks when the current piece is written.
+    for (const chunk of this.rest.splice(0).reverse()) this.socket.write(copyBytes(chunk));
   }
 
   private writePiece(onWritten: () => void): void {
