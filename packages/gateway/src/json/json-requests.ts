@@ -16,7 +16,7 @@ export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest
   if (json.length <= shortJsonBytes) return encode(call, json);
   return call.checkCaller().then<ParsedRequest>((error) => {
     if (error !== undefined) call.reportRefusal('request-without-user');
-    return error ?? call.slices.run(() => encode(call, json));
+    return error ?? call.parseQueue.run(json.length, () => encode(call, json));
   });
 }
 
