@@ -9,8 +9,6 @@ type Collect = (options?: { type: 'minor' }) => void;
 const checkEveryMs = 1;
 /** This share of the budget may always be garbage, so that a full heap does not spend all time in collections. */
 const garbageShareMin = 1 / 8;
-/** This long after a peak, one more collection returns its memory, which a quiet member would otherwise keep. */
-const settleMs = 10_000;
 
 /**
  * Keeps the heap and the buffers of this process within a budget. V8 fixes the limits of its heap when it starts, and
@@ -22,9 +20,6 @@ export class HeapGuard {
   private readonly collect: Collect;
   private thresholdBytes: number;
   private checkedMs = 0;
-  /** The threshold before the current peak, and the time at which that peak counts as ended. */
-  private settledBytes: number;
-  private settlesMs = Number.POSITIVE_INFINITY;
   private immediate: NodeJS.Immediate | undefined;
   /** It is called after each collection that leaves more than the budget. */
   onFull: () => void = () => {};
@@ -32,7 +27,6 @@ export class HeapGuard {
   constructor(budgetBytes: number) {
     this.budgetBytes = budgetBytes;
     this.thresholdBytes = budgetBytes / 4;
-    this.settledBytes = this.thresholdBytes;
     setFlagsFromString('--expose-gc');
     // Otherwise the buffers are freed, and counted as free, only some time after a collection.
     setFlagsFromString('--no-concurrent-array-buffer-sweeping');
@@ -48,7 +42,6 @@ export class HeapGuard {
       if (nowMs - this.checkedMs < checkEveryMs) return;
       this.checkedMs = nowMs;
       if (usedBytes() > this.thresholdBytes) this.release();
-      else if (nowMs >= this.settlesMs) this.settle();
     }).unref();
   }
 
@@ -56,18 +49,6 @@ export class HeapGuard {
     const garbageBytesMin = this.budgetBytes * garbageShareMin;
     this.collect({ type: 'minor' });
     if (usedBytes() < this.thresholdBytes - garbageBytesMin / 2) return;
-    this.collectAll();
-    this.settledBytes = Math.min(this.settledBytes, this.thresholdBytes);
-    if (this.thresholdBytes > this.settledBytes + garbageBytesMin) this.settlesMs = this.checkedMs + settleMs;
-  }
-
-  private settle(): void {
-    this.collectAll();
-    [this.settledBytes, this.settlesMs] = [this.thresholdBytes, Number.POSITIVE_INFINITY];
-  }
-
-  private collectAll(): void {
-    const garbageBytesMin = this.budgetBytes * garbageShareMin;
     this.collect();
     const liveBytes = usedBytes();
     this.thresholdBytes = liveBytes + Math.max(garbageBytesMin, Math.min(liveBytes, this.budgetBytes - liveBytes) / 3);
