@@ -20,16 +20,15 @@ export function limitYoungGeneration(semiSpaceBytesMax = Number.POSITIVE_INFINIT
   if (!maySetFlag(process, v8WithGrowthFactor, growthFlag)) return;
   let lastMs = Number.NEGATIVE_INFINITY;
   let frequentCollections = 0;
-  let factor = 1;
-  setFlagsFromString(`${growthFlag}=${factor}`);
+  setFlagsFromString(`${growthFlag}=1`);
   new PerformanceObserver((list) => {
     for (const { startTime } of list.getEntries()) {
       frequentCollections = startTime - lastMs < frequentMs ? frequentCollections + 1 : 0;
       lastMs = startTime;
     }
-    const next = frequentCollections >= frequentCollectionsMin && mayDouble(semiSpaceBytesMax) ? 2 : 1;
-    if (next !== factor) setFlagsFromString(`${growthFlag}=${next}`);
-    factor = next;
+    const factor = frequentCollections >= frequentCollectionsMin && mayDouble(semiSpaceBytesMax) ? 2 : 1;
+    // The flag is set every time, because V8 resets it when a worker thread starts.
+    setFlagsFromString(`${growthFlag}=${factor}`);
   }).observe({ entryTypes: ['gc'] });
 }
 
