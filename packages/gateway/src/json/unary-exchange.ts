@@ -1,5 +1,5 @@
 import { toJson } from '@quorate/api';
-import { type ByteSource, concatBytes, JoinedSource } from '@quorate/base';
+import { ByteQueue, type ByteSource, JoinedSource } from '@quorate/base';
 import {
   type CallBudget,
   Cancellation,
@@ -23,18 +23,19 @@ export function readRequest(
   onRequest: (message: Uint8Array) => void,
 ): void {
   const { jsonBytesMax } = call;
-  const chunks: Uint8Array[] = [];
+  // The allocator gives one long buffer back to the system, but not a thousand short chunks.
+  const text = new ByteQueue();
   const declaredBytes = Math.min(Number(headers.get('content-length')), jsonBytesMax);
   let bytes = 0;
   body.onData((chunk) => {
     if (bytes > jsonBytesMax) return;
     bytes += chunk.length;
     if (bytes <= jsonBytesMax) {
-      chunks.push(chunk);
+      text.append(chunk, 0, chunk.length);
       addToBudget(response.budget, body, bytes, declaredBytes >= bytes ? declaredBytes - bytes : undefined);
       return;
     }
-    chunks.length = 0;
+    text.clear();
     call.reportRefusal('request-size');
     sendStatus(response, GrpcStatus.resourceExhausted, `the request is larger than ${jsonBytesMax} bytes`);
   });
@@ -44,7 +45,7 @@ export function readRequest(
   };
   body.onEnd(() => {
     if (bytes > jsonBytesMax) return;
-    const parsed = parseRequest(call, concatBytes(chunks.splice(0)));
+    const parsed = parseRequest(call, text.take());
     if (parsed instanceof Promise) void parsed.then(onParsed);
     else onParsed(parsed);
   });

@@ -1,4 +1,4 @@
-import { concatBytes } from '@quorate/base';
+import { ByteQueue } from '@quorate/base';
 
 const quote = 0x22;
 const backslash = 0x5c;
@@ -29,7 +29,7 @@ export interface SplitValues {
  */
 export class ValueSplitter {
   private readonly valueBytesMax: number;
-  private readonly pieces: Uint8Array[] = [];
+  private readonly incomplete = new ByteQueue();
   /** The size of the incomplete object. */
   bytes = 0;
   private depth = 0;
@@ -56,11 +56,11 @@ export class ValueSplitter {
       }
     }
     if (this.depth > 0) {
-      this.pieces.push(chunk.subarray(start));
+      this.incomplete.append(chunk, start, chunk.length);
       this.bytes += chunk.length - start;
     }
     const isInvalid = this.bytes > this.valueBytesMax;
-    if (isInvalid) this.pieces.length = 0;
+    if (isInvalid) this.incomplete.clear();
     return { values, isInvalid };
   }
 
@@ -79,9 +79,9 @@ export class ValueSplitter {
   }
 
   private finish(last: Uint8Array): Uint8Array {
-    const value = this.pieces.length === 0 ? last : concatBytes([...this.pieces, last]);
-    this.pieces.length = 0;
     this.bytes = 0;
-    return value;
+    if (this.incomplete.length === 0) return last;
+    this.incomplete.append(last, 0, last.length);
+    return this.incomplete.take();
   }
 }
