@@ -8,7 +8,9 @@ type testCase struct {
 	NeedsTLS       bool `json:"needsTls"`
 	// The clients hold this much at once. Only a case that could exhaust the machine states the size.
 	HeldBytes int `json:"heldBytes"`
-	run       func(*trial)
+	// A small put may wait this long instead of the usual time.
+	PutMsMax int `json:"putMsMax,omitempty"`
+	run      func(*trial)
 }
 
 func cases() []testCase {
@@ -40,7 +42,8 @@ func cases() []testCase {
 		{Name: "long puts at once", run: putsAtOnce},
 		{Name: "stopped reader", run: stoppedReader, IsSlow: true},
 		{Name: "short-lived keys", run: shortLivedKeys, NeedsAutopilot: true},
-		{Name: "crowd", run: crowd, NeedsTLS: true, IsSlow: true},
+		// A put follows all logins in the log.
+		{Name: "crowd", run: crowd, NeedsTLS: true, PutMsMax: 2000, IsSlow: true},
 		{Name: "calls on one connection", run: manyCalls, IsSlow: true},
 		{Name: "watches on one connection", run: manyWatches, IsSlow: true},
 		{Name: "puts on one connection", run: manyLargePuts, IsSlow: true},

@@ -26,6 +26,7 @@ export interface HonestCase {
   readonly needsAutopilot: boolean;
   readonly needsTls: boolean;
   readonly heldBytes: number;
+  readonly putMsMax?: number;
 }
 
 interface ClientResult {

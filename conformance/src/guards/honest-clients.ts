@@ -31,13 +31,14 @@ async function selectCases(options: Options): Promise<HonestCase[]> {
 
 /** Runs a case on Quorate. Only Quorate has a cap, and a limit for the wait of a put. */
 async function runCapped(next: HonestCase, cap: MemoryCap, options: Options, report: Report): Promise<Outcome> {
+  const { putMsMax = WAIT_MS_MAX } = next;
   let outcome = await runHonestCase(next, 'quorate', cap, options);
   // A disk or a machine that stalls delays the put too, but hardly twice during the same case.
-  if (outcome.problems.length === 0 && outcome.longestPutMs > WAIT_MS_MAX) {
+  if (outcome.problems.length === 0 && outcome.longestPutMs > putMsMax) {
     report.note(`guards: repeating ${titleOf(next)} (${cellsOf(outcome).join(', ')})`);
     outcome = await runHonestCase(next, 'quorate', cap, options);
   }
-  if (outcome.longestPutMs <= WAIT_MS_MAX) return outcome;
+  if (outcome.longestPutMs <= putMsMax) return outcome;
   return { ...outcome, problems: [...outcome.problems, `a small put waited for ${outcome.longestPutMs} ms`] };
 }
 

@@ -19,6 +19,10 @@ const partMs = 5;
 const waiting = new Fifo<() => void>();
 /** The sockets with only a few requests. They do not wait for those that have sent a thousand. */
 const waitingShort = new Fifo<() => void>();
+/** The same for sockets that were opened while others waited. So a crowd of new clients does not delay the old ones. */
+const waitingNew = new Fifo<() => void>();
+/** The last time at which no socket with short data waited. */
+let calmMs = 0;
 /** The time at which the first data of this turn arrived; undefined before that. */
 let turnStartMs: number | undefined;
 
@@ -33,13 +37,17 @@ function hasTime(nowMs: number): boolean {
 /** Continues with the waiting tasks: one in each turn, and more if they take little time. */
 function endTurn(): void {
   turnStartMs = undefined;
-  if (waiting.length + waitingShort.length === 0) return;
+  if (waiting.length + waitingShort.length + waitingNew.length === 0) return;
   hasTime(performance.now());
-  for (const queue of [waitingShort, waiting]) {
-    const startMs = performance.now();
-    do queue.shift()?.();
-    while (queue.length > 0 && performance.now() - startMs < longProcessingMs);
-  }
+  runFor(waitingShort, turnMsMax / 2);
+  runFor(waitingNew, partMs);
+  runFor(waiting, longProcessingMs);
+}
+
+function runFor(queue: Fifo<() => void>, ms: number): void {
+  const startMs = performance.now();
+  do queue.shift()?.();
+  while (queue.length > 0 && performance.now() - startMs < ms);
 }
 
 /** Runs the task now if this turn has time left, or else in one of the next turns. */
@@ -55,6 +63,7 @@ export function runFairly(task: () => void): void {
  */
 export class FairSocketReader {
   private readonly socket: Socket;
+  private readonly openedMs = performance.now();
   private onData: (bytes: Uint8Array) => void = () => {};
   private isPaused = false;
   private isWaiting = false;
@@ -78,7 +87,7 @@ export class FairSocketReader {
         return;
       }
       this.held = copyBytes(bytes);
-      this.wait(bytes.length <= shortDataBytes ? waitingShort : waiting);
+      this.wait(this.queueFor(bytes, startMs));
     };
     this.socket.on('data', receive);
     readIntoSharedBuffer(this.socket, bytesMax, receive);
@@ -91,7 +100,15 @@ export class FairSocketReader {
     const tookMs = performance.now() - startMs;
     if (tookMs > 2 * partMs) this.partBytes = Math.max(shortDataBytes, Math.floor((part.length * partMs) / tookMs));
     else if (tookMs < partMs / 2) this.partBytes *= 2;
-    if (tookMs >= longProcessingMs || part !== bytes) this.wait();
+    if (part !== bytes) this.wait();
+    // Short data mostly takes long because of a garbage collection or another process.
+    else if (tookMs >= longProcessingMs) this.wait(this.queueFor(bytes, startMs));
+  }
+
+  private queueFor(bytes: Uint8Array, nowMs: number): Fifo<() => void> {
+    if (bytes.length > shortDataBytes) return waiting;
+    if (waitingShort.length + waitingNew.length === 0) calmMs = nowMs;
+    return this.openedMs <= calmMs ? waitingShort : waitingNew;
   }
 
   pause(): void {
