@@ -76,6 +76,17 @@ const ownCallBytes = 64 * 1024;
 /** Estimates the memory of an open call. One byte of a header block can stand for a field, which takes eight. */
 const callBytesOf = ({ blockBytes }: RequestHead): number => 2048 + 8 * blockBytes;
 
+const isStreaming = ({ route }: RequestHead): boolean => route !== null && route.unary === null;
+
+type Rejection = Pick<RequestHead, 'httpStatus' | 'code' | 'message' | 'encodingUnsupported'>;
+
+const tooManyStreams: Rejection = {
+  httpStatus: 200,
+  code: GrpcStatus.resourceExhausted,
+  message: 'the server has no memory for more streaming calls',
+  encodingUnsupported: false,
+};
+
 /** The phases of a graceful close. */
 type DrainPhase = 'none' | 'announced' | 'final';
 
@@ -284,12 +295,22 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     const route = head.route;
+    if (
+      isStreaming(head) &&
+      this.callBytes > ownCallBytes &&
+      !this.allowance.admitsStreamingCall(this.allCalls.bytes)
+    ) {
+      this.reportRefusal('open-calls');
+      this.reject(streamId, endStream, tooManyStreams);
+      return;
+    }
     let call: ServerCall;
     if (fallback !== null || route === null) call = new HttpServerCall(this, streamId, head);
     else if (route.unary !== null) call = new UnaryServerCall(this, streamId, head, false);
     else call = new StreamServerCall(this, streamId, head);
     this.streams.set(call);
     if (head.blockBytes >= largeHeadBytes) this.headBytes += head.blockBytes;
+    if (isStreaming(head)) this.allowance.streamingCalls++;
     this.countCalls(callBytesOf(head));
     if (route !== null && head.kind === RequestKind.grpc) {
       route.started.add(1);
@@ -311,7 +332,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (this.streams.get(streamId) === call) call.onBody(new Uint8Array(0), 0, 0, true);
   }
 
-  private reject(streamId: number, endStream: boolean, head: RequestHead): void {
+  private reject(streamId: number, endStream: boolean, head: Rejection): void {
     const accept = head.encodingUnsupported ? (this.options.gunzip === null ? 'identity' : 'identity,gzip') : '';
     this.responses.sendTrailersOnly(this.output, streamId, head.httpStatus, head.code, head.message, accept);
     if (!endStream) {
@@ -504,6 +525,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
 
   protected override onStreamRemoved(call: ServerCall): void {
     if (call.head.blockBytes >= largeHeadBytes) this.headBytes -= call.head.blockBytes;
+    if (isStreaming(call.head)) this.allowance.streamingCalls--;
     if (this.isOpen) this.countCalls(-callBytesOf(call.head));
     this.lastStreamMs = this.lastReadMs;
     if (this.drainPhase === 'final' && this.streams.size === 0) this.endGracefully('drained');

@@ -110,7 +110,7 @@ test('while the memory is full everybody waits, and the largest client is discon
 test('a connection gives back its unread responses and its open calls when it ends', () => {
   const harness = ServerHarness.start({ allCallBytesMax: 100_000 }, [4, 0]);
   harness.server.registerUnary('/t.T/Get', (call) => call.replyChunks([new Uint8Array(large)]));
-  harness.server.registerStream('/t.T/Open', () => {});
+  harness.server.registerUnary('/t.T/Open', () => {});
   harness.feed(unaryRequest(1, '/t.T/Get', new Uint8Array(1)));
   for (let id = 3; id < 200; id += 2) harness.feed(openCall(id, '/t.T/Open'));
   harness.clock.settle();
@@ -119,6 +119,17 @@ test('a connection gives back its unread responses and its open calls when it en
   assert.equal(harness.server.responseMemory.bytes, large + 5);
   harness.server.close();
   assert.equal(harness.server.responseMemory.bytes, 0);
+});
+
+test('a unary call passes on a connection whose streaming calls have used up their memory', () => {
+  const harness = ServerHarness.start({ allCallBytesMax: 200_000 });
+  let [streaming, unary] = [0, 0];
+  harness.server.registerStream('/t.T/Watch', () => streaming++);
+  harness.server.registerUnary('/t.T/Get', () => unary++);
+  for (let id = 1; id < 400; id += 2) harness.feed(openCall(id, '/t.T/Watch'));
+  harness.feed(unaryRequest(401, '/t.T/Get', new Uint8Array(1)));
+  assert.ok(streaming > 50 && streaming < 100, `${streaming} of 200 streaming calls are open`);
+  assert.equal(unary, 1);
 });
 
 test('a response whose length has no place in the prefix fails', () => {

@@ -11,3 +11,14 @@ test('a connection gets more streams while there is memory, and gives them back'
     ['unchanged 100', 'exhausted 100', 'changed 200', 'changed 250', 'unchanged 250', 'changed 100'],
   );
 });
+
+test('without memory, streaming calls leave some streams to unary calls', () => {
+  const bytesMax = 800 * 2560;
+  const allowance = new StreamAllowance(250, bytesMax);
+  const admits = (streamingCalls: number, bytes: number) =>
+    Object.assign(allowance, { streamingCalls }).admitsStreamingCall(bytes);
+  assert.deepEqual([admits(83, bytesMax), admits(84, bytesMax), admits(99, 0)], [true, false, true]);
+  allowance.streamingCalls = 100;
+  assert.deepEqual([allowance.update(100, bytesMax), allowance.streams], ['changed', 116]);
+  assert.equal(admits(100, bytesMax), false);
+});

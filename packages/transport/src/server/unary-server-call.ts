@@ -195,6 +195,8 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
       return false;
     }
     if (this.compress === null && this.reservedBytes > 0) connection.budget.release(this);
+    // The source counts what it keeps of the request, so a slow reader does not delay further requests.
+    if (this.unfinishedBytes > 0) connection.receiver.accountUnfinished(this, 0, 0);
     this.respondedMs = connection.clock.nowMs();
     this.countSent(source.length);
     this.headersSent = true;
