@@ -27,6 +27,8 @@ interface Content {
   readonly request: etcdserverpb.RangeRequest | undefined;
   /** The changes of the open transaction that the list has seen, by the ids of their keys. */
   ownChanges: Map<number, number> | undefined;
+  /** The size of the longest encoded key-value. */
+  longestBytes: number;
 }
 
 /**
@@ -56,7 +58,7 @@ export class KeyValueList implements KeyReceiver {
   ) {
     const isPast = request !== undefined && request.revision > 0;
     const revision = isPast ? request.revision : store.currentRevision;
-    this.content = { store, field, revision, request, ownChanges: undefined };
+    this.content = { store, field, revision, request, ownChanges: undefined, longestBytes: 0 };
     this.size = size;
     this.mayScanAgain =
       extent === 'all' &&
@@ -78,6 +80,7 @@ export class KeyValueList implements KeyReceiver {
     let keyValue = request?.keysOnly === true ? keyValueOf(store, request, id, main, sub) : undefined;
     const length = keyValue?.length ?? knownLength ?? locateRecord(store, main, sub).length;
     const bytes = fieldBytes(length);
+    if (bytes > content.longestBytes) content.longestBytes = bytes;
     this.bytes += bytes;
     size.bytes += bytes;
     if (this.inline !== undefined && size.inlineBytesLeft < 0) this.becomeLong();
@@ -169,7 +172,7 @@ class StoredKeyValues extends ItemSource {
   protected writeItems(target: Uint8Array, end: number): number {
     const { store, field, request } = this.content;
     if (this.next === this.ids.length) this.nextBatch();
-    let position = 0;
+    let position = request?.keysOnly === true ? 0 : this.writeShortRecords(target, end);
     while (this.next < this.ids.length && position < end) {
       const id = this.ids[this.next++] as number;
       this.find(id);
@@ -184,6 +187,18 @@ class StoredKeyValues extends ItemSource {
       position = writeField((field << 3) | 2, keyValue ?? store.record(main, sub), target, position);
       // A key without its value may have needed the whole record.
       if (keyValue !== undefined && store.superseded.liveBytes(id) > shortItemBytes && this.next % 8 === 0) break;
+    }
+    return position;
+  }
+
+  /** Saves the search for the length of each record, as long as even the longest one fits. */
+  private writeShortRecords(target: Uint8Array, end: number): number {
+    const { store, field, longestBytes } = this.content;
+    const { index } = store;
+    let position = 0;
+    while (longestBytes <= shortItemBytes && this.next < this.ids.length && position + longestBytes <= end) {
+      this.find(this.ids[this.next++] as number);
+      position = writeField((field << 3) | 2, store.record(index.foundMain, index.foundSub), target, position);
     }
     return position;
   }
