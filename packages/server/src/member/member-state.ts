@@ -175,11 +175,16 @@ async function loadStoreOver(
   leases: Lessor,
 ): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
-  const { recordCacheSlots, copiesKeptBytes, responseBytes } = { ...memoryBudgetOf(config), ...deps.caches };
+  const { recordCacheSlots, copiesKeptBytes, responseBytes, pendingBytes } = {
+    ...memoryBudgetOf(config),
+    ...deps.caches,
+  };
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
     {
       compactionBatch: config.compactionBatchLimit,
+      // A commit may delete more than it can write, so that the compaction keeps up with the writes.
+      compactionCommitBytes: 2 * pendingBytes,
       compactionPauseMs: config.compactionSleepMs,
       recordCacheSlots,
       copiesKeptBytes,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { type Clock, delay, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
@@ -31,9 +31,12 @@ class CountingClock implements Clock {
   }
 }
 
-function open(clock: Clock, pinMsMax: number): Promise<MvccStore> {
+function open(clock: Clock, pinMsMax: number, compactionCommitBytes = Number.POSITIVE_INFINITY): Promise<MvccStore> {
   const backend = createMemoryBackend({ clock });
-  return openStore({ backend, clock, random: new SeededRandom(1), logger: silentLogger }, { pinMsMax });
+  return openStore(
+    { backend, clock, random: new SeededRandom(1), logger: silentLogger },
+    { pinMsMax, compactionCommitBytes },
+  );
 }
 
 function put(store: MvccStore, key: string): void {
@@ -54,10 +57,11 @@ async function openReader(pinMsMax: number, limit = 0) {
   return { store, reader };
 }
 
-test('the deletions of a large compaction do not outrun a slow commit', async (t) => {
+/** Compacts the revisions of a key with slow commits. Returns the largest number of uncommitted deletions. */
+async function deletionsAhead(t: TestContext, key: string, revisions: number, commitBytes?: number): Promise<number> {
   const clock = new CountingClock();
-  const store = await open(clock, 1000);
-  for (let i = 0; i < 60_000; i++) put(store, 'hot');
+  const store = await open(clock, 1000, commitBytes);
+  for (let i = 0; i < revisions; i++) put(store, key);
   const { backend } = store;
   const deleteRevision = backend.deleteRevision.bind(backend);
   let [deleted, committed, aheadMax] = [0, 0, 0];
@@ -70,8 +74,17 @@ test('the deletions of a large compaction do not outrun a slow commit', async (t
     for (let i = 0; i < 30; i++) await delay(clock, 1);
     committed = included;
   });
-  await store.compact(60_000).physical;
-  assert.ok(deleted > 59_000 && aheadMax <= 32_000, `${aheadMax} of ${deleted} deletions were not committed`);
+  await store.compact(revisions).physical;
+  assert.equal(deleted, revisions - 2);
+  return aheadMax;
+}
+
+test('the deletions of a large compaction do not outrun a slow commit', async (t) => {
+  assert.equal(await deletionsAhead(t, 'hot', 60_000), 32_000);
+});
+
+test('a commit deletes fewer records if they are long', async (t) => {
+  assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 10_000, 1_500_000), 4000);
 });
 
 test('a key with very many revisions is compacted in slices', async () => {

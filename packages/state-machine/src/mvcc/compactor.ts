@@ -11,13 +11,15 @@ export interface CompactorOptions {
   readonly batch: number;
   readonly pauseMs: number;
   readonly pinMsMax: number;
+  /** A commit reads the records that it deletes, and writes wait for a long commit. This limits their size. */
+  readonly commitBytes: number;
 }
 
 /**
  * A deletion takes little memory until its commit, but much time in it. So the deletions stay at most twice this number
  * ahead of the database. Otherwise a commit of a busy member would take seconds, and look like a disk that hangs.
  */
-const deletionsPerCommit = 16_000;
+const deletionsPerCommitMax = 16_000;
 
 interface Job {
   readonly revision: number;
@@ -60,6 +62,9 @@ export class Compactor {
   private stopped = false;
   /** The revisions that the index has dropped, and that a compaction could not delete because of a damaged page. */
   private postponed: DroppedList | undefined;
+  private deletionsPerCommit = deletionsPerCommitMax;
+  /** The size of the records that the earlier compactions have covered. */
+  private coveredBytes = 0;
 
   constructor(store: StoreState, options: CompactorOptions) {
     this.store = store;
@@ -103,8 +108,10 @@ export class Compactor {
   }
 
   private async compact(revision: number, jobs: readonly Job[]): Promise<void> {
-    const { backend, clock, logger, metrics } = this.store;
+    const { backend, clock, logger, metrics, superseded } = this.store;
     const startedMs = clock.nowMs();
+    const bytes = superseded.compactedBytes - this.coveredBytes;
+    this.coveredBytes += bytes;
     await backend.commit();
     const { hashes, holes } = await this.readRecords(revision, jobs);
     await this.waitForReaders(revision);
@@ -112,6 +119,8 @@ export class Compactor {
     this.postponed = undefined;
     const indexStartedMs = clock.nowMs();
     await this.compactIndex(revision, dropped);
+    const commits = Math.max(bytes, 1) / this.options.commitBytes;
+    this.deletionsPerCommit = Math.min(dropped.count / commits, deletionsPerCommitMax);
     const deleteStartedMs = clock.nowMs();
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
     const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
@@ -231,7 +240,7 @@ export class Compactor {
       await delay(clock, pauseMs);
       await backend.whenBelow();
       uncommitted += deleted;
-      if (uncommitted < deletionsPerCommit) continue;
+      if (uncommitted < this.deletionsPerCommit) continue;
       uncommitted = 0;
       await committed;
       committed = backend.commit();

@@ -52,6 +52,8 @@ export interface StoreDeps {
 export interface StoreOptions {
   /** A compaction deletes this many records in one batch. The default is 1000, as in etcd. */
   readonly compactionBatch?: number;
+  /** A compaction commits after it has deleted records of about this size. The default is 128 MiB. */
+  readonly compactionCommitBytes?: number;
   /** A compaction pauses for this time between two batches. The default is 10 ms, as in etcd. */
   readonly compactionPauseMs?: number;
   /** A compaction waits at most this long for a reader that makes no progress. The reader fails after it. */
@@ -152,6 +154,7 @@ export class MvccStore implements History, StoreState {
     this.compactor = new Compactor(this, {
       batch: options.compactionBatch ?? 1000,
       pauseMs: options.compactionPauseMs ?? 10,
+      commitBytes: options.compactionCommitBytes ?? 128 * 1024 * 1024,
       pinMsMax: options.pinMsMax ?? readerIdleMsMax,
     });
   }
