@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Refusals } from '@quorate/base';
 import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import { type CallBudget, originTarget, type SharedMemory } from '@quorate/transport';
@@ -11,6 +12,8 @@ import { SocketBudget } from './socket-budget.ts';
 const highWaterBytes = 64 * 1024;
 /** A client may send frames up to this size. */
 const frameBytesMax = 16 * 1024 * 1024;
+/** The library joins and unmasks a frame at once. After a long one, the others wait, so that short requests pass. */
+const longFrame = { bytes: 512 * 1024, pauseMs: 20 };
 const bearer = 'Bearer';
 const lineEnd = 0x0a;
 
@@ -31,11 +34,13 @@ export function webSocketUpgrade(
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
   });
+  const pause: FramePause = { end: undefined };
   return (message, socket, head) => {
     if (isWebSocketRequest(message)) {
-      webSocketServer.handleUpgrade(message, socket, head, (webSocket) =>
-        serveWebSocket(message, webSocket, handler, memory, refusals),
-      );
+      webSocketServer.handleUpgrade(message, socket, head, (webSocket) => {
+        if (memory !== undefined) limitFrames(socket, webSocket, memory, pause);
+        serveWebSocket(message, webSocket, handler, memory, refusals);
+      });
     } else {
       serveWithoutUpgrade(server, message, socket, head);
     }
@@ -81,7 +86,10 @@ function serveWebSocket(
     headers: headersOf(message),
     body: {
       onData: (callback) => {
-        webSocket.on('message', (frame) => callback(Buffer.concat([frame as Buffer, Buffer.from('\n')])));
+        webSocket.on('message', (frame) => {
+          callback(frame as Buffer);
+          callback(Uint8Array.of(lineEnd));
+        });
       },
       onEnd: (callback) => void webSocket.once('close', callback),
       pause: () => webSocket.pause(),
@@ -93,15 +101,20 @@ function serveWebSocket(
   };
   const budget = memory && new SocketBudget(memory, message.socket, () => true);
   webSocket.once('close', () => budget?.close());
-  if (memory !== undefined) limitFrames(message.socket, webSocket, memory);
   handler(request, new WebSocketResponse(webSocket, budget));
 }
 
+/** All WebSockets of a server share the pause after a long frame. */
+interface FramePause {
+  end: Promise<void> | undefined;
+}
+
 /** Counts the bytes of an incomplete frame, which the library keeps until the frame is complete. */
-function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory): void {
+function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory, pause: FramePause): void {
   const budget = new SocketBudget(memory, socket, () => true);
   let completeBytes = socket.bytesRead;
   const onFrame = () => {
+    if (socket.bytesRead - completeBytes > longFrame.bytes) pause.end ??= waitAfterFrame(pause);
     completeBytes = socket.bytesRead;
   };
   webSocket.on('message', onFrame).on('ping', onFrame).on('pong', onFrame);
@@ -111,8 +124,17 @@ function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory)
     budget.reserve(bytes);
     if (bytes === 0 || webSocket.isPaused) return;
     webSocket.pause();
-    budget.whenAvailable(() => webSocket.resume());
+    const resume = () => budget.whenAvailable(() => webSocket.resume());
+    if (bytes > longFrame.bytes && pause.end !== undefined) void pause.end.then(resume);
+    else resume();
   });
+}
+
+async function waitAfterFrame(pause: FramePause): Promise<void> {
+  // The pause begins after the turn that processes the frame.
+  await setImmediate();
+  await setTimeout(longFrame.pauseMs);
+  pause.end = undefined;
 }
 
 /**
