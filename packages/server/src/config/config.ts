@@ -150,6 +150,8 @@ export interface MemberConfig extends HttpSettings {
   readonly authToken: string;
   readonly authTokenTtlSeconds: number;
   readonly bcryptCost: number;
+  /** A new cluster enables authentication before it serves a client. The name of the file may be empty. */
+  readonly initialAuth?: { readonly passwordFile: string } | undefined;
   readonly unsafeNoFsync: boolean;
   /** Keeps all data in memory, for tests and for embedded members. */
   readonly inMemory: boolean;
@@ -370,6 +372,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     authToken: read.text('auth-token'),
     authTokenTtlSeconds: read.number('auth-token-ttl', 300),
     bcryptCost: read.number('bcrypt-cost'),
+    initialAuth: readInitialAuth(read),
     unsafeNoFsync: read.bool('unsafe-no-fsync'),
     inMemory: extra.inMemory ?? false,
     sharesProcess: extra.sharesProcess ?? false,
@@ -480,4 +483,9 @@ function verifyTimes(config: MemberConfig): void {
   if (config.electionMs > 50_000) {
     refuse(`--election-timeout[${config.electionMs}ms] is too long, and should be set less than 50000ms`);
   }
+}
+
+function readInitialAuth(read: SettingReader): MemberConfig['initialAuth'] {
+  const passwordFile = read.text('initial-root-password-file');
+  return read.bool('initial-auth') || passwordFile !== '' ? { passwordFile } : undefined;
 }

@@ -23,7 +23,7 @@ const subjectTable: readonly (readonly [topic: string, title: string, names: str
   ['autopilot', 'Autopilot', 'autopilot* join* leader-priority'],
   ['discovery', 'Discovery', 'discovery-*'],
   ['tls', 'TLS', '*cert-* *key-file *ca-file *crl-file *auto-tls peer-skip-* cipher-suites tls-*'],
-  ['auth', 'Authentication', 'auth-* bcrypt-cost audit-log'],
+  ['auth', 'Authentication', 'auth-* initial-auth initial-root-password-file bcrypt-cost audit-log'],
   ['clients', 'Limits for clients', 'write-limits max-txn-ops max-request-bytes max-concurrent-streams grpc-* watch-*'],
   ['http', 'HTTP', 'enable-dashboard enable-grpc-gateway cors host-whitelist'],
   ['space', 'Quota and compaction', 'quota-* auto-disarm-nospace *compaction-* bootstrap-defrag-*'],

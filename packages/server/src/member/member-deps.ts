@@ -39,6 +39,8 @@ export interface MemberDeps {
   readonly resolver: HostResolver;
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;
+  /** With this function, a new cluster enables authentication before it serves a client. */
+  readonly initialRootPassword?: (() => Promise<string>) | undefined;
   readonly sha1: (bytes: Uint8Array) => Uint8Array;
   readonly sha256: () => Digest;
   /** Records tracing spans. Without this dependency, the member records no spans. */

@@ -35,6 +35,7 @@ import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from 
 import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
 import { makeDamageMonitor } from './make-damage-monitor.ts';
+import { makeInitialAuth } from './make-initial-auth.ts';
 import { makeInstanceParts } from './make-instance.ts';
 import { makeLoadParts } from './make-load.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
@@ -264,6 +265,7 @@ export function makeParts(context: PartContext): MemberParts {
       expiry,
       leases,
       changes,
+      releases,
       load,
       appliedIndex,
       storageVersion,
@@ -324,6 +326,7 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
       isLeader: () => replica.isLeader,
       firstCandidate: () => context.instance.firstCandidate(),
       mayPublish: () => guard.isComplete,
+      prepare: makeInitialAuth(context, replica),
     },
     options,
   );

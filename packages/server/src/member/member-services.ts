@@ -8,6 +8,7 @@ import { registerLoad } from '../load/load-service.ts';
 import { defragment } from '../maintenance/defragment.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import { Downgrades } from '../membership/versions/downgrades.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { registerAuth } from '../services/auth.ts';
@@ -39,6 +40,7 @@ export interface ServiceParts {
   readonly expiry: LeaseExpiry;
   readonly leases: LeaderLeases;
   readonly changes: MembershipChanges;
+  readonly releases: MemberReleases;
   readonly load: LoadParts;
   readonly serving: ServingState;
   readonly random: Random;
@@ -87,6 +89,7 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     reads: replica,
     proposals: replica,
     logger: member.logger,
+    releases: parts.releases,
     passwordForm: () => passwordFormOf(state.cluster.version, state.cluster.members.length === 1),
   });
   registerConcurrency(server, member);

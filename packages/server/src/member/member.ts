@@ -209,7 +209,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       'cluster-version': minorVersion(this.cluster.version ?? 'to_be_decided'),
     });
     for (const part of this.parts.all) part.start?.();
-    await this.parts.versions.published;
+    await this.parts.versions.whenPublished();
     await this.instance.whenSaved();
     if (this.storage.join !== undefined) await this.parts.finishJoin(this.storage.join);
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();

@@ -26,6 +26,8 @@ export interface PublisherDeps {
   readonly clusterId: bigint;
   /** Returns the instance id to propose with the attributes, if the cluster is new. */
   readonly firstCandidate: () => Candidate | undefined;
+  /** Runs before each attempt. If it returns an error, the attempt fails. */
+  readonly prepare?: ((form: EntryForm) => Promise<string | undefined>) | undefined;
   /** After this time without success the member logs a warning. */
   readonly requestTimeoutMs: number;
   /** The timeout for reading another member's version. */
@@ -44,9 +46,15 @@ export class Publisher {
   private readonly publication = new Deferred();
   /** Resolves once the entry with the name and client URLs is applied. */
   readonly published = this.publication.promise;
+  private readonly failure = new Deferred();
 
   constructor(deps: PublisherDeps) {
     this.deps = deps;
+  }
+
+  /** Waits for {@link published}, but rejects if `prepare` does. */
+  whenPublished(): Promise<void> {
+    return Promise.race([this.published, this.failure.promise]);
   }
 
   /** Starts to log warnings while no leader becomes known. */
@@ -130,6 +138,20 @@ export class Publisher {
   }
 
   private propose(form: EntryForm): void {
+    const { prepare } = this.deps;
+    if (prepare === undefined) this.proposeAttributes(form);
+    else
+      void prepare(form).then(
+        (error) => {
+          if (this.isStopped) return;
+          if (error === undefined) this.proposeAttributes(form);
+          else this.failed(error);
+        },
+        (error: unknown) => this.failure.reject(error),
+      );
+  }
+
+  private proposeAttributes(form: EntryForm): void {
     const { clusterId, proposals, logger, firstCandidate } = this.deps;
     const outcome = {
       applied: () => {

@@ -3,6 +3,7 @@ import {
   type ErrorSymbol,
   emptyBytes,
   encodeBase64,
+  errors,
   etcdserverpb,
   isUtf8Text,
   type MessageCodec,
@@ -13,7 +14,8 @@ import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
 import type { AuthenticatedUser, TokenProvider } from '../auth/token-provider.ts';
-import type { PasswordForm } from '../membership/versions/password-form.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
+import { type PasswordForm, passwordFormFor } from '../membership/versions/password-form.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
@@ -30,6 +32,7 @@ export interface AuthSource {
   readonly passwords: Passwords;
   readonly reads: LinearizableReads;
   readonly proposals: Proposals;
+  readonly releases: Pick<MemberReleases, 'readVersions'>;
   readonly logger: Logger;
   /** Returns the format of passwords in the log. */
   passwordForm(): PasswordForm;
@@ -161,16 +164,25 @@ const noPassword: PasswordFields = { password: '', hashedPassword: '' };
 function preparePassword(
   call: UnaryCall,
   password: string,
-  { access, gate }: MemberContext,
+  member: MemberContext,
   source: AuthSource,
   proposeWith: (password: PasswordFields) => void,
+  form = source.passwordForm(),
 ): void {
-  const form = source.passwordForm();
-  const { passwords } = source;
-  const error =
-    form === 'unknown' ? 'ErrGRPCNotCapable' : passwords.isTooLong(password) ? 'PasswordTooLong' : undefined;
-  if (error !== undefined) {
-    failCall(call, error);
+  const { access, gate } = member;
+  const { passwords, releases } = source;
+  if (passwords.isTooLong(password)) {
+    failCall(call, 'PasswordTooLong');
+    return;
+  }
+  if (form === 'unknown') {
+    releases.readVersions().then((versions) => {
+      const found = passwordFormFor(versions);
+      const { sentCode, message } = errors.NotSafeForMember;
+      if (typeof found !== 'string')
+        call.fail(sentCode, `${message}: ${found.missingName} does not tell its version; start it`);
+      else if (!call.cancelled) preparePassword(call, password, member, source, proposeWith, found);
+    }, failUnexpectedly(call));
     return;
   }
   if (form === 'plain') {

@@ -36,6 +36,7 @@ import { monitorLoopDelay } from './loop-delay.ts';
 import { openClientTls } from './open-tls.ts';
 import { openPeerServer, type PeerServer } from './peer-server.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
+import { readRootPassword } from './root-password.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 import { logClosing, logConfiguration, logServing } from './start-log.ts';
 import { StartProgress } from './start-progress.ts';
@@ -228,6 +229,7 @@ async function openMember(
   hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
+  const { initialAuth } = config;
   return openPilotedMember(
     {
       ...platform,
@@ -235,6 +237,7 @@ async function openMember(
       random,
       tokens: makeTokenProvider({ ...platform, random }, config.authToken, config.authTokenTtlSeconds),
       passwords: new Passwords(makeBcryptHashing(config.bcryptCost, platform.logger)),
+      initialRootPassword: initialAuth && (() => readRootPassword(initialAuth.passwordFile)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
       resolver: hostResolver,

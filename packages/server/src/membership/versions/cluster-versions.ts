@@ -13,6 +13,7 @@ import { VersionMonitor, type VersionMonitorDeps } from './version-monitor.ts';
 
 export interface ClusterVersionsDeps extends VersionMonitorDeps {
   readonly reads: PublisherDeps['reads'];
+  readonly prepare?: PublisherDeps['prepare'];
   readonly backend: () => Backend;
   readonly snapshotter: { readonly index: number; force(): void };
   readonly clusterId: bigint;
@@ -48,6 +49,10 @@ export class ClusterVersions implements MemberPart {
   /** Resolves once the entry with the name and client URLs is applied. */
   get published(): Promise<void> {
     return this.publisher.published;
+  }
+
+  whenPublished(): Promise<void> {
+    return this.publisher.whenPublished();
   }
 
   proposeCandidate(candidate: Candidate): void {

@@ -43,3 +43,12 @@ export function chooseForm(
   // A member does not respond. It may be the old one that has kept the cluster at this version.
   return clusterVersion === undefined || clusterVersion === placeholderVersion ? undefined : 'v2';
 }
+
+/**
+ * Returns the oldest version that a silent member may run. If a new cluster has begun without it, the others have
+ * published their attributes as `v3`, unless one of them is old too.
+ */
+export function oldestVersionOf({ clientUrls }: MemberInfo, clusterVersion: string | undefined): string | undefined {
+  const isUndecided = clusterVersion === undefined || clusterVersion === placeholderVersion;
+  return isUndecided && clientUrls.length === 0 ? firstWithV3 : clusterVersion;
+}

@@ -4,6 +4,7 @@ import type { PeerVersion } from '@quorate/rafthttp';
 import { type Cluster, compareVersions, isStarted, type MemberInfo, memberIdText } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
 import { withoutPatch } from './cluster-version.ts';
+import { oldestVersionOf } from './entry-form.ts';
 import { pollVersions, type VersionPollDeps } from './member-versions.ts';
 
 export interface MemberReleasesDeps extends VersionPollDeps {
@@ -58,6 +59,12 @@ export class MemberReleases implements MemberPart {
     return this.lastKnown();
   }
 
+  /** Returns the version that each other member has reported last, if any. */
+  async readVersions(): Promise<Map<MemberInfo, string | undefined>> {
+    await this.refresh(() => true);
+    return new Map(this.others().map((member) => [member, this.polls.get(member.id)?.version?.server]));
+  }
+
   lastKnown(): MemberRelease[] {
     return this.others().map((member) => this.releaseOf(member));
   }
@@ -104,7 +111,7 @@ export class MemberReleases implements MemberPart {
     if (!isStarted(member)) return { id, description: describe('not started'), has: () => false };
     // A cluster of Quorate alone has the newest version. There, a member that is down must cause no false alarms and no
     // refusals, except for the entries that would stop etcd at once.
-    const clusterVersion = this.deps.cluster.version;
+    const clusterVersion = oldestVersionOf(member, this.deps.cluster.version);
     const isNewest = compareVersions(clusterVersion ?? '', withoutPatch(etcdVersion) ?? '') >= 0;
     return {
       id,

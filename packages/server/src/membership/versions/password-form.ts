@@ -1,4 +1,4 @@
-import { compareVersions } from '@quorate/state-machine';
+import { compareVersions, type MemberInfo } from '@quorate/state-machine';
 import { placeholderVersion } from './cluster-version.ts';
 
 /**
@@ -13,4 +13,17 @@ export function passwordFormOf(clusterVersion: string | undefined, isSingleMembe
   if (isSingleMember) return 'hashed';
   if (clusterVersion === undefined || clusterVersion === placeholderVersion) return 'unknown';
   return compareVersions(clusterVersion, firstWithHashes) >= 0 ? 'hashed' : 'plain';
+}
+
+/**
+ * Finds the format by the versions of the other members, while the cluster has no version. A member that has never run
+ * does not count, as `oldestVersionOf` explains.
+ */
+export function passwordFormFor(
+  versions: ReadonlyMap<Pick<MemberInfo, 'name' | 'clientUrls'>, string | undefined>,
+): 'hashed' | 'plain' | { readonly missingName: string } {
+  const all = [...versions];
+  if (all.some(([, version]) => version !== undefined && compareVersions(version, firstWithHashes) < 0)) return 'plain';
+  const missing = all.find(([{ clientUrls }, version]) => version === undefined && clientUrls.length > 0);
+  return missing === undefined ? 'hashed' : { missingName: missing[0].name };
 }

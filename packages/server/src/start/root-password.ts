@@ -1,0 +1,16 @@
+import { randomBytes } from 'node:crypto';
+import { CodedError } from '@quorate/base';
+import { readSecretFile } from './secret-file.ts';
+
+/** Returns the first password of root. Without a file, nobody knows it. @throws CodedError config/start */
+export async function readRootPassword(path: string): Promise<string> {
+  if (path === '') return randomBytes(32).toString('hex');
+  const password = (await readSecretFile('initial-root-password-file', path)).replace(/[\r\n]+$/, '');
+  // The operator could never type such a password, and would be locked out.
+  if (/[\p{Cc}\ufffd]/u.test(password))
+    throw new CodedError(
+      'config/start',
+      `${path} must have the password as one line of UTF-8 without control characters`,
+    );
+  return password;
+}
