@@ -52,6 +52,15 @@ test('old messages wait for a reservation in their order, while young and small 
   );
 });
 
+test('a burst of young messages gets only the steps that fit, although none of their bytes has arrived', () => {
+  const { clock, open } = start(100 * large);
+  open('reserved', 3 * large).request(4 * large);
+  const burst = Array.from({ length: 500 }, () => open('burst', 0).request(4 * large));
+  assert.equal(burst.filter((bytes) => bytes > 0).length, 32);
+  clock.advance(500);
+  assert.equal(open('later', 0).request(4 * large), 128 * 1024);
+});
+
 test('a client without progress is disconnected only while others wait for it', () => {
   const { clock, events, memory, open } = start();
   const stalled = open('stalled', 7 * large, clock.nowMs());

@@ -90,6 +90,7 @@ export class MemoryAccount {
 
   /** Gives up the reservation. The bytes still count. */
   finishMessage(): void {
+    if (this.firstCheck !== undefined) this.memory.endSteps(this);
     this.firstCheck = undefined;
     if (this.reservedBytes > 0) this.memory.unreserve(this);
   }
@@ -116,6 +117,8 @@ export class SharedMemory {
   private readonly onDisconnect: (address: string) => void;
   private readonly accounts = new Set<MemoryAccount>();
   private waiting = new Set<MemoryAccount>();
+  /** The young messages that may take a step. Its bytes count only when they arrive. */
+  private readonly stepping = new Set<MemoryAccount>();
   private reservedBytes = 0;
   /** A message waits for a reservation, so no later one gets one. */
   private hasQueue = false;
@@ -160,12 +163,23 @@ export class SharedMemory {
     account.firstCheck ??= this.checks;
     this.lastYoungCheck = Math.max(this.lastYoungCheck, account.firstCheck + youngChecks);
     this.scheduleCheck();
-    const hasRoom = this.bytes - this.reservedBytes <= shareMax.young * fullBytes;
-    if (hasRoom && this.checks - account.firstCheck < youngChecks) return Math.min(restBytes, stepBytes);
+    const unreservedBytes = this.bytes - this.reservedBytes + this.stepping.size * stepBytes;
+    if (unreservedBytes <= shareMax.young * fullBytes && this.isYoung(account)) {
+      this.stepping.add(account);
+      return Math.min(restBytes, stepBytes);
+    }
     if (!isKnown && this.reserve(account, waitBytes)) return restBytes;
     this.hasQueue = true;
     this.wait(account);
     return 0;
+  }
+
+  private isYoung({ firstCheck }: MemoryAccount): boolean {
+    return firstCheck !== undefined && this.checks - firstCheck < youngChecks;
+  }
+
+  endSteps(account: MemoryAccount): void {
+    this.stepping.delete(account);
   }
 
   /** One message can always continue. Otherwise none could after many messages have started. */
@@ -225,6 +239,7 @@ export class SharedMemory {
     if (this.wasFull) this.disconnectLargest();
     this.wasFull = this.bytes > this.limits.fullBytes;
     if (++this.checks < this.lastYoungCheck || this.waiting.size > 0 || this.wasFull) this.scheduleCheck();
+    for (const account of this.stepping) if (!this.isYoung(account)) this.endSteps(account);
   }
 
   private disconnectLargest(): void {
