@@ -56,9 +56,19 @@ export async function provideAuthority(
   const brought = await broughtAuthority(flags, port);
   if (brought !== undefined) return { generation, ...brought };
   const keyFile = `ca/${port}-${generation}.key`;
+  return { generation, keyFile, pem: await newAuthority(folder, flags, keyFile, `Quorate ${port} CA`) };
+}
+
+/** Returns the certificate of a new CA. */
+export async function newAuthority(
+  folder: ClusterFolder,
+  flags: FlagValues,
+  keyFile: string,
+  name: string,
+): Promise<string> {
   const privateKey = await folder.provideKey(keyFile);
   // OpenSSL finds an issuer by its name, so no two CAs have the same name.
-  const subject = { commonName: `Quorate ${port} CA ${randomBytes(4).toString('hex')}` };
+  const subject = { commonName: `${name} ${randomBytes(4).toString('hex')}` };
   const period = periodFromNow(validityFlag(flags, 'ca-validity'));
   const fields = {
     ...period,
@@ -68,7 +78,7 @@ export async function provideAuthority(
     isAuthority: true,
     usages: [],
   };
-  return { generation, keyFile, pem: writeCertificate(fields, { name: subject, privateKey }) };
+  return writeCertificate(fields, { name: subject, privateKey });
 }
 
 /** Only the first certificate of the file is trusted. Its issuers would admit the certificates of other CAs too. */

@@ -33,12 +33,24 @@ export class ClusterFolder {
     this.disk = disk;
   }
 
-  static async open(root: string, { creates = false } = {}): Promise<ClusterFolder> {
+  private static async at(root: string, creates: boolean): Promise<ClusterFolder> {
     if (creates) await mkdir(root, { recursive: true, mode: 0o700 });
     const found = await stat(root).catch(ignoreMissing);
     // A daily job of root must leave the files usable for the owner of the folder.
     const owner = found !== undefined && process.getuid?.() === 0 ? found : undefined;
-    const folder = new ClusterFolder(root, new NodeDisk({ owner }));
+    return new ClusterFolder(root, new NodeDisk({ owner }));
+  }
+
+  /** Opens or creates the folder of `quorate cert sign`, which has only keys and certificates. */
+  static async openWithoutRecord(root: string): Promise<ClusterFolder> {
+    const folder = await ClusterFolder.at(root, true);
+    if (await folder.has(recordPath))
+      throw failure(`${root} is a folder of "quorate cert create". Use add-user or add-member there`);
+    return folder;
+  }
+
+  static async open(root: string, { creates = false } = {}): Promise<ClusterFolder> {
+    const folder = await ClusterFolder.at(root, creates);
     if (await folder.has(recordPath)) return folder;
     if (!creates)
       throw failure(`${join(root, recordPath)} is missing. --dir names the folder of "quorate cert create"`);
@@ -105,11 +117,15 @@ export class ClusterFolder {
     return key;
   }
 
-  /** Writes the new keys, the record, and then the files that follow from the record. */
-  async save(record: ClusterRecord): Promise<void> {
+  async saveKeys(): Promise<void> {
     for (const [path, key] of this.newKeys)
       await this.write({ path, content: key.export({ type: 'pkcs8', format: 'pem' }), isSecret: true });
     this.newKeys.clear();
+  }
+
+  /** Writes the new keys, the record, and then the files that follow from the record. */
+  async save(record: ClusterRecord): Promise<void> {
+    await this.saveKeys();
     const file = { path: recordPath, content: `${JSON.stringify(record, undefined, 2)}\n`, isSecret: true };
     if (!(await this.isCurrent(file))) await this.write(file);
     await this.moveRevoked(record);

@@ -81,7 +81,7 @@ async function publicKeyOf(folder: ClusterFolder, record: ClusterRecord, holder:
 }
 
 /** Signs a certificate that ends with its CA at the latest, and checks that a member would accept it. */
-async function sign(
+export async function sign(
   folder: ClusterFolder,
   authority: Authority,
   validityMs: number,

@@ -15,8 +15,9 @@ import { memberSyntax } from './member-address.ts';
 const holders = lazyModule(() => import('./holders.ts'));
 const replaceCa = lazyModule(() => import('./replace-ca.ts'));
 
+const caValidityFlag = flag('ca-validity', 'string', 'how long a new CA is valid', { default: '3650d' });
 const authorityFlags = [
-  flag('ca-validity', 'string', 'how long a new CA is valid', { default: '3650d' }),
+  caValidityFlag,
   ...ports.flatMap((port) => [
     flag(`${port}-ca-cert`, 'string', `the certificate of your own CA for ${port}s, instead of a new CA`),
     flag(`${port}-ca-key`, 'string', `the key of --${port}-ca-cert; it is not copied, so keep it at this path`),
@@ -141,6 +142,23 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       summary: 'Checks the folders and the running members, or any certificate files; exits with 1 on a problem',
       flags: [timeoutFlag],
       run: lazyModule(() => import('./check.ts'))('check'),
+    },
+    {
+      name: 'sign',
+      usage: '<name> [host]...',
+      summary: 'Writes NAME.crt and NAME.key into a plain folder with ca.crt and ca.key, for a secret of Kubernetes',
+      description: `Writes NAME.crt and NAME.key into a plain folder with ca.crt and ca.key, for a secret of Kubernetes.
+
+It creates the CA if both of its files are missing, and keeps an existing NAME.key. A certificate without hosts is valid
+only for a client.`,
+      examples: '  quorate cert sign --dir=certificates app',
+      flags: [
+        flag('common-name', 'string', 'the user that the certificate identifies, instead of the name'),
+        flag('validity', 'string', 'how long the certificate is valid', { default: '365d' }),
+        caValidityFlag,
+      ],
+      argumentProblem: (args) => (args.length > 0 ? undefined : 'requires a name'),
+      run: lazyModule(() => import('./sign.ts'))('signCertificate'),
     },
     helpCommand(),
   ],

@@ -33,7 +33,7 @@ export function parseMember(text: string): Address & { readonly name: string } {
   return { name: checkName(name), hosts: [read(written, false), ...others.map((host) => read(host, true))], ports };
 }
 
-function parseHost(text: string, allowsWildcard: boolean): string | undefined {
+export function parseHost(text: string, allowsWildcard: boolean): string | undefined {
   const bare = text.replace(/^\[(.*)\]$/, '$1');
   if (isIP(bare) !== 0) {
     const address = canonicalAddress(bare);
