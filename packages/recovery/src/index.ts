@@ -10,6 +10,7 @@ export {
   repairFindingsOf,
 } from './command/findings.ts';
 export { planRecovery } from './command/plan-recovery.ts';
+export { type FilesSummary, summarizeFiles } from './command/summarize-files.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
 export { recoverAdvice, withAdvice } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';

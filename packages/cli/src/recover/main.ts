@@ -8,6 +8,11 @@ const flags = [
   flag('yes', 'bool', 'carries out the plan without a question', { short: 'y' }),
   flag('dry-run', 'bool', 'prints the plan, and changes nothing'),
   flag(
+    'summary-file',
+    'string',
+    "writes JSON to this file: what the member's files had, and whether the plan has begun",
+  ),
+  flag(
     'keep',
     'string',
     'the data to continue with: the peer URL of a running member, a saved snapshot, or a data directory',

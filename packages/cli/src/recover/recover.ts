@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { attempt, CleanupStack, hasCode, silentLogger } from '@quorate/base';
@@ -8,6 +8,7 @@ import {
   type Findings,
   type Plan,
   planRecovery,
+  summarizeFiles,
   type Verdict,
 } from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
@@ -44,7 +45,7 @@ export async function recover(invocation: Invocation): Promise<void> {
   if (options.replaces === true && options.keep !== undefined && options.keep.kind !== 'cluster')
     throw badArguments('--replace gives up the files of this member, so --keep must be a peer URL');
   // A unit may change the working directory.
-  for (const name of ['cacert', 'cert', 'key', 'password-file', 'identity-file'])
+  for (const name of ['cacert', 'cert', 'key', 'password-file', 'identity-file', 'summary-file'])
     if (flags.text(name) !== '') flags.set(name, resolve(flags.text(name)));
   const { config, source, serviceUser } = await readMemberSettings(invocation);
   if (config.forceNewCluster)
@@ -60,6 +61,7 @@ export async function recover(invocation: Invocation): Promise<void> {
     const recovery = await openRecovery(deps, config, { ...options, serviceUser }, cleanup);
     const [findings, verdict] = await examine(recovery, options.isDryRun === true ? 0 : patienceMs);
     say(...describeFindings(findings, Date.now()), '');
+    writeSummary(invocation, findings, false);
     if (verdict.kind === 'needless') return say(`Nothing to recover. ${verdict.reason}`);
     if (verdict.kind === 'refused') {
       say(`Nothing was changed. ${verdict.reason}`);
@@ -69,11 +71,17 @@ export async function recover(invocation: Invocation): Promise<void> {
     await recovery.checkSpace(verdict);
     if (options.isDryRun === true) return say('Nothing was changed, because of --dry-run.');
     if (!flags.isOn('yes')) await confirm(program, recovery, verdict);
+    writeSummary(invocation, findings, true);
     const { aside, report } = await recovery.carryOut(findings, verdict);
     const reportLines =
       report === undefined ? [] : [`The report ${report} lists the lost revisions and the doubtful keys.`];
     say(`Done.${aside === undefined ? '' : ` The former files are in ${aside}.`}`, ...reportLines, verdict.next);
   }).finally(() => cleanup.close());
+}
+
+function writeSummary({ flags }: Invocation, { own }: Findings, hasBegun: boolean): void {
+  const path = flags.text('summary-file');
+  if (path !== '') writeFileSync(path, `${JSON.stringify({ ...summarizeFiles(own), hasBegun })}\n`);
 }
 
 async function examine(recovery: MemberRecovery, waitMs: number): Promise<[Findings, Verdict]> {
