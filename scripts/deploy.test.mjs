@@ -42,16 +42,21 @@ test('one service of the compose file builds the image', () => {
   assert.equal(Object.values(services).filter(({ build }) => build).length, 1);
 });
 
-test('a renewal of the certificate keeps the authority', {
+test('a renewal of the certificate keeps an authority from OpenSSL, and has the full names', {
   skip: skipWithout(programOnPath('openssl')),
 }, () => {
   const make = () => spawnSync('sh', [join(deploy, 'kubernetes', 'make-certificates.sh'), folder]).status;
   const read = (/** @type {string} */ name) => new X509Certificate(readFileSync(join(folder, name)));
+  const words = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=old -keyout ca.key -out ca.crt';
+  assert.equal(spawnSync('openssl', words.split(' '), { cwd: folder }).status, 0);
   assert.equal(make(), 0);
   const [authority, first] = [read('ca.crt'), read('tls.crt')];
   assert.equal(make(), 0);
   assert.notEqual(read('tls.crt').fingerprint, first.fingerprint);
   assert.ok(read('tls.crt').verify(authority.publicKey));
+  assert.deepEqual([first.issuer, first.subject, first.checkIP('::1')], ['CN=old', 'CN=quorate', '::1']);
+  for (const host of ['quorate', 'quorate-0.quorate-members'])
+    for (const domain of ['', '.default.svc', '.default.svc.cluster.local']) assert.ok(first.checkHost(host + domain));
   rmSync(join(folder, 'ca.key'));
   assert.equal(make(), 1);
   assert.equal(read('ca.crt').fingerprint, authority.fingerprint);

@@ -5,12 +5,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './checkout.mjs';
 
-const values = 'image.repository=quorate,tls.secretName=quorate-tls,backup.enabled=true,snapshots.enabled=true';
+// Without a cluster domain, the manifests fit every cluster.
+const values =
+  'clusterDomain=,image.repository=quorate,tls.secretName=quorate-tls,backup.enabled=true,snapshots.enabled=true';
 const manifests = [
   {
     file: 'quorate.yaml',
     template: 'members.yaml',
-    title: 'Three members with TLS between them and for clients. docs/deployment.md has the steps.',
+    title: 'Three members with TLS between them and for clients. docs/kubernetes.md has the steps.',
   },
   {
     file: 'continuous-backup.yaml',

@@ -36,7 +36,8 @@ spec:
     matchLabels: { app: quorate-continuous-backup }
   template:
     metadata:
-      labels: { app: quorate-continuous-backup }
+      labels:
+        app: quorate-continuous-backup
     spec:
       # The job may need 25 seconds after SIGTERM to save its last changes.
       terminationGracePeriodSeconds: 60

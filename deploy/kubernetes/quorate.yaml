@@ -1,4 +1,4 @@
-# Three members with TLS between them and for clients. docs/deployment.md has the steps.
+# Three members with TLS between them and for clients. docs/kubernetes.md has the steps.
 # `npm run manifests` makes this file from deploy/helm/quorate/templates/members.yaml.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -98,6 +98,8 @@ spec:
           env:
             - name: ETCD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: ETCD_DATA_DIR, value: /var/lib/quorate/data }
             - { name: ETCD_AUTOPILOT, value: "true" }
             # A pod that stops still serves until the nodes have removed it from the service.
@@ -105,7 +107,8 @@ spec:
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "https://0.0.0.0:2380" }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(ETCD_NAME).quorate-members:2379" }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(ETCD_NAME).quorate-members.$(POD_NAMESPACE).svc:2379" }
+            # Peers share a namespace, and the cluster stores their URLs, so these names are short.
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "https://$(ETCD_NAME).quorate-members:2380" }
             # Further replicas join these members, so they are not in the list.
             - name: ETCD_INITIAL_CLUSTER
@@ -120,6 +123,8 @@ spec:
             - { name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true" }
             # All members share one certificate. The certificate of a client lacks this name, even if it has the same CA.
             - { name: ETCD_PEER_CERT_ALLOWED_HOSTNAME, value: quorate-0.quorate-members }
+            # That name identifies a peer. Its address cannot, because a sidecar changes it, and reverse DNS may be missing.
+            - { name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true" }
             # With these, `kubectl exec POD -- etcdctl …` needs no flags.
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/tls.crt }

@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { repositoryDir, run } from '@quorate/harness';
 import { parse } from 'yaml';
 import type { DeploySite } from './deploy-site.ts';
-import { chartFolder, expandContainer, firstOf, parseManifest, podOf, readDeployFile } from './settings.ts';
+import { allOf, chartFolder, expandContainer, firstOf, parseManifest, podOf, readDeployFile } from './settings.ts';
 
 const image = { repository: 'quorate' };
 const withSecret = { image, tls: { secretName: 'tls' } };
 const rootPassword = { secretName: 'root' };
 const enabled = { enabled: true };
+const requestedAt = '2026-12-26T14:03:19Z';
 const text = `a: "b" 'c' $(ETCD_NAME) $$ {{ d }} #e\n- f`;
 
 /** These values turn on all objects and all optional fields, for a release whose name is `etcd-quorate`. */
@@ -35,6 +36,8 @@ export const allValues = {
     retention: '30d',
     recipients: ['age1abc'],
     env: { AWS_REGION: 'eu-west-1' },
+    podLabels: { team: 'backup' },
+    podAnnotations: { note: text },
     envSecretName: 's3',
     serviceAccountName: 'backup',
   },
@@ -45,6 +48,10 @@ export const allValues = {
     prometheusRule: enabled,
     dashboard: enabled,
   },
+  clusterDomain: 'corp.example',
+  ipFamilyPolicy: 'PreferDualStack',
+  jobs: { labels: { job: 'a' }, annotations: { job: text }, podLabels: { pod: 'b' }, podAnnotations: { pod: text } },
+  recovery: { requestedAt, from: 'backup', moment: 2_000_000_001, timeline: 'one', identitySecretName: 'identity' },
   podLabels: { team: 'storage' },
   podAnnotations: { note: text },
   priorityClassName: 'high',
@@ -81,6 +88,9 @@ const refusals: [object, RegExp][] = [
   [{ backup: { env: { AWS_SECRET_ACCESS_KEY: 'secret' } } }, /would be readable/],
   [{ backup: { to: '/backup' } }, /backup.to.*pattern/],
   [{ podLabels: { app: 'other' } }, /cannot have the label app/],
+  [{ recovery: { from: 'members' } }, /needs the present time/],
+  [{ recovery: { requestedAt, from: 'backup' } }, /needs recovery.moment/],
+  [{ recovery: { requestedAt, from: 'backup', moment: '10m ago' } }, /moment.*pattern/],
 ];
 
 /** Writes the values to a file, and returns the flag for it. */
@@ -90,8 +100,8 @@ export function valuesFlag(site: DeploySite, values: object): string {
 }
 
 export const templateWords = (chart = chartFolder) => ['template', 'etcd', chart, '--kube-version=1.34.0'];
-const render = async (site: DeploySite, chart?: string) =>
-  parseManifest(await site.run('helm', ...templateWords(chart), valuesFlag(site, allValues)));
+const render = async (site: DeploySite, chart?: string, values: object = allValues) =>
+  parseManifest(await site.run('helm', ...templateWords(chart), valuesFlag(site, values)));
 
 export const checkManifestsAreCurrent = (site: DeploySite) =>
   site.run(process.execPath, join(repositoryDir, 'scripts', 'manifests.mjs'), '--check');
@@ -105,6 +115,25 @@ export async function checkChartOutput(site: DeploySite): Promise<void> {
   const { ETCD_INITIAL_CLUSTER_TOKEN, ETCD_QUOTA_BACKEND_BYTES } = expand('StatefulSet').environment;
   assert.deepEqual([ETCD_INITIAL_CLUSTER_TOKEN, ETCD_QUOTA_BACKEND_BYTES], [text, '8589934592']);
   assert.equal(expand('Deployment').command[3], `--to=${allValues.backup.to}`);
+  const settings = expand('StatefulSet').environment;
+  assert.equal(settings.ETCD_ADVERTISE_CLIENT_URLS, 'https://pod.etcd-quorate-members.default.svc.corp.example:2379');
+  assert.equal(settings.ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, 'true');
+  assert.equal(settings.ETCD_INITIAL_ROOT_PASSWORD_FILE, '/root-password/password');
+  checkJobs(resources);
+  // With --reuse-values, a release of an earlier chart lacks these values.
+  const earlier = await render(site, chartFolder, { ...allValues, recovery: null, jobs: null, ipFamilyPolicy: null });
+  assert.deepEqual(firstOf('StatefulSet', earlier), firstOf('StatefulSet', resources), 'a pod knows of the recovery');
+}
+
+function checkJobs(resources: ReturnType<typeof parseManifest>): void {
+  const jobs = [...allOf('Job', resources), firstOf('CronJob', resources).spec.jobTemplate];
+  assert.equal(jobs.length, 4);
+  for (const { metadata, spec } of jobs) {
+    assert.deepEqual([metadata.labels, metadata.annotations?.job], [allValues.jobs.labels, text]);
+    assert.deepEqual(spec.template.metadata, { labels: allValues.jobs.podLabels, annotations: { pod: text } });
+  }
+  const recovery = jobs.find(({ metadata }) => metadata.name === 'etcd-quorate-recover');
+  assert.equal(recovery?.metadata.annotations?.['helm.sh/hook'], 'pre-upgrade');
 }
 
 export async function checkRefusedValues(site: DeploySite): Promise<void> {

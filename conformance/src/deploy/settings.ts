@@ -18,7 +18,7 @@ export interface Container extends Partial<Record<`${'startup' | 'readiness' | '
   image: string;
   command?: string[];
   args?: string[];
-  env?: { name: string; value?: string }[];
+  env?: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   ports: { name: string; containerPort: number }[];
   volumeMounts: VolumeMount[];
   securityContext?: Record<string, unknown>;
@@ -40,6 +40,7 @@ export interface PodSpec {
   terminationGracePeriodSeconds?: number;
 }
 
+type Metadata = { name: string; labels?: Environment; annotations?: Environment };
 type Workload = { selector: object; template: { metadata: { labels: { app: string } }; spec: PodSpec } };
 
 export interface Specs {
@@ -51,7 +52,8 @@ export interface Specs {
     volumeClaimTemplates: { metadata: { name: string } }[];
   };
   Deployment: Workload;
-  CronJob: { jobTemplate: { spec: Workload } };
+  Job: Workload;
+  CronJob: { jobTemplate: { metadata: Metadata; spec: Workload } };
   Service: { selector: Environment; ports: [{ port: number }]; clusterIP?: string; publishNotReadyAddresses?: boolean };
   PodDisruptionBudget: object;
   PersistentVolumeClaim: object;
@@ -59,7 +61,7 @@ export interface Specs {
 }
 
 type Kind = keyof Specs;
-type Resource<K extends Kind> = { kind: K; metadata: { name: string }; spec: Specs[K] };
+type Resource<K extends Kind> = { kind: K; metadata: Metadata; spec: Specs[K] };
 
 export const deployFile = (name: string) => join(repositoryDir, 'deploy', name);
 export const readDeployFile = (name: string) => readFileSync(deployFile(name), 'utf8');
@@ -87,7 +89,8 @@ export function expandContainer({ env = [], command, args = [] }: Container, pod
   const environment: Environment = {};
   const expand = (text: string) =>
     text.replace(/\$\$|\$\((\w+)\)/g, (_, name) => (name === undefined ? '$' : (environment[name] ?? '')));
-  for (const { name, value } of env) environment[name] = value === undefined ? pod : expand(value);
+  for (const { name, value, valueFrom } of env)
+    environment[name] = expand(value ?? (valueFrom?.fieldRef.fieldPath === 'metadata.namespace' ? 'default' : pod));
   return { environment, command: [...(command ?? [entryPoint]), ...args].map(expand) };
 }
 

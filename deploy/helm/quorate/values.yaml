@@ -61,7 +61,11 @@ tls:
     # Further names of the members' certificate for clients, for example that of a load balancer.
     dnsNames: []
 
+# The members advertise POD.NAME-members.NAMESPACE.svc.CLUSTER_DOMAIN to clients. Empty means that the names end with
+# .svc, which pods resolve in every domain.
 clusterDomain: cluster.local
+# PreferDualStack gives the services both IPv4 and IPv6. A cluster with only one of them needs no value.
+ipFamilyPolicy: ""
 
 # A secret with 16 or more random characters, with which members join the cluster. It is needed only without TLS.
 joinToken:
@@ -71,7 +75,8 @@ joinToken:
 # Each install and upgrade creates the listed users and roles, and gives them exactly the listed passwords, roles and
 # permissions. It leaves all other users and roles alone, so delete a user with `etcdctl user delete`.
 auth:
-  # Turns authentication on. Before you set this value to false again, run `etcdctl auth disable`.
+  # Turns authentication on. A new cluster serves no client before that.
+  # Before you set this value to false again, run `etcdctl auth disable`.
   enabled: false
   # To change this password, run `etcdctl user passwd root`, update the secret, and restart the continuous backup.
   rootPassword:
@@ -96,6 +101,27 @@ update:
   # The job ends after this time, even if Helm has stopped waiting. The next upgrade continues its work.
   timeoutSeconds: 10800
 
+# These values apply to the jobs for updates, recoveries and snapshots. A job ends only when all its containers end, so
+# turn off a sidecar that keeps running, for example with podLabels: { sidecar.istio.io/inject: "false" }.
+jobs:
+  labels: {}
+  annotations: {}
+  podLabels: {}
+  podAnnotations: {}
+
+# An upgrade with a new requestedAt stops all members and recovers the cluster, once. See docs/kubernetes.md.
+recovery:
+  # The present time, from `date -u +%FT%TZ`. Never let a template or a pipeline compute it for each upgrade.
+  requestedAt: ""
+  # `members` continues with the newest member, the name of a pod with that member, and `backup` restores the backup.
+  from: ""
+  # The next values apply only to `backup`. The moment is a revision, or a time such as "2026-12-26T14:03:19Z".
+  moment: ""
+  # It is needed only if timelines overlap.
+  timeline: ""
+  # A secret whose key `identity` has the secret keys of an encrypted backup.
+  identitySecretName: ""
+
 # The continuous backup of docs/backup.md, which saves every change within a second.
 backup:
   enabled: false
@@ -113,6 +139,8 @@ backup:
   envSecretName: ""
   # An existing service account, for a web identity.
   serviceAccountName: ""
+  podLabels: {}
+  podAnnotations: {}
   resources:
     requests: { cpu: 100m, memory: 256Mi }
 

@@ -11,10 +11,10 @@ import { PermanentError } from './retry.mjs';
  * @typedef {{ type: 'read' | 'write' | 'readwrite', key?: string, prefix?: string }} Permission
  * @typedef {{ name: string, permissions?: Permission[] }} Role
  * @typedef {{ enabled: boolean, rootPassword: Secret, users?: User[], roles?: Role[] }} Auth
- * @typedef {{ name: string, replicas: number, hasTls: boolean, stableSeconds: number, auth: Auth }} Settings
+ * @typedef {{ name: string, serviceDomain: string, replicas: number, hasTls: boolean, stableSeconds: number, auth: Auth }} Settings
  */
 
-/** @param {Settings} settings */
+/** @param {Pick<Settings, 'name' | 'replicas'>} settings */
 export const podNames = ({ name, replicas }) => Array.from({ length: replicas }, (_, ordinal) => `${name}-${ordinal}`);
 
 /**

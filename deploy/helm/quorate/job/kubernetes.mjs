@@ -7,8 +7,9 @@ import { PermanentError } from './retry.mjs';
 
 const readAccount = (name) => readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, 'utf8');
 
-/** Returns the object, or undefined for the statuses in `tolerated`. */
+/** Returns the object or the text, or undefined for the statuses in `tolerated`. */
 async function call(method, group, path, tolerated, body) {
+  const json = JSON.stringify(body) ?? '';
   const sent = request({
     method,
     host: process.env.KUBERNETES_SERVICE_HOST,
@@ -16,19 +17,41 @@ async function call(method, group, path, tolerated, body) {
     path: `${group}/namespaces/${readAccount('namespace')}/${path}`,
     ca: readAccount('ca.crt'),
     // The kubelet renews the token.
-    headers: { authorization: `Bearer ${readAccount('token')}`, 'content-type': 'application/json' },
+    headers: {
+      authorization: `Bearer ${readAccount('token')}`,
+      'content-length': Buffer.byteLength(json),
+      'content-type': `application/${method === 'PATCH' ? 'merge-patch+json' : 'json'}`,
+    },
     signal: AbortSignal.timeout(10_000),
   });
-  const [response] = await once(sent.on('error', () => {}).end(JSON.stringify(body)), 'response');
+  const [response] = await once(sent.on('error', () => {}).end(json), 'response');
   const [status, content] = [response.statusCode, await text(response)];
-  if (status < 300) return JSON.parse(content);
+  if (status < 300) return response.headers['content-type']?.includes('json') ? JSON.parse(content) : content;
   if (tolerated.includes(status)) return undefined;
   throw new (status === 401 ? PermanentError : Error)(`${method} ${path}: ${status} ${content}`);
 }
 
 export const getStatefulSet = (name) => call('GET', '/apis/apps/v1', `statefulsets/${name}`, [404]);
 export const getPod = (name) => call('GET', '/api/v1', `pods/${name}`, [404]);
+export const getLog = (name, container) => call('GET', '/api/v1', `pods/${name}/log?container=${container}`, []);
+export const listPods = async (selector) =>
+  (await call('GET', '/api/v1', `pods?labelSelector=${encodeURIComponent(selector)}`, [])).items;
+export const deletePod = ({ metadata: { name, uid } }) =>
+  call('DELETE', '/api/v1', `pods/${name}`, [404, 409], { preconditions: { uid } });
+export const getConfigMap = (name) => call('GET', '/api/v1', `configmaps/${name}`, [404]);
+export const patchConfigMap = (name, data) => call('PATCH', '/api/v1', `configmaps/${name}`, [], { data });
+export const getClaim = (name) => call('GET', '/api/v1', `persistentvolumeclaims/${name}`, [404]);
 export const deleteClaim = (name) => call('DELETE', '/api/v1', `persistentvolumeclaims/${name}`, [404]);
+
+/** Creates an object of the core API, unless it exists. */
+export const create = (resource, object) => call('POST', '/api/v1', resource, [409], object);
+
+/** Sets the replicas without becoming the owner of that field, because Helm 4 does not change a field of others. */
+export async function scale(name, replicas) {
+  const patch = (body) => call('PATCH', '/apis/apps/v1', `statefulsets/${name}?fieldManager=quorate-job`, [], body);
+  const { resourceVersion, managedFields: all = [] } = (await patch({ spec: { replicas } })).metadata;
+  await patch({ metadata: { resourceVersion, managedFields: all.filter(({ manager }) => manager !== 'quorate-job') } });
+}
 
 /** Returns false if the disruption budget refuses, or if the pod has been replaced in the meantime. */
 export async function evict({ metadata: { name, uid } }) {

@@ -1,13 +1,18 @@
-// The program of the chart's jobs. `prepare` runs before Helm changes any object, and `update` runs afterwards. Both
-// may be interrupted and repeated at any time.
+// The program of the chart's jobs. `recover` and `prepare` run before Helm changes any object, and `repair` and `update`
+// run afterwards. All may be interrupted and repeated at any time.
 import { readFileSync } from 'node:fs';
 import { connectAs, readPassword } from './cluster.mjs';
-import { replaceMembers, shrinkCluster } from './members.mjs';
-import { retry } from './retry.mjs';
+import { checkDomain } from './domain.mjs';
+import { repairMembers, replaceMembers, shrinkCluster } from './members.mjs';
+import { checkNoRecovery, recover } from './recovery.mjs';
+import { recoveryRecords } from './recovery-records.mjs';
+import { recoverySteps } from './recovery-steps.mjs';
+import { PermanentError, retry } from './retry.mjs';
 import { applyUsers } from './users.mjs';
 
+const readJson = (name) => JSON.parse(readFileSync(new URL(name, import.meta.url), 'utf8'));
 /** @type {import('./cluster.mjs').Settings} */
-const settings = JSON.parse(readFileSync(new URL('settings.json', import.meta.url), 'utf8'));
+const settings = readJson('settings.json');
 const { auth } = settings;
 
 // Process 1 of a container ignores a signal that it does not handle.
@@ -17,9 +22,29 @@ const rootPassword = () => readPassword('/root-password/password', auth.rootPass
 /** @type {import('./cluster.mjs').WithClient} */
 const asRoot = (use) => connectAs(settings, auth.enabled ? { user: 'root', password: rootPassword() } : undefined, use);
 
-if (process.argv[2] === 'prepare') await retry(shrinkCluster(settings, asRoot));
-else {
-  await retry(replaceMembers(settings, asRoot));
-  if (auth.enabled) await retry(() => asRoot((client) => applyUsers(client, settings, rootPassword())));
-  console.log(`All ${settings.replicas} members are up to date and ready.`);
-}
+const checkOwnDomain = () => checkDomain(settings.serviceDomain, readFileSync('/etc/resolv.conf', 'utf8'));
+const records = recoveryRecords(settings.name);
+
+const jobs = {
+  async recover() {
+    const options = readJson('recovery.json');
+    console.log(await recover({ ...records, ...recoverySteps(settings.name, options) }, options.request, Date.now()));
+  },
+  async prepare() {
+    await checkOwnDomain();
+    checkNoRecovery(await records.load());
+    await retry(shrinkCluster(settings, asRoot));
+  },
+  repair: () => retry(() => repairMembers(settings)),
+  async update() {
+    await checkOwnDomain();
+    await retry(replaceMembers(settings, asRoot));
+    if (auth.enabled) await retry(() => asRoot((client) => applyUsers(client, settings, rootPassword())));
+    console.log(`All ${settings.replicas} members are up to date and ready.`);
+  },
+};
+
+await jobs[process.argv[2]]().catch((error) => {
+  console.error(error instanceof PermanentError ? error.message : error);
+  process.exit(1);
+});

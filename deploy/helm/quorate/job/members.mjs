@@ -2,7 +2,7 @@
 // So this file also asks each member whether it is ready, and asks the cluster which members it has.
 import { isIPv6 } from 'node:net';
 import { podNames } from './cluster.mjs';
-import { deleteClaim, evict, getPod, getStatefulSet } from './kubernetes.mjs';
+import { deleteClaim, deletePod, evict, getPod, getStatefulSet } from './kubernetes.mjs';
 import { PermanentError } from './retry.mjs';
 
 /**
@@ -12,7 +12,29 @@ import { PermanentError } from './retry.mjs';
 
 const isReported = (pod) => pod.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
 
-async function isReady(pod) {
+const statusOf = (pod) => pod.status.containerStatuses?.find(({ name }) => name === 'quorate');
+const hasStarted = (pod) => statusOf(pod)?.started === true;
+const isOutdated = ({ metadata }, set) =>
+  metadata.labels['controller-revision-hash'] !== set.status.updateRevision && metadata.deletionTimestamp === undefined;
+const isNoticed = (set) => set.status.observedGeneration === set.metadata.generation;
+const noticeText = 'Waiting for Kubernetes to notice the change.';
+
+/**
+ * Returns the outdated pods whose deletion cannot take a majority away, although the disruption budget may refuse it. A
+ * member that still starts may vote, so it is among them only if no member has started.
+ */
+export const failedPods = (pods, set) =>
+  pods.filter((pod) => isOutdated(pod, set) && (statusOf(pod)?.state.running === undefined || !pods.some(hasStarted)));
+
+async function replaceFailed(pods, set) {
+  const failed = failedPods(pods, set);
+  await Promise.all(failed.map(deletePod));
+  return failed.length === 0
+    ? undefined
+    : `Replacing ${failed.map(({ metadata }) => metadata.name).join(', ')}, which did not start.`;
+}
+
+export async function isReady(pod) {
   if (pod === undefined || pod.metadata.deletionTimestamp !== undefined || !isReported(pod)) return false;
   const { podIP } = pod.status;
   const url = `http://${isIPv6(podIP) ? `[${podIP}]` : podIP}:2381/readyz`;
@@ -86,7 +108,19 @@ export function shrinkCluster(settings, asRoot) {
 }
 
 /**
- * Returns a step that replaces at most one outdated pod. It has finished when all pods are up to date and ready.
+ * Replaces the outdated pods that do not start. It has finished when no such pod is left.
+ * @param {Settings} settings
+ */
+export async function repairMembers(settings) {
+  const set = await getStatefulSet(settings.name);
+  if (!isNoticed(set)) return noticeText;
+  const { pods, waiting } = await inspectPods(settings);
+  if (pods.every((pod) => hasStarted(pod) || !isOutdated(pod, set))) return undefined;
+  return (await replaceFailed(pods, set)) ?? waiting;
+}
+
+/**
+ * Returns a step that stops at most one outdated member. It has finished when all pods are up to date and ready.
  * @param {Settings} settings
  * @param {WithClient} asRoot
  */
@@ -106,15 +140,12 @@ export function replaceMembers(settings, asRoot) {
     const set = await getStatefulSet(name);
     if (set?.spec.replicas !== replicas)
       throw new PermanentError(`The StatefulSet ${name} no longer has ${replicas} replicas. Run the upgrade again.`);
-    if (set.status.observedGeneration !== set.metadata.generation)
-      return 'Waiting for Kubernetes to notice the change.';
+    if (!isNoticed(set)) return noticeText;
     const { pods, waiting } = await inspectPods(settings);
     readySinceMs = waiting === undefined ? (readySinceMs ?? performance.now()) : undefined;
-    const outdated = pods.filter(
-      ({ metadata }) =>
-        metadata.labels['controller-revision-hash'] !== set.status.updateRevision &&
-        metadata.deletionTimestamp === undefined,
-    );
+    const repair = await replaceFailed(pods, set);
+    if (repair !== undefined) return repair;
+    const outdated = pods.filter((pod) => isOutdated(pod, set));
     // A member that is not ready comes first, because the change may be its repair.
     const broken = outdated.find((pod) => !isReported(pod));
     if (broken !== undefined)

@@ -67,7 +67,7 @@
 {{- end }}
 
 {{- range $variable, $_ := .Values.env }}
-  {{- if regexMatch "^ETCD_(NAME|DATA_DIR|AUTOPILOT|CONFIG_FILE|FORCE_NEW_CLUSTER|JOIN(_TOKEN_FILE)?|DISCOVERY.*|INITIAL_CLUSTER|(LISTEN|ADVERTISE|INITIAL_ADVERTISE)_(CLIENT|PEER|METRICS)_URLS|(PEER_)?(CERT_FILE|KEY_FILE|TRUSTED_CA_FILE|CLIENT_CERT_AUTH|AUTO_TLS)|PEER_CERT_ALLOWED_.*)$" $variable }}
+  {{- if regexMatch "^ETCD_(NAME|DATA_DIR|AUTOPILOT|CONFIG_FILE|FORCE_NEW_CLUSTER|JOIN(_TOKEN_FILE)?|DISCOVERY.*|INITIAL_(CLUSTER|AUTH|ROOT_PASSWORD_FILE)|(LISTEN|ADVERTISE|INITIAL_ADVERTISE)_(CLIENT|PEER|METRICS)_URLS|(PEER_)?(CERT_FILE|KEY_FILE|TRUSTED_CA_FILE|CLIENT_CERT_AUTH|AUTO_TLS)|PEER_CERT_ALLOWED_.*)$" $variable }}
     {{- fail (printf "env: %s conflicts with the settings of the chart." $variable) }}
   {{- end }}
 {{- end }}
@@ -76,8 +76,20 @@
     {{- fail (printf "%s would be readable in the manifests. Use auth.rootPassword or backup.envSecretName." $variable) }}
   {{- end }}
 {{- end }}
-{{- if hasKey .Values.podLabels "app" }}
-  {{- fail "podLabels cannot have the label app, because the services select the members by it." }}
+{{- range $value, $labels := dict "podLabels" .Values.podLabels "backup.podLabels" .Values.backup.podLabels "jobs.podLabels" (.Values.jobs).podLabels }}
+  {{- if hasKey ($labels | default dict) "app" }}
+    {{- fail (printf "%s cannot have the label app, because the services select the members by it." $value) }}
+  {{- end }}
+{{- end }}
+
+{{- with .Values.recovery }}
+  {{- if and (not .requestedAt) (or .from .moment) }}
+    {{- fail "A recovery needs the present time: add --set recovery.requestedAt=$(date -u +%FT%TZ)." }}
+  {{- else if and .requestedAt (not (regexMatch (printf "^(members|backup|%s-[0-8])$" $name) (.from | default ""))) }}
+    {{- fail (printf "Set recovery.from to members, to backup, or to the name of a pod, such as %s-0." $name) }}
+  {{- else if and (eq (toString .from) "backup") (not .moment) }}
+    {{- fail "recovery.from=backup needs recovery.moment, a time or a revision. The latest moment may be that of a cluster that has lost its data." }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

@@ -6,6 +6,10 @@
 {{ ternary "https" "http" .Values.tls.enabled }}
 {{- end }}
 
+{{- define "quorate.serviceDomain" -}}
+svc{{ with .Values.clusterDomain }}.{{ . }}{{ end }}
+{{- end }}
+
 {{- define "quorate.image" -}}
 {{- with .Values.image -}}
 image: {{ print .repository (ternary "" (print ":" .tag) (empty .tag)) (ternary "" (print "@" .digest) (empty .digest)) | toYaml }}
@@ -126,6 +130,27 @@ resources:
     optional: true
     {{- end }}
 {{- end }}
+{{- end }}
+
+{{- define "quorate.joinVolume" -}}
+- name: join
+  secret:
+    secretName: {{ quote .Values.joinToken.secretName }}
+    items: [{ key: {{ quote .Values.joinToken.key }}, path: token }]
+{{- end }}
+
+{{/* Takes `labels` and `annotations`, and returns those that are not empty. */}}
+{{- define "quorate.metadata" -}}
+{{- range $field, $map := . }}
+{{- with $map }}
+{{ $field }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The values of an earlier chart lack `jobs`, and --reuse-values does not add it. Parentheses allow that. */}}
+{{- define "quorate.jobPodMetadata" -}}
+{{ include "quorate.metadata" (dict "labels" (.Values.jobs).podLabels "annotations" (.Values.jobs).podAnnotations) | trim }}
 {{- end }}
 
 {{/* Takes the root and a path. Returns a file that the chart has as a link to deploy/monitoring. */}}

@@ -2,7 +2,7 @@
 {{- if .enabled }}
 {{- $name := include "quorate.name" $ }}
 {{- $namespace := $.Release.Namespace }}
-{{- $domains := list "" (printf ".%s" $namespace) (printf ".%s.svc" $namespace) (printf ".%s.svc.%s" $namespace $.Values.clusterDomain) }}
+{{- $domains := list "" (printf ".%s" $namespace) (printf ".%s.svc" $namespace) (printf ".%s.%s" $namespace (include "quorate.serviceDomain" $)) | uniq }}
 {{- $settings := . }}
 {{- if not (and .issuerRef .peerIssuerRef) }}
 apiVersion: cert-manager.io/v1
@@ -48,7 +48,6 @@ spec:
   duration: {{ $settings.duration }}
   privateKey: { algorithm: ECDSA, size: 256, rotationPolicy: Always }
   usages: [digital signature, server auth, client auth]
-  # A member accepts a peer only if the certificate has the full name that a reverse lookup of its address returns.
   dnsNames:
     {{- range $domains }}
     - "*.{{ $name }}-members{{ . }}"

@@ -35,8 +35,8 @@ spec:
   selector:
     matchLabels: { app: {{ $name }} }
   template:
-    metadata:
-      labels: { app: {{ $name }} }
+    {{- $labels := merge (dict "app" $name) ($backup.podLabels | default dict) }}
+    metadata: {{- include "quorate.metadata" (dict "labels" $labels "annotations" $backup.podAnnotations) | trim | nindent 6 }}
     spec:
       # The job may need 25 seconds after SIGTERM to save its last changes.
       terminationGracePeriodSeconds: 60

@@ -13,6 +13,9 @@ metadata:
   name: {{ $name }}-members
   labels: { app: {{ $name }} }
 spec:
+  {{- with .Values.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   # Members find each other before they are ready.
   clusterIP: None
   publishNotReadyAddresses: true
@@ -27,6 +30,9 @@ metadata:
   name: {{ $name }}
   labels: { app: {{ $name }} }
 spec:
+  {{- with .Values.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   selector: { app: {{ $name }} }
   ports:
     - { name: client, port: 2379 }
@@ -116,6 +122,8 @@ spec:
           env:
             - name: ETCD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: ETCD_DATA_DIR, value: /var/lib/quorate/data }
             - { name: ETCD_AUTOPILOT, value: "true" }
             {{- if not (hasKey .Values.env "ETCD_SHUTDOWN_DELAY") }}
@@ -125,11 +133,16 @@ spec:
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $scheme }}://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "{{ $scheme }}://0.0.0.0:2380" }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
-            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://$(ETCD_NAME).{{ $name }}-members:2379" }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://$(ETCD_NAME).{{ $name }}-members.$(POD_NAMESPACE).{{ include "quorate.serviceDomain" . }}:2379" }
+            # Peers share a namespace, and the cluster stores their URLs, so these names are short.
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $scheme }}://$(ETCD_NAME).{{ $name }}-members:2380" }
             # Further replicas join these members, so they are not in the list.
             - name: ETCD_INITIAL_CLUSTER
               value: {{ join "," $founders }}
+            {{- if .Values.auth.enabled }}
+            # A new cluster serves no client before authentication is on.
+            - { name: ETCD_INITIAL_ROOT_PASSWORD_FILE, value: /root-password/password }
+            {{- end }}
             {{- if .Values.joinToken.secretName }}
             - { name: ETCD_JOIN_TOKEN_FILE, value: /join/token }
             {{- end }}
@@ -147,6 +160,10 @@ spec:
             - { name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true" }
             # All members share one certificate. The certificate of a client lacks this name, even if it has the same CA.
             - { name: ETCD_PEER_CERT_ALLOWED_HOSTNAME, value: {{ $name }}-0.{{ $name }}-members }
+            {{- if not (hasKey .Values.env "ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION") }}
+            # That name identifies a peer. Its address cannot, because a sidecar changes it, and reverse DNS may be missing.
+            - { name: ETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION, value: "true" }
+            {{- end }}
             # With these, `kubectl exec POD -- etcdctl …` needs no flags.
             {{- include "quorate.tlsClientEnv" . | nindent 12 }}
             {{- end }}
@@ -171,9 +188,7 @@ spec:
           {{- include "quorate.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
-            {{- if .Values.tls.enabled }}
-            - { name: tls, mountPath: /tls, readOnly: true }
-            {{- end }}
+            {{- include "quorate.clientMounts" . | trim | nindent 12 }}
             {{- if $peerSecret }}
             - { name: peer-tls, mountPath: /peer-tls, readOnly: true }
             {{- end }}
@@ -184,19 +199,13 @@ spec:
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
-        {{- if .Values.tls.enabled }}
-        - name: tls
-          secret: { secretName: {{ include "quorate.tlsSecret" (list . "client") | toYaml }} }
-        {{- end }}
+        {{- include "quorate.clientVolumes" . | trim | nindent 8 }}
         {{- with $peerSecret }}
         - name: peer-tls
           secret: { secretName: {{ toYaml . }} }
         {{- end }}
-        {{- with .Values.joinToken.secretName }}
-        - name: join
-          secret:
-            secretName: {{ quote . }}
-            items: [{ key: {{ quote $.Values.joinToken.key }}, path: token }]
+        {{- if .Values.joinToken.secretName }}
+        {{- include "quorate.joinVolume" . | nindent 8 }}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}

@@ -15,11 +15,17 @@ spec:
   schedule: {{ quote .Values.snapshots.schedule }}
   concurrencyPolicy: Forbid
   jobTemplate:
+    {{- with include "quorate.metadata" (pick (.Values.jobs | default dict) "labels" "annotations") }}
+    metadata: {{- trim . | nindent 6 }}
+    {{- end }}
     spec:
       backoffLimit: 3
       # A job that hangs would otherwise prevent all later ones.
       activeDeadlineSeconds: 3600
       template:
+        {{- with include "quorate.jobPodMetadata" . }}
+        metadata: {{- nindent 10 . }}
+        {{- end }}
         spec:
           restartPolicy: OnFailure
           automountServiceAccountToken: false

@@ -1,0 +1,49 @@
+// Brings a moment of the backup to the volume of a member. It takes two pods, because the volumes of the backup and of
+// the member may be in different zones.
+//   send PORT                      restores the moment, and serves the database
+//   receive PORT HOST COMMAND...   fetches the database, and runs the command with --keep=FILE
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { databaseServer, receiveSnapshot } from './send-database.mjs';
+
+const [{ hasTls, auth }, { request, backup }] = ['settings.json', 'recovery.json'].map((name) =>
+  JSON.parse(readFileSync(new URL(name, import.meta.url), 'utf8')),
+);
+const secret = readFileSync(hasTls ? '/tls/tls.key' : '/join/token');
+const [role, port, host, ...command] = process.argv.slice(2);
+
+process.on('SIGTERM', () => process.exit(143));
+
+/** @param {'inherit' | 'pipe'} output */
+function run([program, ...args], output = 'inherit') {
+  const { status, stdout } = spawnSync(program, args, { stdio: ['ignore', output, 'inherit'], encoding: 'utf8' });
+  if (status !== 0) process.exit(status ?? 137);
+  return stdout;
+}
+
+if (role === 'send') {
+  const { moment, timeline } = request;
+  const directory = `${tmpdir()}/restored`;
+  run([
+    ...['quorate', 'backup', 'restore', `--from=${backup.location}`, `--data-dir=${directory}`],
+    `--${/^\d+$/.test(moment) ? 'revision' : 'time'}=${moment}`,
+    ...(timeline === '' ? [] : [`--timeline=${timeline}`]),
+    ...(backup.isEncrypted ? ['--identity-file=/identity/identity'] : []),
+  ]);
+  const database = `${directory}/member/snap/db`;
+  if (
+    auth.enabled &&
+    !/^authEnabled\ttrue$/m.test(run(['quorate', 'utl', 'inspect', '--bucket=auth', database], 'pipe'))
+  ) {
+    console.error(
+      'Authentication was off at this moment, so anyone could write. To accept that, set auth.enabled=false.',
+    );
+    process.exit(1);
+  }
+  databaseServer(database, secret).listen(Number(port));
+} else {
+  const file = `${tmpdir()}/backup.db`;
+  await receiveSnapshot(host, Number(port), file, secret);
+  run([...command, `--keep=${file}`]);
+}
