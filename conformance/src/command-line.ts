@@ -20,7 +20,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --tools t                3.7 or quorate: the etcdctl and etcdutl of the suite upstream (default 3.7)
   --filter text            only step files and gRPC parts whose name contains text
   --only p                 chart, controllers, leader, load, memory or scenario: one part of the suite kubernetes
-  --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
+  --dns-seconds n          lifetime of DNS records in the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
   --rounds n               rounds of the suites kill, replica and full-disk, and damages of each group in the suite damage (default 20)

@@ -16,17 +16,17 @@ export function kubernetesProgram(name?: string): string {
 }
 
 /** kube-apiserver refuses to publish a loopback address as its endpoint. */
-const loopbackFlags = ['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'];
+export const loopbackFlags = ['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'];
 
 /** Starts a real kube-apiserver with the certificates of the site. */
 export async function startApiServer(site: DeploySite, etcdUrl: string, moreFlags = loopbackFlags) {
   const [port] = await reusablePorts(1);
   const api = new HttpsClient(site.directory, `https://127.0.0.1:${port}`);
   const flags = [
-    ...[`--etcd-servers=${etcdUrl}`, '--bind-address=127.0.0.1', `--secure-port=${port}`, ...moreFlags],
+    ...[`--etcd-servers=${etcdUrl}`, '--bind-address=127.0.0.1', `--secure-port=${port}`],
     ...['--tls-cert-file=tls.crt', '--tls-private-key-file=tls.key', '--client-ca-file=ca.crt'],
     ...['--service-account-key-file=tls.crt', '--service-account-signing-key-file=tls.key'],
-    ...[`--service-account-issuer=${api.url}`, '--service-cluster-ip-range=10.96.0.0/24'],
+    ...[`--service-account-issuer=${api.url}`, '--service-cluster-ip-range=10.96.0.0/24', ...moreFlags],
   ];
   // Go's own resolver reads resolv.conf, whatever name services the machine has.
   const child = site.spawn('kube-apiserver', ...withOnly({ GODEBUG: 'netdns=go' }), kubernetesProgram(), ...flags);

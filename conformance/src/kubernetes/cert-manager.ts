@@ -1,10 +1,11 @@
 // Stands in for cert-manager: it issues each Certificate once, with the names and usages that the object lists.
 import { existsSync, readFileSync } from 'node:fs';
 import type { DeploySite } from '../deploy/deploy-site.ts';
-import { type ApiList, type ApiObject, type HttpsClient, patientMs } from './https-client.ts';
+import { type ApiList, type HttpsClient, patientMs } from './https-client.ts';
 
-type Issuer = ApiObject & { spec: { ca?: { secretName: string } } };
-type Certificate = {
+type Namespaced = { metadata: { name: string; namespace: string } };
+type Issuer = Namespaced & { spec: { ca?: { secretName: string } } };
+type Certificate = Namespaced & {
   spec: Partial<Record<'dnsNames' | 'ipAddresses' | 'usages', string[]>> & {
     isCA?: boolean;
     commonName: string;
@@ -28,14 +29,19 @@ export function issue(site: DeploySite, name: string, subject: string, extension
 /** Creates the secrets of the certificates whose issuers are ready. */
 export async function issueCertificates(site: DeploySite, api: HttpsClient): Promise<void> {
   const list = async <Item>(resource: string) =>
-    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/namespaces/default/${resource}`, undefined, patientMs))
-      .items;
+    (await api.call<ApiList<Item>>(`/apis/cert-manager.io/v1/${resource}`, undefined, patientMs)).items;
   const issuers = await list<Issuer>('issuers');
   const isIssued = (name: string) => existsSync(site.path(`${name}.crt`));
-  for (const { spec } of await list<Certificate>('certificates')) {
-    const { secretName: name, dnsNames = [], ipAddresses = [], usages = [] } = spec;
-    const issuer = issuers.find(({ metadata }) => metadata.name === spec.issuerRef.name);
-    const ca = issuer?.spec.ca?.secretName;
+  for (const {
+    spec,
+    metadata: { namespace },
+  } of await list<Certificate>('certificates')) {
+    const { secretName, dnsNames = [], ipAddresses = [], usages = [] } = spec;
+    const name = `${namespace}.${secretName}`;
+    const issuer = issuers.find(
+      ({ metadata }) => metadata.namespace === namespace && metadata.name === spec.issuerRef.name,
+    );
+    const ca = issuer?.spec.ca && `${namespace}.${issuer.spec.ca.secretName}`;
     if (isIssued(name) || issuer === undefined || (ca !== undefined && !isIssued(ca))) continue;
     const extensions = [
       'basicConstraints=CA:FALSE',
@@ -49,6 +55,6 @@ export async function issueCertificates(site: DeploySite, api: HttpsClient): Pro
       'tls.key': read(`${name}.key`),
       'ca.crt': read(`${ca ?? name}.crt`),
     };
-    await api.call('/api/v1/namespaces/default/secrets', { metadata: { name }, stringData });
+    await api.call(`/api/v1/namespaces/${namespace}/secrets`, { metadata: { name: secretName }, stringData });
   }
 }

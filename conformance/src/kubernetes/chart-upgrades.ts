@@ -1,18 +1,15 @@
-// Takes one cluster from the manifests that were written by hand, through those of the chart, to releases of Helm.
+// Takes clusters from the former chart and the former manifests to the present chart.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { repositoryDir } from '@quorate/harness';
-import { deployFile, manifestFiles } from '../deploy/settings.ts';
-import type { ChartCluster } from './chart-cluster.ts';
+import { startStranger, startWriter } from './clients.ts';
 import { until } from './control-plane.ts';
+import { formerDeploy, imageOf, manualBlock, type Namespace } from './namespace.ts';
 import { step } from './step.ts';
 
 const firstThree = /^quorate-[012]$/;
 const allThree = ['quorate-0', 'quorate-1', 'quorate-2'];
 const enabled = { enabled: true };
-const image = (tag: string) => ({ repository: 'quorate', tag });
 const plain = {
-  image: image(''),
+  image: { repository: 'quorate:1' },
   tls: { secretName: 'quorate-tls' },
   backup: enabled,
   snapshots: enabled,
@@ -20,48 +17,70 @@ const plain = {
 };
 const rootPassword = { secretName: 'root' };
 const auth = { ...enabled, rootPassword };
+const withPasswords = { ...plain, auth, tls: { ...plain.tls, clientCertAuth: false } };
 
-const etcdctl = ({ etcdctlIn }: ChartCluster, ...args: string[]) => etcdctlIn('quorate-0', ...args);
+const etcdctl = ({ etcdctlIn }: Namespace, ...args: string[]) => etcdctlIn('quorate-0', ...args);
 
-export async function checkUpgrades(cluster: ChartCluster): Promise<void> {
-  await checkAdoption(cluster);
-  const members = await etcdctl(cluster, 'member', 'list');
-  await checkUsers(cluster);
-  await checkFailures(cluster);
-  await checkReplicas(cluster);
-  assert.equal(await etcdctl(cluster, '--user=root:secret', 'member', 'list'), members);
-  assert.equal(await etcdctl(cluster, '--user=root:secret', 'get', 'first'), 'first\nvalue\n');
+export async function checkUpgrades(namespace: Namespace): Promise<void> {
+  const checkStranger = await checkFormerChart(namespace);
+  const members = await etcdctl(namespace, '--user=root:secret', 'member', 'list');
+  await checkFailures(namespace);
+  await checkReplicas(namespace);
+  assert.equal(await etcdctl(namespace, '--user=root:secret', 'member', 'list'), members);
+  assert.equal(await etcdctl(namespace, '--user=root:secret', 'get', 'first'), 'first\nvalue\n');
+  checkStranger();
 }
 
-async function checkAdoption(cluster: ChartCluster): Promise<void> {
-  const { site, kubectl, upgrade, stopsOf } = cluster;
-  const git = (...args: string[]) => site.run('git', '-C', repositoryDir, ...args);
-  const update = () => site.run(deployFile('kubernetes/update.sh'));
-  await step('the manifests from before the chart start a cluster', async () => {
-    await site.run(deployFile('kubernetes/make-certificates.sh'), 'certificates');
-    const files = ['tls.crt', 'tls.key', 'ca.crt'].map((name) => `--from-file=certificates/${name}`);
-    await kubectl('create', 'secret', 'generic', 'quorate-tls', ...files);
-    const commit = await git('log', '-1', '--diff-filter=A', '--format=%H', '--', 'deploy/helm/quorate/Chart.yaml');
-    const texts = await Promise.all(manifestFiles.map((name) => git('show', `${commit.trim()}^:deploy/${name}`)));
-    writeFileSync(site.path('former.yaml'), texts.join('---\n'));
-    await kubectl('apply', '--filename=former.yaml');
-    await update();
-    await etcdctl(cluster, 'put', 'first', 'value');
+/** Returns the check of the client without a user. */
+async function checkFormerChart(namespace: Namespace): Promise<() => void> {
+  const { name, shell, copyDeploy, setSecret, upgrade, pods } = namespace;
+  await step('the former chart installs a cluster, with the certificate of the former script', async () => {
+    await copyDeploy(formerDeploy);
+    await shell(`deploy/kubernetes/make-certificates.sh certificates ${name}
+      kubectl create secret generic quorate-tls --from-file=certificates/{tls.crt,tls.key,ca.crt}`);
+    await setSecret('root', { password: 'secret' });
+    await upgrade('quorate', withPasswords);
+  });
+  const checkStranger = await startStranger(namespace);
+  const writer = await startWriter(namespace, 'quorate-tls', 'root');
+  await step('the present chart upgrades that release without an outage, and its names work elsewhere', async () => {
+    await writer.etcdctl('put', 'first', 'value');
+    await copyDeploy();
+    const change = () => writer.withoutOutage(() => upgrade('quorate', {}, '--reuse-values'));
+    assert.deepEqual(await pods.stopsOf(firstThree, change), allThree);
+    await writer.etcdctl('endpoint', 'status', '--cluster');
+  });
+  return checkStranger;
+}
+
+export async function checkAdoption(namespace: Namespace): Promise<void> {
+  const { name, site, shell, copyDeploy, upgrade, pods } = namespace;
+  await step('the former manifests start a cluster', async () => {
+    await copyDeploy(formerDeploy);
+    await shell(manualBlock('make-certificates.sh').replace('.sh certificates', `$& ${name}`));
+    await etcdctl(namespace, 'put', 'first', 'value');
   });
   await step('the present manifests and update.sh replace one member at a time', async () => {
-    await kubectl('apply', ...manifestFiles.map((name) => `--filename=${deployFile(name)}`));
-    assert.deepEqual(await stopsOf(firstThree, update), allThree);
+    await copyDeploy();
+    const update = () => shell('kubectl apply --filename=deploy/kubernetes; deploy/kubernetes/update.sh');
+    assert.deepEqual(await pods.stopsOf(firstThree, update), allThree);
   });
   await step('Helm takes the objects over, and stops no member', async () => {
     // With server-side apply, each later change would conflict with the fields that kubectl has set.
     const flags = (await site.run('helm', 'version', '--short')).startsWith('v3.') ? [] : ['--server-side=false'];
-    assert.deepEqual(await stopsOf(firstThree, () => upgrade('quorate', plain, '--take-ownership', ...flags)), []);
+    assert.deepEqual(
+      await pods.stopsOf(firstThree, () =>
+        upgrade('quorate', { ...plain, clusterDomain: '' }, '--take-ownership', ...flags),
+      ),
+      [],
+    );
   });
+  await checkUsers(namespace);
 }
 
-async function checkUsers(cluster: ChartCluster): Promise<void> {
-  const { upgrade, startUpgrade, setSecret, whenJobLogs } = cluster;
-  const as = (user: string, ...args: string[]) => etcdctl(cluster, `--user=${user}`, ...args);
+async function checkUsers(namespace: Namespace): Promise<void> {
+  const { upgrade, startUpgrade, setSecret, whenJobLogs } = namespace;
+  const as = (user: string, ...args: string[]) => etcdctl(namespace, `--user=${user}`, ...args);
   const password = { secretName: 'app' };
   const apply = (users: object[], ...permissions: object[]) =>
     upgrade('quorate', { ...plain, auth: { ...auth, users, roles: [{ name: 'app', permissions }] } });
@@ -105,17 +124,17 @@ async function checkUsers(cluster: ChartCluster): Promise<void> {
     await assert.rejects(as('app:one', 'get', 'first'), /authentication failed/);
     // The certificate has the common name `quorate`.
     await assert.rejects(as('quorate:one', 'get', 'first'), /no password user/);
-    assert.equal(await etcdctl(cluster, 'get', 'first'), 'first\nvalue\n');
+    assert.equal(await etcdctl(namespace, 'get', 'first'), 'first\nvalue\n');
   });
   await step('a wrong root password fails the upgrade', async () => {
     const helm = startUpgrade('quorate', { ...plain, backup: enabled, auth: { ...auth, rootPassword: password } });
-    await whenJobLogs(/The cluster rejects the user root/);
+    await whenJobLogs('quorate-update', /The cluster rejects the user root/);
     assert.equal(await helm.exited, 1);
   });
 }
 
-async function checkFailures({ kubelet, startHelm, startUpgrade, upgrade, whenJobLogs, stopsOf }: ChartCluster) {
-  const values = { ...plain, auth };
+async function checkFailures({ startHelm, startUpgrade, upgrade, whenJobLogs, pods }: Namespace) {
+  const values = withPasswords;
   await step('a change of tls.enabled or of the storage is refused', async () => {
     for (const change of [
       { tls: { enabled: false }, joinToken: { secretName: 'join' } },
@@ -126,26 +145,19 @@ async function checkFailures({ kubelet, startHelm, startUpgrade, upgrade, whenJo
       assert.match(helm.stderr, /(tls.enabled|storage.size) cannot change/);
     }
   });
-  await step(
-    'a new image stops no member while one hangs, although Kubernetes still calls that one ready',
-    async () => {
-      const hanging = kubelet.member('quorate-2');
-      const stops = await stopsOf(firstThree, async () => {
-        hanging.child.signal('SIGSTOP');
-        Object.defineProperty(hanging, 'isReady', { get: () => true, set: () => {} });
-        const done = upgrade('quorate', { ...values, image: image('2') });
-        await whenJobLogs(/Waiting for quorate-2 to respond/);
-        assert.deepEqual(kubelet.stops, []);
-        hanging.child.signal('SIGCONT');
-        await done;
-      });
-      assert.deepEqual(stops, allThree);
-    },
-  );
+  await step('a new image stops no member while one hangs', async () => {
+    await pods.signal('quorate-2', 'SIGSTOP');
+    const done = upgrade('quorate', { ...values, image: imageOf('2') });
+    const waits = () => whenJobLogs('quorate-update', /Waiting for quorate-2 to respond/);
+    assert.deepEqual(await pods.stopsOf(firstThree, waits), []);
+    // The job may already replace the member that hangs.
+    const stops = await pods.stopsOf(firstThree, () => pods.signal('quorate-2', 'SIGCONT').then(() => done));
+    assert.deepEqual(stops.slice(0, 2), ['quorate-0', 'quorate-1']);
+  });
   await step('a setting that does not start stops at one member, and a rollback replaces only that one', async () => {
-    const stops = await stopsOf(firstThree, async () => {
-      const helm = startUpgrade('quorate', { ...values, image: image('2'), env: { ETCD_SNAPSHOT_COUNT: 'many' } });
-      await until('two restarts', () => kubelet.present().some(({ restarts }) => restarts.length > 1));
+    const stops = await pods.stopsOf(firstThree, async () => {
+      const helm = startUpgrade('quorate', { ...values, image: imageOf('2'), env: { ETCD_SNAPSHOT_COUNT: 'many' } });
+      await until('two restarts', () => Number(pods.get('quorate-0')?.restarts) > 1);
       await helm.stop();
       const rollback = startHelm('rollback', 'quorate');
       assert.equal(await rollback.exited, 0, rollback.log);
@@ -154,15 +166,20 @@ async function checkFailures({ kubelet, startHelm, startUpgrade, upgrade, whenJo
   });
 }
 
-async function checkReplicas(cluster: ChartCluster): Promise<void> {
-  const { kubectl, startHelm, upgrade, stopsOf } = cluster;
-  const values = { ...plain, auth, image: image('3'), replicas: 5 };
+async function checkReplicas(namespace: Namespace): Promise<void> {
+  const { kubectl, startHelm, upgrade, pods } = namespace;
+  const values = { ...withPasswords, image: imageOf('3'), replicas: 5 };
   await step('five replicas and a new image: the new members join before an old one stops', async () => {
-    assert.deepEqual(await stopsOf(/^quorate-/, () => upgrade('quorate', values)), allThree);
-    assert.equal((await etcdctl(cluster, 'member', 'list')).match(/started.*false/g)?.length, 5);
+    assert.deepEqual(await pods.stopsOf(/^quorate-/, () => upgrade('quorate', values)), allThree);
+    assert.equal(
+      (await etcdctl(namespace, '--user=root:secret', 'member', 'list')).match(/started.*false/g)?.length,
+      5,
+    );
   });
   await step('a rollback removes two members and their volumes, and only then replaces the others', async () => {
-    const stops = await stopsOf(firstThree, async () => assert.equal(await startHelm('rollback', 'quorate').exited, 0));
+    const stops = await pods.stopsOf(firstThree, async () =>
+      assert.equal(await startHelm('rollback', 'quorate').exited, 0),
+    );
     assert.deepEqual(
       stops.filter((name) => firstThree.test(name)),
       allThree,

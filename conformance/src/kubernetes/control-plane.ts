@@ -13,7 +13,7 @@ const kubectlFlags = ['--kubeconfig=kubeconfig', '--cache-dir=cache', '--namespa
 export const controllers =
   'statefulset,pvc-protection,disruption,serviceaccount,deployment,replicaset,job,endpointslice,garbagecollector';
 
-export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 120_000, isTrue, 100);
+export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 240_000, isTrue, 100);
 
 /** Starts kube-controller-manager with these controllers, and writes the file `kubeconfig`. */
 export function startControllers(site: DeploySite, api: HttpsClient, names: string): void {

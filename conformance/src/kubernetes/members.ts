@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { waitUntil } from '@quorate/harness';
 import { HttpsClient } from './https-client.ts';
-import type { Pod } from './pod.ts';
+import type { Pod } from './pods.ts';
 
 type Listed = { ID: string; name: string; isLearner?: boolean };
 
@@ -9,38 +9,40 @@ type Listed = { ID: string; name: string; isLearner?: boolean };
 interface Response extends Partial<Record<'leader' | 'hash' | 'compact_revision', string>> {
   header: Record<'cluster_id' | 'member_id' | 'revision', string>;
   members?: Listed[];
-  kvs?: Record<'key' | 'value' | 'version' | 'mod_revision', string>[];
+  kvs?: Record<'key' | 'value' | 'mod_revision', string>[];
 }
 
 /** Asks the member in each pod what it knows, through the JSON gateway. */
-export function observeMembers(folder: string, pods: readonly Pod[]) {
+export function observeMembers(folder: string, podAt: (ordinal: number) => Pod | undefined) {
+  let pods: Pod[] = [];
   let clusterId: string | undefined;
   const call = (pod: Pod | undefined, path: string, body = {}, timeoutMs?: number) =>
-    new HttpsClient(folder, `https://${pod?.settings.address}:2379/v3/`).call<Response>(path, body, timeoutMs);
+    new HttpsClient(folder, `https://${pod?.address}:2379/v3/`).call<Response>(path, body, timeoutMs);
 
   /** Fails if the pod has another cluster id than any pod before. */
   async function listOf(pod: Pod): Promise<Listed[]> {
     const response = await call(pod, 'cluster/member/list', {}, 2_000).catch(() => undefined);
     if (response === undefined) return [];
     clusterId ??= response.header.cluster_id;
-    assert.equal(response.header.cluster_id, clusterId, `${pod.settings.name} belongs to a second cluster`);
+    assert.equal(response.header.cluster_id, clusterId, `${pod.name} belongs to a second cluster`);
     return response.members ?? [];
   }
   // A second cluster may also appear in a pod that never becomes ready.
   setInterval(() => pods.forEach(listOf), 1_000);
 
   /** Waits until all pods are ready, and each lists exactly the pods as voters. Returns the ids by their ordinal. */
-  async function whenWhole(): Promise<(string | undefined)[]> {
+  async function whenWhole(replicas: number): Promise<(string | undefined)[]> {
     let ids: (string | undefined)[] = [];
     const idsIn = (list: Listed[] = []) =>
-      pods.map(({ settings }) => list.find(({ name, isLearner }) => name === settings.name && !isLearner)?.ID);
+      pods.map((pod) => list.find(({ name, isLearner }) => name === pod.name && !isLearner)?.ID);
     const isWhole = async () => {
-      if (!pods.every((pod) => pod.isReady)) return false;
+      pods = Array.from({ length: replicas }, (_, ordinal) => podAt(ordinal) ?? []).flat();
+      if (pods.length < replicas || !pods.every((pod) => pod.isReady)) return false;
       const lists = await Promise.all(pods.map(listOf));
       ids = idsIn(lists[0]);
       return ids.every(Boolean) && lists.every((list) => list.length === pods.length && `${idsIn(list)}` === `${ids}`);
     };
-    await waitUntil(`${pods.length} ready voters`, 120_000, isWhole, 250);
+    await waitUntil(`${replicas} ready voters`, 240_000, isWhole, 250);
     return ids;
   }
 
@@ -54,7 +56,7 @@ export function observeMembers(folder: string, pods: readonly Pod[]) {
   /** Reads the key in which kube-apiserver notes each of its compactions. */
   async function compactions() {
     const { header, kvs: [note] = [] } = await call(pods[0], 'kv/range', { key: btoa('compact_rev_key') });
-    return { compacted: Number(atob(note?.value ?? '')), rounds: note?.version, revision: Number(header.revision) };
+    return { compacted: Number(atob(note?.value ?? '')), revision: Number(header.revision) };
   }
 
   /** Fails unless all members have the same keys and history up to a revision. */

@@ -1,0 +1,41 @@
+// Prepares a machine of the lab for lab-main.ts. The machine has no network, so all that it needs goes into /share.
+import assert from 'node:assert/strict';
+import { realpathSync } from 'node:fs';
+import { onPath, repositoryDir, serverProgram } from '@quorate/harness';
+import { runOnHost } from '../lab/host.ts';
+import { imageArchive } from '../lab/image.ts';
+import type { Lab } from '../lab/lab.ts';
+import type { Machine } from '../lab/machine.ts';
+import { kubernetesProgram } from './api-server.ts';
+import { nodeName } from './lab-parts.ts';
+
+/** Users have installed the chart, the manifests and the certificates of this commit. */
+const formerCommit = '5795fa68';
+
+const shareScript = `
+mkdir former definitions
+git -C "$1" archive ${formerCommit} deploy | tar -x -C former
+folder() { go mod download -json "$1" | sed -n 's/.*"Dir": "\\(.*\\)",/\\1/p'; }
+cp "$(folder github.com/cert-manager/cert-manager@v1.21.3)"/deploy/crds/cert-manager.io_{certificates,issuers}.yaml definitions
+cp "$(folder github.com/prometheus-operator/prometheus-operator@v0.92.1)"/example/prometheus-operator-crd/*_{servicemonitors,prometheusrules}.yaml definitions`;
+
+async function bootNode(lab: Lab, image: string): Promise<Machine> {
+  const servers = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
+  const others = ['kubelet', 'kube-proxy', 'coredns', 'kubectl', 'helm'];
+  const bind = (name: string, path: string) => `--bind-ro=${realpathSync(path)}:/usr/local/bin/${name}`;
+  const etcd = serverProgram('etcd37');
+  const flags = [
+    ...servers.map((name) => bind(name, kubernetesProgram(name))),
+    ...others.map((name) => bind(name, onPath(name) ?? assert.fail(`${name} is not on the PATH`))),
+    bind('etcd37', etcd.found ? etcd.path : assert.fail(etcd.reason)),
+  ];
+  await runOnHost(lab.share(), shareScript, repositoryDir);
+  return lab.boot(nodeName, 8, { node: 24, hasContainers: true, flags: [...flags, `--bind-ro=${image}:/image.tar`] });
+}
+
+export async function runInLab(lab: Lab, part: string, dnsSeconds: number): Promise<void> {
+  const machine = await bootNode(lab, await imageArchive());
+  const child = machine.spawn(`node /repository/conformance/dist/kubernetes/lab-main.js '${part}' ${dnsSeconds}`);
+  child.process.stdout.pipe(process.stdout);
+  assert.ok((await child.exited) === 0, child.stderr);
+}
