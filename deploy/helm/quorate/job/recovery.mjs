@@ -30,6 +30,8 @@ const renew = 'Remove the values in `recovery`, or set recovery.requestedAt to t
 /** @param {Request} request */
 const timeOf = ({ requestedAt }) => Date.parse(requestedAt);
 const asksSame = (one, other) => isDeepStrictEqual({ ...one, requestedAt: '' }, { ...other, requestedAt: '' });
+/** @param {Recovery} recovery */
+const isBeforeChanges = ({ phase, followsChanges }) => phase === 'examining' && !followsChanges;
 
 /**
  * Returns the unfinished recovery that keeps the members stopped.
@@ -44,7 +46,7 @@ const interruptedIn = ({ set, last }) =>
  */
 export function checkNoRecovery(state) {
   const recovery = interruptedIn(state);
-  if (recovery === undefined || (recovery.phase === 'examining' && !recovery.followsChanges)) return;
+  if (recovery === undefined || isBeforeChanges(recovery)) return;
   const values = Object.entries(recovery.request).map(([key, value]) => `recovery.${key}=${value}`);
   throw new PermanentError(`A recovery is unfinished. Finish it with an upgrade that has --set ${values}`);
 }
@@ -70,7 +72,7 @@ async function admit(records, request, nowMs) {
   }
   const interrupted = interruptedIn(state);
   if (interrupted !== undefined && asksSame(interrupted.request, request)) return { ...interrupted, request };
-  if (last !== undefined && timeOf(request) === timeOf(last.request)) {
+  if (last !== undefined && timeOf(request) === timeOf(last.request) && !isBeforeChanges(last)) {
     if (!asksSame(last.request, request)) throw refusal('had other values.');
     if (last.phase === 'done') return 'this request has been carried out';
     if (last.phase === 'starting') return { ...last, replicas: set.replicas };
@@ -82,8 +84,7 @@ async function admit(records, request, nowMs) {
   if (timeOf(request) < nowMs - requestAgeMsMax) throw refusal('is more than a day old.');
   const { replicas } = interrupted ?? set;
   if (replicas === 0) throw new PermanentError('The StatefulSet has no replicas. Scale it to its former size first.');
-  const followsChanges =
-    interrupted !== undefined && (interrupted.phase !== 'examining' || !!interrupted.followsChanges);
+  const followsChanges = interrupted !== undefined && !isBeforeChanges(interrupted);
   return { request, phase: 'examining', replicas, followsChanges };
 }
 
@@ -103,7 +104,7 @@ export async function recover(deps, request, nowMs) {
     return deps.save({ last });
   };
   const { replicas } = last;
-  let isUntouched = last.phase === 'examining' && !last.followsChanges;
+  let isUntouched = isBeforeChanges(last);
   await advance({});
   await deps.removeWorkers();
   try {
