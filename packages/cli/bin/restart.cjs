@@ -1,9 +1,10 @@
 // Starts Node.js again with other options: in the same process from version 22.15 on, and in a child process before that and on Windows.
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
-const { existsSync, readdirSync, statSync, write } = require('node:fs');
+const { existsSync, readdirSync, statSync, writeSync } = require('node:fs');
 const { constants } = require('node:os');
 const { delimiter, join } = require('node:path');
+const { createInterface } = require('node:readline');
 
 const notifyScript = join(__dirname, 'notify-socket.pl');
 /** A terminal and systemd signal both processes. The child must get their signal first, or it would take that for a second one. */
@@ -33,7 +34,7 @@ function findProgram(name) {
  * Runs a child process, forwards signals to it and its notifications to systemd, and ends as it ends.
  * @param {string[]} args
  * @param {string} argv0
- * @param {((message: Buffer) => void) | undefined} notify
+ * @param {((line: string) => void) | undefined} notify
  */
 function supervise(args, argv0, notify) {
   const notifies = notify !== undefined;
@@ -44,7 +45,9 @@ function supervise(args, argv0, notify) {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc', notifies ? 'pipe' : 'ignore'],
     env: { ...process.env, QUORATE_LAUNCHER_PID: String(process.pid), ...(notifies && { QUORATE_NOTIFY_FD: '4' }) },
   });
-  if (notifies) child.stdio[4]?.once('data', notify);
+  // A pipe may join messages, and systemd reads only the first status of a message. So each line becomes a message.
+  const input = /** @type {import('node:stream').Readable} */ (child.stdio[4]);
+  if (notifies) createInterface({ input }).on('line', notify);
   // A message fails only if the child has ended.
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => setTimeout(() => child.send(signal, () => {}), forwardDelayMs));
@@ -69,7 +72,7 @@ process.send(fs.fstatSync(descriptor).ino);
 process.on('disconnect', () => process.exit());`;
 
 /**
- * Returns a function that sends one message to systemd, which accepts it only from this process. Another process opens the socket and sends
+ * Returns a function that sends a message to systemd, which accepts it only from this process. Another process opens the socket and sends
  * it here. Node.js has no class for a datagram socket of Unix, but keeps it open as long as the channel, so its inode identifies it.
  * Where this fails, the server runs `systemd-notify`.
  * @param {string} perl
@@ -86,9 +89,14 @@ async function openNotifySocket(perl) {
     return file?.isSocket() && file.ino === inode;
   });
   if (descriptor === undefined) return void sender.kill();
-  return (/** @type {Buffer} */ message) =>
-    write(Number(descriptor), message, (error) => {
-      if (error !== null) console.error(`quorate: failed to notify systemd for readiness: ${error.message}`);
-      sender.kill();
-    });
+  return (/** @type {string} */ line) => {
+    if (!sender.connected) return;
+    try {
+      writeSync(Number(descriptor), line);
+    } catch (error) {
+      console.error(`quorate: failed to notify systemd: ${/** @type {Error} */ (error).message}`);
+    }
+    // This message is the last one.
+    if (line === 'READY=1') sender.kill();
+  };
 }

@@ -68,7 +68,9 @@ async function send(
 ): Promise<void> {
   const { QUORATE_NOTIFY_FD: descriptor } = environment;
   if (descriptor !== undefined) {
-    writeSync(Number(descriptor), assignments.join('\n'));
+    // The launcher reads lines from a pipe.
+    const end = environment.QUORATE_LAUNCHER_PID === undefined ? '' : '\n';
+    writeSync(Number(descriptor), assignments.join('\n') + end);
     return;
   }
   const args = [...commandArgs, `--pid=${process.pid}`];
