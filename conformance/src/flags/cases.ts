@@ -41,7 +41,7 @@ const invalidArgs: readonly string[] = [
   '--max-txn-ops=0b12',
   '--max-txn-ops=+1',
   '--max-learners=+1 --foo',
-  '--quota-backend-bytes=1e9',
+  '--quota-backend-bytes=1e',
   '--quota-backend-bytes=9223372036854775808',
   '--max-concurrent-streams=4294967296',
   '--max-concurrent-streams=-1',
@@ -174,7 +174,7 @@ const invalidEnvironments: readonly Readonly<Record<string, string>>[] = [
   { ETCD_INITIAL_CLUSTER_STATE: 'x' },
   { ETCD_LOG_FORMAT: 'console', ETCD_HEARTBEAT_INTERVAL: '0' },
   { ETCD_CORS: 'x' },
-  { ETCD_NAME: 'a', ETCD_FOO_BAR: '1', ETCD_HEARTBEAT_INTERVAL: 'x', ETCD_PRE_VOTE: 'y' },
+  { ETCD_NAME: 'a', ETCD_FOO_BAR: '1', ETCD_HEARTBEAT_INTERVAL: 'x', ETCD_PRE_VOTE: 'z' },
 ];
 
 /**
@@ -188,9 +188,9 @@ const invalidFiles: readonly string[] = [
   'heartbeat-interval: 0',
   'name: [a]',
   'pre-vote: yes\nheartbeat-interval: 0',
-  'pre-vote: 1',
+  'pre-vote: 2',
   'corrupt-check-time: 1.5',
-  'log-outputs: stderr',
+  'log-outputs: 1',
   'listen-peer-urls: foo',
   'listen-client-urls: foo',
   'listen-client-http-urls: foo',

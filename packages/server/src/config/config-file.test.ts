@@ -13,9 +13,9 @@ test('a value of the wrong type is rejected with the name of its field and both 
     ['snapshot-count', -1, 'number -1', 'uint64'],
     ['max-wals', 'five', 'string', 'uint'],
     ['max-wals', 1.5, 'number 1.5', 'uint'],
-    ['pre-vote', 1, 'number', 'bool'],
+    ['pre-vote', 2, 'number', 'bool'],
     ['corrupt-check-time', '5 apples', 'string', 'time.Duration'],
-    ['log-outputs', 'stderr', 'string', '[]string'],
+    ['log-outputs', 1, 'number', '[]string'],
     ['socket-options', 1, 'number', 'transport.SocketOpts'],
   ] as const) {
     const text = `${found} into Go struct field configYAML.Config.${key} of type ${type}`;

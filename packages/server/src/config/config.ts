@@ -5,7 +5,6 @@ import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './aut
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
 import { readFeatureGates } from './feature-gates.ts';
-import { readSize } from './file-values.ts';
 import { memoryLimitBytesMin } from './memory-budget.ts';
 import { type RawSettings, UsageError } from './parse.ts';
 import { readClientTls, readPeerTls } from './read-tls.ts';
@@ -13,6 +12,7 @@ import { defaults, SettingReader } from './setting-reader.ts';
 import { problemWithTracing, readTracing, type TracingConfig } from './tracing-config.ts';
 import { translateLegacySettings } from './translate-legacy.ts';
 import { unsupportedFlagProblem } from './unsupported-flags.ts';
+import { readSize } from './value-spellings.ts';
 import { parseWriteLimits, type WriteLimitConfig } from './write-limits-config.ts';
 
 /** @internal */

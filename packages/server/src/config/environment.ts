@@ -2,7 +2,7 @@ import { type Flag, flags } from './flag-table.ts';
 import { variableHint } from './name-hints.ts';
 import { invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { shownValue, shownVariable } from './secrets.ts';
-import { checkValue } from './values.ts';
+import { checkEtcdValue, checkValue } from './values.ts';
 
 /** Environment variables by name, like `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -53,7 +53,7 @@ function applyVariables(
     used.add(variable);
     const value = withoutQuotes(settings, flag, given, exists);
     const checked = checkValue(flag, value);
-    if ('reason' in checked && flag.status === 'removed') {
+    if (flag.status === 'removed' && 'reason' in checkEtcdValue(flag, value)) {
       // etcd 3.7 starts with such a variable, which may be meant for another program.
       const message = 'environment: a variable of an older etcd has an invalid value and no effect';
       settings.notes.push({ level: 'warn', message, fields: { 'environment-variable': variable } });

@@ -1,5 +1,7 @@
-import { isIntegerOf, parseDurationMs, readGoInteger } from '@quorate/text-formats';
+import { isIntegerOf, readGoInteger } from '@quorate/text-formats';
 import type { Flag } from './flag-table.ts';
+import { isSize } from './value-spellings.ts';
+import { checkValue, expectedValue } from './values.ts';
 
 /** A parsed configuration file has these values. */
 export type FileValue = string | number | boolean | null | readonly FileValue[] | FileMap;
@@ -22,22 +24,6 @@ const integerTypes: Readonly<Record<string, string>> = {
 
 /** These lists are a single text in the file. */
 const textLists: ReadonlySet<string> = new Set(['host-whitelist', 'feature-gates']);
-
-/** These settings count a unit of time, which has this number of milliseconds. A file may have a duration instead. */
-const unitsMs: Readonly<Record<string, number>> = {
-  'heartbeat-interval': 1,
-  'election-timeout': 1,
-  'auth-token-ttl': 1000,
-};
-
-const booleans: Readonly<Record<string, boolean>> = {
-  true: true,
-  yes: true,
-  on: true,
-  false: false,
-  no: false,
-  off: false,
-};
 
 /** Returns the type of a setting, as etcd's decoder names it. */
 export function fileType(flag: Flag): string {
@@ -71,7 +57,7 @@ export function describeExpected(flag: Flag): string {
     case 'time.Duration':
       return 'a duration such as 5m or 300ms, or a whole number of nanoseconds';
     default:
-      if (isSize(flag)) return 'a whole number of bytes, or a size such as 8GiB';
+      if (isSize(flag)) return expectedValue(flag);
       return flag.kind === 'int' ? 'a whole number' : 'a whole number that is not negative';
   }
 }
@@ -88,20 +74,20 @@ export function jsonType(value: FileValue): string {
 export function readFileValue(flag: Flag, value: FileValue, written?: string): FileValueResult {
   switch (fileType(flag)) {
     case 'bool':
-      return readBoolean(value);
+      return readScalar(flag, value);
     case 'string':
       return readText(value, written);
     case '[]string':
+      if (typeof value === 'string') return { text: value };
       return Array.isArray(value) ? readList(value) : { found: jsonType(value) };
     default:
       return typeof value === 'string' ? readNumberText(flag, value.trim()) : readNumber(flag, value);
   }
 }
 
-function readBoolean(value: FileValue): FileValueResult {
-  if (typeof value === 'boolean') return { text: String(value) };
-  const isOn = typeof value === 'string' ? booleans[value.trim().toLowerCase()] : undefined;
-  return isOn === undefined ? { found: jsonType(value) } : { text: String(isOn) };
+function readScalar(flag: Flag, value: FileValue): FileValueResult {
+  const text = typeof value === 'object' ? '' : String(value);
+  return 'value' in checkValue(flag, text) ? { text } : { found: jsonType(value) };
 }
 
 function readText(value: FileValue, written?: string): FileValueResult {
@@ -136,31 +122,6 @@ function readNumber(flag: Flag, value: FileValue): FileValueResult {
 function readNumberText(flag: Flag, text: string): FileValueResult {
   const integer = readGoInteger(text, integerKind(flag));
   if (integer === 'range') return { found: `number ${text}` };
-  const value = integer === 'syntax' ? undefined : integer.value;
-  if (flag.kind === 'duration') {
-    if (value !== undefined) return { text: `${value}ns` };
-    return parseDurationMs(text) === undefined ? { found: 'string' } : { text };
-  }
-  const number = value ?? (isSize(flag) ? readSize(text) : readUnits(flag, text));
-  return number === undefined ? { found: 'string' } : { text: String(number) };
-}
-
-function isSize({ name }: Flag): boolean {
-  return name.endsWith('-bytes');
-}
-
-/** Reads `8GB` as 8 * 1000^3 bytes and `8GiB` as 8 * 1024^3, which is how etcd prints sizes. */
-export function readSize(text: string): number | undefined {
-  const [, amount, prefix = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmgt]?)(i?)b?$/i.exec(text) ?? [];
-  if (amount === undefined) return undefined;
-  const power = ['', 'k', 'm', 'g', 't'].indexOf(prefix.toLowerCase());
-  return Math.floor(Number(amount) * (binary === '' ? 1000 : 1024) ** power);
-}
-
-function readUnits({ name }: Flag, text: string): number | undefined {
-  const unitMs = unitsMs[name];
-  const durationMs = parseDurationMs(text);
-  if (unitMs === undefined || durationMs === undefined || durationMs < 0) return undefined;
-  const count = durationMs / unitMs;
-  return Number.isInteger(count) ? count : undefined;
+  // etcd's file counts nanoseconds. A flag needs a unit, because nobody who writes 5 there means 5ns.
+  return readScalar(flag, flag.kind === 'duration' && integer !== 'syntax' ? `${integer.value}ns` : text);
 }

@@ -8,6 +8,7 @@ import {
 } from '@quorate/text-formats';
 import { readFeatureGates } from './feature-gates.ts';
 import type { Flag } from './flag-table.ts';
+import { isSize, toEtcdSyntax } from './value-spellings.ts';
 
 /** The value in canonical form, or the reason why it is invalid. */
 export type CheckedValue = { readonly value: string } | { readonly reason: string };
@@ -18,11 +19,17 @@ export type CheckedValue = { readonly value: string } | { readonly reason: strin
  */
 const checkedEnums: ReadonlySet<string> = new Set(['initial-cluster-state', 'discovery-fallback', 'proxy']);
 
+/** Reads the value of a flag, of a variable or of a key in the configuration file. */
 export function checkValue(flag: Flag, value: string): CheckedValue {
+  return checkEtcdValue(flag, toEtcdSyntax(flag, value));
+}
+
+/** Accepts only the syntax of etcd's flags. */
+export function checkEtcdValue(flag: Flag, value: string): CheckedValue {
   switch (flag.kind) {
     case 'bool': {
       const on = goBooleans[value];
-      return on === undefined ? { reason: 'parse error' } : { value: String(on) };
+      return typeof on === 'boolean' ? { value: String(on) } : { reason: 'parse error' };
     }
     case 'int':
     case 'uint':
@@ -51,15 +58,16 @@ export function checkValue(flag: Flag, value: string): CheckedValue {
 }
 
 /** Describes the valid values of a flag. */
-export function expectedValue({ name, kind, values = [], default: standard }: Flag): string {
+export function expectedValue(flag: Flag): string {
+  const { name, kind, values = [], default: standard } = flag;
   switch (kind) {
     case 'bool':
       return 'true or false';
     case 'int':
     case 'uint':
     case 'uint32':
-      if (name.endsWith('-bytes')) return 'a number of bytes without a unit, such as 8589934592 for 8 GiB';
-      return `a whole number without a unit, such as ${standard || 0}`;
+      if (isSize(flag)) return 'a whole number of bytes, or a size such as 8GiB';
+      return `a whole number, such as ${standard || 0}`;
     case 'duration':
       return 'a duration with a unit, such as 500ms, 5s or 1h';
     case 'enum':

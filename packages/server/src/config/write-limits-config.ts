@@ -1,5 +1,5 @@
 import { latin1FromBytes, latin1ToBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { readSize } from './file-values.ts';
+import { readSize } from './value-spellings.ts';
 
 /** The names of what a limit bounds, in the flag, in messages and in metrics. */
 export const limitedResources = ['bytes', 'keys', 'writes-per-second'] as const;
