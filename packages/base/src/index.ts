@@ -1,3 +1,4 @@
+export { addressText, unmapped } from './address-text.ts';
 export * from './advice.ts';
 export * from './assert.ts';
 export { backoffMs } from './backoff.ts';

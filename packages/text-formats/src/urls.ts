@@ -1,5 +1,5 @@
 import { isIP, SocketAddress } from 'node:net';
-import { CodedError } from '@quorate/base';
+import { CodedError, unmapped } from '@quorate/base';
 
 /** An address in the form of etcd's flags. */
 export interface MemberUrl {
@@ -108,5 +108,5 @@ export function isBindable(url: MemberUrl): boolean {
  */
 export function canonicalAddress(host: string): string {
   if (isIP(host) !== 6) return host;
-  return new SocketAddress({ address: host, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/, '');
+  return unmapped(new SocketAddress({ address: host, family: 'ipv6' }).address);
 }

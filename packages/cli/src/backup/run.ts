@@ -1,10 +1,10 @@
-import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
 import { humanBytes, type Logger, type LogLevel, messageOf } from '@quorate/base';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
+import { bindServer } from '@quorate/transport/node';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
@@ -131,7 +131,7 @@ function nextSignal({ hasTerminal, stderr }: Program, logger: Logger): Promise<v
 
 async function listen(address: string, backupOf: () => Backup | undefined): Promise<Server | undefined> {
   if (address === '') return undefined;
-  const [, host, port] = /^(?:http:\/\/)?\[?([^/]*?)\]?:(\d{1,5})\/?$/.exec(address) ?? [];
+  const [, host = '', port] = /^(?:http:\/\/)?\[?([^/]*?)\]?:(\d{1,5})\/?$/.exec(address) ?? [];
   if (port === undefined || Number(port) > 65_535)
     throw badArguments('--listen-metrics must be HOST:PORT, such as 127.0.0.1:9379');
   const server = createServer(({ url = '' }, response) => {
@@ -147,6 +147,6 @@ async function listen(address: string, backupOf: () => Backup | undefined): Prom
         .end(JSON.stringify(status));
     }
   });
-  await once(server.listen(Number(port), host || undefined), 'listening');
+  await bindServer(server, { host, port: Number(port) });
   return server;
 }

@@ -1,5 +1,5 @@
 import type { Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { bindServer } from '@quorate/transport/node';
 import { describeError, failureText } from '../describe-error.ts';
 import { ExitError, exitCodes } from './command.ts';
 
@@ -10,12 +10,12 @@ export async function listen(server: Server, flagValue: string): Promise<string>
     throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port, with a port up to 65535', {
       advice: `Write for example --listen-addr=127.0.0.1:${/^\d{1,4}$/.test(flagValue) ? flagValue : 8080}.`,
     });
-  await new Promise<void>((resolve, reject) => {
-    server.on('error', reject);
-    server.listen(Number(port), host.replace(/^\[|\]$/g, ''), resolve);
-  }).catch((error: unknown) => {
-    throw new ExitError(exitCodes.failure, describeError(error), { cause: error, problem: failureText(error) });
-  });
-  const { address, family, port: bound } = server.address() as AddressInfo;
-  return `http://${family === 'IPv6' ? `[${address}]` : address}:${bound}`;
+  const { address } = await bindServer(server, { host: host.replace(/^\[|\]$/g, ''), port: Number(port) }).catch(
+    (error: unknown) => {
+      throw new ExitError(exitCodes.failure, describeError(error), { cause: error, problem: failureText(error) });
+    },
+  );
+  // A connection that cannot be accepted must not end the process.
+  server.on('error', () => {});
+  return `http://${address}`;
 }

@@ -218,7 +218,8 @@ async function openMetrics(config: ProxyConfig, pagesOf: () => HttpServer, logge
     const [, address] = /^http:\/\/([^/]+)\/?$/.exec(url) ?? [];
     if (address === undefined) throw new Error(`metrics-addr must be of the form http://host:port, not "${url}"`);
     const server = pagesOf();
-    await bindServer(server, hostAndPort(address));
+    // A URL escapes the percent sign before the zone of an IPv6 address.
+    await bindServer(server, hostAndPort(address.replace('%25', '%')));
     server.on('error', (error) => logger.warn('failed to accept a connection', { error: error.message }));
     logger.info('gRPC proxy listening for metrics', { address });
     servers.push(server);

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { CodedError, type Logger } from '@quorate/base';
+import { addressText, CodedError, type Logger } from '@quorate/base';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
@@ -52,7 +52,7 @@ export async function listenPeers(urls: readonly string[], options: PeerListenOp
   const bound: BoundUrl[] = [];
   const closeAll = () => Promise.all(bound.map(({ server }) => closeServer(server)));
   try {
-    for (const url of new Set(urls)) bound.push(await bind(url, requests.handle, options));
+    for (const url of new Set(urls)) bound.push(await bind(url, urls, requests.handle, options));
   } catch (error) {
     await closeAll();
     throw error;
@@ -82,7 +82,12 @@ function closeServer(server: HttpServer): Promise<void> {
   });
 }
 
-async function bind(url: string, onRequest: RequestListener, options: PeerListenOptions): Promise<BoundUrl> {
+async function bind(
+  url: string,
+  urls: readonly string[],
+  onRequest: RequestListener,
+  options: PeerListenOptions,
+): Promise<BoundUrl> {
   const match = /^(http|https|unix|unixs):\/\/(.+?)\/?$/.exec(url);
   if (match === null) throw new CodedError('peer/listen', `cannot listen on ${url}`);
   const [, scheme, address] = match as unknown as [string, string, string];
@@ -92,9 +97,12 @@ async function bind(url: string, onRequest: RequestListener, options: PeerListen
   const isUnix = scheme === 'unix' || scheme === 'unixs';
   // If a killed member has left its socket file, the bind would fail.
   if (isUnix) rmSync(address, { force: true });
-  const { port } = await bindServer(server, isUnix ? { path: address } : hostAndPort(url)).catch((cause: Error) => {
-    throw new CodedError('peer/listen', cause.message, { cause });
-  });
+  const siblings = urls.filter((other) => other.startsWith('http') && URL.canParse(other)).map(hostAndPort);
+  const { port } = await bindServer(server, isUnix ? { path: address } : hostAndPort(url), siblings).catch(
+    (cause: Error) => {
+      throw new CodedError('peer/listen', cause.message, { cause });
+    },
+  );
   server.on('error', (error) => options.logger.warn('failed to accept a connection', { url, error: error.message }));
   if (isUnix) return { url, server };
   return { url: `${scheme}://${address.replace(/:\d*$/, '')}:${port}`, server };
@@ -160,7 +168,7 @@ function toPeerRequest(request: IncomingMessage): IncomingPeerRequest {
   return {
     method: request.method ?? '',
     path: (request.url ?? '').replace(/[?#].*$/s, ''),
-    remote: `${request.socket.remoteAddress ?? ''}:${request.socket.remotePort ?? ''}`,
+    remote: addressText(request.socket.remoteAddress ?? '', request.socket.remotePort),
     header: (name) => headerOf(request, name),
     // If the handler does not read the whole body, the connection must stay open, since the response still has to be
     // sent.

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
-import { type Clock, CodedError, type Logger, type Refusals } from '@quorate/base';
+import { addressText, type Clock, CodedError, type Logger, type Refusals } from '@quorate/base';
 import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/text-formats';
 import { guardServer, type TlsMaterial } from '@quorate/tls/node';
@@ -85,12 +85,13 @@ export class ClientListeners {
     }
     const listeners = new ClientListeners(deps);
     const traffic: Traffic = listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http';
+    const siblings = [...listenClientUrls, ...listenClientHttpUrls];
     try {
       for (const urls of groupByAddress(listenClientUrls)) {
-        const { listener } = await listeners.bind(urls, traffic);
+        const { listener } = await listeners.bind(urls, traffic, siblings);
         listeners.urls.push(...urls.map((url) => boundUrl(url, listener)));
       }
-      for (const urls of groupByAddress(listenClientHttpUrls)) await listeners.bind(urls, 'http');
+      for (const urls of groupByAddress(listenClientHttpUrls)) await listeners.bind(urls, 'http', siblings);
       return listeners;
     } catch (error) {
       await listeners.close();
@@ -98,13 +99,17 @@ export class ClientListeners {
     }
   }
 
-  private async bind(urls: readonly MemberUrl[], traffic: Traffic): Promise<BoundAddress> {
+  private async bind(
+    urls: readonly MemberUrl[],
+    traffic: Traffic,
+    siblings: readonly MemberUrl[],
+  ): Promise<BoundAddress> {
     const [url] = urls as [MemberUrl];
     // The socket file of a member that was killed still exists, and binding would fail.
     if (isUnix(url)) rmSync(url.host, { force: true });
     const { logger, refusals } = this.deps;
     const connectionsMax = this.connectionsMax(urls.some(isSecure));
-    const listener = await PendingListener.bind(addressOf(url), { connectionsMax }, refusals);
+    const listener = await PendingListener.bind(addressOf(url), { connectionsMax }, refusals, siblings.map(addressOf));
     // Without a listener for this event the process would end.
     listener.onError((error) => logger.warn('failed to accept a connection', { error: error.message }));
     const address = { urls, traffic, listener };
@@ -122,7 +127,7 @@ export class ClientListeners {
     if (urls.length === 0) return;
     const http = this.makeHttpServer(handler);
     for (const shared of groupByAddress(urls)) {
-      const address = await this.bind(shared, 'metrics');
+      const address = await this.bind(shared, 'metrics', urls);
       this.serveOn(address, this.emptyGrpcServer, { handler, http });
       for (const url of shared) this.deps.logger.info('serving metrics', { address: boundUrl(url, address.listener) });
     }
@@ -235,5 +240,5 @@ function addressOf(url: MemberUrl): ListenAddress {
 
 function boundUrl(url: MemberUrl, listener: PendingListener): string {
   if (url.port !== 0 || isUnix(url)) return url.href;
-  return `${url.scheme}://${url.host}:${listener.port}`;
+  return `${url.scheme}://${addressText(url.host, listener.port)}`;
 }

@@ -1,5 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
-import type { Refusals } from '@quorate/base';
+import { addressText, type Refusals } from '@quorate/base';
 import { bindServer, IdleConnections, type ListenAddress, type Listener, tcpKeepAlive } from '@quorate/transport/node';
 
 export interface PendingListenerLimits {
@@ -35,16 +35,20 @@ export class PendingListener {
     address: ListenAddress,
     limits: Partial<PendingListenerLimits> = {},
     refusals?: Refusals,
+    siblings: readonly ListenAddress[] = [],
   ): Promise<PendingListener> {
     const { connectionsMax, pendingMax, pendingKeptMs } = { ...defaultLimits, ...limits };
     const server = createServer({ noDelay: true, pauseOnConnect: true, ...tcpKeepAlive });
     server.maxConnections = connectionsMax;
     // A client of a unix socket has no address.
     server.on('drop', (client) =>
-      refusals?.report('connections', client?.remoteAddress ? `${client.remoteAddress}:${client.remotePort}` : ''),
+      refusals?.report(
+        'connections',
+        client?.remoteAddress ? addressText(client.remoteAddress, client.remotePort) : '',
+      ),
     );
     return new PendingListener(
-      await bindServer(server, address),
+      await bindServer(server, address, siblings),
       new IdleConnections(pendingMax, pendingKeptMs, refusals),
     );
   }

@@ -4,6 +4,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
 import type { Server, TLSSocket } from 'node:tls';
 import type { Logger, Refusals } from '@quorate/base';
+import { addressText } from '@quorate/base';
 import {
   addressProblem,
   alternativeNames,
@@ -49,7 +50,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
   /** The addresses of the clients that have received the server's certificate. */
   const addresses = new WeakMap<Socket, string>();
   const rejected = (socket: Socket, error: unknown) =>
-    logRejection(logger, endpoint, socket, addresses.get(socket) ?? addressText(socket), error);
+    logRejection(logger, endpoint, socket, addresses.get(socket) ?? remoteText(socket), error);
   const chains = new VerifiedChains(() => invalidateSessions(server));
   allowTrustedClients(server, material);
   const startTls = detachListeners(server, 'connection');
@@ -60,7 +61,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
       start: (socket) => startTls(socket),
       onRejected: (socket) => {
         if (refusals === undefined) rejected(socket, new Error('too many TLS handshakes at a time'));
-        else refusals.report('tls-handshakes', addressText(socket));
+        else refusals.report('tls-handshakes', remoteText(socket));
       },
       pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),
       nowMs: () => performance.now(),
@@ -71,7 +72,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
   // This is the only event of a handshake with its socket as an argument. Node closes the socket before it reports an
   // untrusted certificate, and the address is not known any more then.
   server.on('keylog', (_line, socket) => {
-    if (!addresses.has(socket)) addresses.set(socket, addressText(socket));
+    if (!addresses.has(socket)) addresses.set(socket, remoteText(socket));
   });
   server.on('secureConnection', (socket) => {
     queue.onHandshakeEnd();
@@ -197,8 +198,8 @@ function isConnectionReset(error: NodeJS.ErrnoException): boolean {
   return error.code === 'ECONNRESET';
 }
 
-function addressText(socket: Socket): string {
-  return `${socket.remoteAddress ?? ''}:${socket.remotePort ?? ''}`;
+function remoteText(socket: Socket): string {
+  return addressText(socket.remoteAddress ?? '', socket.remotePort);
 }
 
 function serverNameOf(socket: Socket): string {

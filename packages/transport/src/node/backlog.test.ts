@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { bindServer } from './listen.ts';
+import { bindServer } from './bind-server.ts';
 
 const count = 700;
 const limitFile = '/proc/sys/net/core/somaxconn';

@@ -5,7 +5,7 @@ import type { TlsOptions } from 'node:tls';
 import type { Refusals } from '@quorate/base';
 import { type HeadProblem, headProblem, originTarget } from '@quorate/transport';
 import { IdleConnections } from './idle-connections.ts';
-import { addressText } from './net-byte-stream.ts';
+import { addressOrUnix } from './net-byte-stream.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
 
 export interface HttpServerSettings {
@@ -123,7 +123,7 @@ class LastRequests {
 /** Node sends the status 431 itself, and then destroys the socket with this error. */
 function reportLargeHead(socket: Socket, refusals: Refusals): void {
   // A destroyed socket has no address.
-  const address = addressText(socket.remoteAddress, socket.remotePort);
+  const address = addressOrUnix(socket.remoteAddress, socket.remotePort);
   socket.on('error', ({ code }: NodeJS.ErrnoException) => {
     if (code === 'HPE_HEADER_OVERFLOW') refusals.report('header-size', address);
   });

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Refusals } from '@quorate/base';
-import { addressText } from './net-byte-stream.ts';
+import { addressOrUnix } from './net-byte-stream.ts';
 
 /**
  * A connection is not closed before it has been idle for this time, even if there are too many. When thousands of
@@ -65,7 +65,7 @@ export class IdleConnections {
     this.idle.set(socket, nowMs);
     for (const [oldest, sinceMs] of this.idle) {
       if (this.idle.size <= this.max || nowMs - sinceMs < this.keptMs) return;
-      this.refusals?.report('idle-connections', addressText(oldest.remoteAddress, oldest.remotePort));
+      this.refusals?.report('idle-connections', addressOrUnix(oldest.remoteAddress, oldest.remotePort));
       this.close(oldest);
     }
   }

@@ -1,21 +1,14 @@
 import type { Server as HttpServer } from 'node:http';
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket, type TlsOptions } from 'node:tls';
+import { addressText } from '@quorate/base';
 import type { GrpcServer, HttpFallback } from '@quorate/transport';
+import { bindServer, type ListenAddress, type Listener } from './bind-server.ts';
 import { type IdleConnections, silentConnections } from './idle-connections.ts';
 import { NetByteStream } from './net-byte-stream.ts';
 import { sniffProtocol } from './sniff.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
 import type { TlsWriteMemory } from './tls-writer.ts';
-
-export interface ListenAddress {
-  /** All addresses if it is empty or missing. */
-  readonly host?: string;
-  /** Any free port if it is 0. */
-  readonly port?: number;
-  /** The path of a unix socket, which replaces host and port. */
-  readonly path?: string;
-}
 
 export interface ListenOptions extends ListenAddress {
   /**
@@ -41,17 +34,6 @@ export interface ListenOptions extends ListenAddress {
   /** The number of open connections. Further ones are closed. */
   readonly connectionsMax?: number;
   readonly tlsWriteMemory?: TlsWriteMemory | undefined;
-}
-
-/** A bound port. */
-export interface Listener {
-  /** `host:port` as bound, or the path of the unix socket. */
-  readonly address: string;
-  readonly port: number;
-  /** The `node:net` or `node:tls` server, for `setSecureContext` and the like. */
-  readonly server: Server;
-  /** Accepts no more connections. Those that have sent something stay open. The promise resolves at once. */
-  close(): Promise<void>;
 }
 
 /** etcd's time limit for TLS handshakes. */
@@ -100,30 +82,6 @@ export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server 
   return server;
 }
 
-/**
- * The number of connections that the system establishes before the server accepts them: as many as the system allows
- * (`somaxconn`), as in etcd. The event loop accepts one connection per turn, and a client that finds the backlog full
- * waits for seconds before it retries.
- */
-const backlog = 65_535;
-
-/** Binds a server to the address in the options. Rejects if the address cannot be bound. */
-export function bindServer(server: Server, options: ListenAddress): Promise<Listener> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen({ ...bindOptions(options), backlog }, () => {
-      server.off('error', reject);
-      resolve(listenerOf(server));
-    });
-  });
-}
-
-function bindOptions(options: ListenAddress): { path: string } | { port: number; host?: string } {
-  if (options.path !== undefined) return { path: options.path };
-  const port = options.port ?? 0;
-  return options.host === undefined || options.host === '' ? { port } : { port, host: options.host };
-}
-
 function tlsServer(options: ListenOptions, onSocket: (socket: Socket) => void): Server {
   const protocols = options.httpServer === undefined ? ['h2'] : ['h2', 'http/1.1'];
   const server = createTlsServer(
@@ -131,22 +89,7 @@ function tlsServer(options: ListenOptions, onSocket: (socket: Socket) => void): 
     onSocket,
   );
   server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
-    options.onTlsError?.(error, `${socket.remoteAddress ?? ''}:${socket.remotePort ?? ''}`);
+    options.onTlsError?.(error, addressText(socket.remoteAddress ?? '', socket.remotePort));
   });
   return server;
-}
-
-function listenerOf(server: Server): Listener {
-  const bound = server.address() as AddressInfo | string;
-  const port = typeof bound === 'string' ? 0 : bound.port;
-  const host = typeof bound === 'string' ? bound : bound.family === 'IPv6' ? `[${bound.address}]` : bound.address;
-  return {
-    address: typeof bound === 'string' ? bound : `${host}:${port}`,
-    port,
-    server,
-    close() {
-      server.close();
-      return Promise.resolve();
-    },
-  };
 }

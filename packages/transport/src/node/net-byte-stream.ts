@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { connectionReasonOf } from '@quorate/base';
+import { addressText, connectionReasonOf } from '@quorate/base';
 import { tryWrite } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
@@ -10,9 +10,8 @@ import { type TlsWriteMemory, TlsWriter } from './tls-writer.ts';
 /** The fake timers of a test replace `process.nextTick` and `queueMicrotask`, but not promises. */
 const resolved = Promise.resolve();
 
-export function addressText(address: string | undefined, port: number | undefined): string {
-  if (address === undefined) return 'unix';
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+export function addressOrUnix(address: string | undefined, port: number | undefined): string {
+  return address === undefined ? 'unix' : addressText(address, port);
 }
 
 function peerCertificate(socket: TLSSocket): PeerCertificate | null {
@@ -32,8 +31,8 @@ function peerCertificate(socket: TLSSocket): PeerCertificate | null {
 export function peerOfSocket(socket: Socket): Peer {
   const secure = socket instanceof TLSSocket;
   return {
-    address: addressText(socket.remoteAddress, socket.remotePort),
-    localAddress: addressText(socket.localAddress, socket.localPort),
+    address: addressOrUnix(socket.remoteAddress, socket.remotePort),
+    localAddress: addressOrUnix(socket.localAddress, socket.localPort),
     secure,
     certificate: secure ? peerCertificate(socket) : null,
   };
