@@ -28,7 +28,7 @@ function enter(environment: Environment, address = addressOf(0)): [string, ...st
 
 /** Starts a member on each host, and waits until the readiness probes and a client find all of them healthy. */
 async function startMembers(site: DeploySite, members: [host: string, Environment][], client: Environment) {
-  const hosts = members.map(([host], index) => `${addressOf(index)} ${host}\n`);
+  const hosts = members.map(([host], index) => `${addressOf(index)} ${host} ${host}.default.svc\n`);
   // The service `quorate` leads to any member.
   writeFileSync(site.path('hosts'), `127.0.0.1 localhost\n${hosts.join('')}${addressOf(0)} quorate\n`);
   for (const [index, [host, environment]] of members.entries())
