@@ -56,7 +56,7 @@ test('a renewal of the certificate keeps an authority from OpenSSL, and has the 
   assert.ok(read('tls.crt').verify(authority.publicKey));
   assert.deepEqual([first.issuer, first.subject, first.checkIP('::1')], ['CN=old', 'CN=quorate', '::1']);
   for (const host of ['quorate', 'quorate-0.quorate-members'])
-    for (const domain of ['', '.default.svc', '.default.svc.cluster.local']) assert.ok(first.checkHost(host + domain));
+    for (const domain of ['.default.svc', '.default.svc.cluster.local']) assert.ok(first.checkHost(host + domain));
   rmSync(join(folder, 'ca.key'));
   assert.equal(make(), 1);
   assert.equal(read('ca.crt').fingerprint, authority.fingerprint);

@@ -27,7 +27,7 @@ async function bootNode(lab: Lab, image: string): Promise<Machine> {
   const flags = [
     ...servers.map((name) => bind(name, kubernetesProgram(name))),
     ...others.map((name) => bind(name, onPath(name) ?? assert.fail(`${name} is not on the PATH`))),
-    bind('etcd37', etcd.found ? etcd.path : assert.fail(etcd.reason)),
+    bind('etcd37', etcd.found ? etcd.command : assert.fail(etcd.reason)),
   ];
   await runOnHost(lab.share(), shareScript, repositoryDir);
   return lab.boot(nodeName, 8, { node: 24, hasContainers: true, flags: [...flags, `--bind-ro=${image}:/image.tar`] });
