@@ -70,6 +70,8 @@ export interface ClusterRecord {
   /** The paths on the members' machines. `{name}` stands for the name of the member. */
   readonly configDir: string;
   readonly dataDir: string;
+  /** The settings of the members enable authentication when they form the cluster. */
+  readonly hasInitialAuth?: boolean;
   readonly joinToken: string;
   readonly authorities: Readonly<Record<Port, Authorities>>;
   /** The lists are in DER, because etcd reads no other form, and then in base64. */

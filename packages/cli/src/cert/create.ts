@@ -24,7 +24,7 @@ import { configFileName } from './settings-files.ts';
 
 const administrator: Holder = { kind: 'user', name: 'root', isAnonymous: false, certificates: [] };
 
-type Settings = Pick<ClusterRecord, 'validityMs' | 'configDir' | 'dataDir'>;
+type Settings = Pick<ClusterRecord, 'validityMs' | 'configDir' | 'dataDir' | 'hasInitialAuth'>;
 
 /** Creates the CAs, and the folders of the members and of the user root. */
 export function create(invocation: Invocation): Promise<void> {
@@ -32,6 +32,10 @@ export function create(invocation: Invocation): Promise<void> {
   const usesHttp = flags.isOn('from-http');
   if (usesHttp && !flags.isSet('data-dir'))
     throw badArguments('--from-http needs --data-dir with the present data directory of the members');
+  if (usesHttp && flags.isOn('initial-auth'))
+    throw badArguments(
+      '--initial-auth does not change the existing cluster of --from-http. Use "quorate ctl auth enable"',
+    );
   const members = args.map(
     (text): Member => ({ kind: 'member', ...parseMember(text), joins: usesHttp, usesHttp, certificates: [] }),
   );
@@ -40,6 +44,7 @@ export function create(invocation: Invocation): Promise<void> {
     validityMs: validityFlag(flags, 'validity'),
     configDir: absolutePath(flags, 'config-dir'),
     dataDir: absolutePath(flags, 'data-dir'),
+    ...(flags.isOn('initial-auth') && { hasInitialAuth: true }),
   };
   return withExitCodes(async () => {
     const folder = await ClusterFolder.open(flags.text('dir'), { creates: true });

@@ -297,3 +297,22 @@ test('a replacement continues after the keys of the old and of the new CAs are l
   for (const name of Object.keys(folder.files(/^ca.*key$/))) rmSync(folder.path(name));
   for (const step of ['finish', 'start', 'switch']) await folder.run('replace-ca', step);
 });
+
+test('only --initial-auth puts that setting into the files, and never for an existing cluster', async () => {
+  const [plain, secure] = [new TestFolder(), new TestFolder()];
+  const settingsOf = (folder: TestFolder) => Object.values(folder.files(/quorate\.yaml$/)).join('');
+  await plain.refuse(/existing cluster/, 'create', 'm1=127.0.0.1', '--initial-auth', '--from-http', '--data-dir=/data');
+  await plain.run('create', 'm1=127.0.0.1');
+  assert.doesNotMatch(settingsOf(plain), /initial-auth/);
+  await plain.refuse(/other settings/, 'create', 'm1=127.0.0.1', '--initial-auth');
+  await secure.run('create', 'm1=127.0.0.1', '--initial-auth');
+  assert.match(settingsOf(secure), /^initial-auth: true$/m);
+});
+
+test('add-user refuses rights that it cannot grant as they are written', async () => {
+  const folder = new TestFolder();
+  await folder.refuse(/--prefix is empty/, 'add-user', 'app', '--prefix=');
+  await folder.refuse(/--read-only needs --prefix/, 'add-user', 'app', '--read-only');
+  await folder.refuse(/excludes --anonymous/, 'add-user', 'app', '--role=root', '--anonymous');
+  await folder.refuse(/excludes --offline/, 'add-user', 'app', '--prefix=/app/');
+});

@@ -1,10 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@quorate/text-formats';
+import { durationOf } from '../backup/times.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { badArguments } from '../ctl/arguments.ts';
+import { asRoot } from './as-root.ts';
 import { changeCluster, findHolder } from './change-cluster.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
+import { grant, grantsOf } from './grants.ts';
 import { issue, withRevocationList } from './issue.ts';
 import { authorityOf, checkName, parseMember } from './member-address.ts';
 
@@ -47,13 +50,21 @@ export function addMember(invocation: Invocation): Promise<void> {
 export function addUser(invocation: Invocation): Promise<void> {
   const name = checkName(invocation.args[0] ?? '');
   const isAnonymous = invocation.flags.isOn('anonymous');
-  const change = async (folder: ClusterFolder, record: ClusterRecord) => {
-    if (record.holders.some((each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous))
-      return { record, lines: [`The user ${name} has a certificate already. For a new key, revoke the user first.`] };
-    const lines = isAnonymous
-      ? []
-      : [`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`];
-    return { record: await addHolder(folder, record, { kind: 'user', name, isAnonymous, certificates: [] }), lines };
+  const grants = grantsOf(invocation.flags);
+  const call = { purpose: `set up the user ${name}`, timeoutMs: durationOf(invocation.flags, 'timeout') };
+  const change = async (folder: ClusterFolder, before: ClusterRecord) => {
+    const exists = before.holders.some(
+      (each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous,
+    );
+    const record = exists
+      ? before
+      : await addHolder(folder, before, { kind: 'user', name, isAnonymous, certificates: [] });
+    const lines = exists ? [`The user ${name} has a certificate already. For a new key, revoke the user first.`] : [];
+    if (grants !== undefined)
+      lines.push(...(await asRoot(folder, record, call, (client) => grant(client, name, grants))));
+    else if (!exists && !isAnonymous)
+      lines.push(`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`);
+    return { record, lines };
   };
   return changeCluster(invocation, change, { affectsMembers: false });
 }

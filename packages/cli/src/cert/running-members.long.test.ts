@@ -137,3 +137,20 @@ test('a machine whose clock differs from that of the members renews nothing', as
   t.mock.method(Date, 'now', () => now() + 300 * 86_400_000);
   await folder.refuse(/Correct the clock/, 'renew');
 });
+
+test('add-user gives a program its certificate, its user and only the named rights', async (t) => {
+  const { folder, url, start } = await prepare(t);
+  await folder.refuse(/cannot set up the user app/, 'add-user', 'app', '--prefix=/app/', '--timeout=100ms');
+  await start();
+  await folder.refuse(/has no role rot/, 'add-user', 'app', '--role=rot');
+  assert.match(await folder.run('add-user', 'root', '--role=root'), /every certificate may do everything/);
+  await using root = connect(url, { tls: filesOf(folder.path('users/root')) });
+  await root.auth.enable();
+  assert.doesNotMatch(await folder.run('add-user', 'app', '--prefix=/app/'), /Warning/);
+  await folder.run('add-user', 'app', '--prefix=/shared/', '--read-only');
+  await using app = connect(url, { tls: filesOf(folder.path('users/app')) });
+  await app.put('/app/a', '1');
+  await app.get('/shared/a');
+  await assert.rejects(app.put('/shared/a', '1'), /permission denied/);
+  await assert.rejects(app.get('/apple'), /permission denied/);
+});

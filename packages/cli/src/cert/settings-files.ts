@@ -43,6 +43,7 @@ export function configFile(record: ClusterRecord, member: Member): string {
     'data-dir': record.dataDir.replaceAll('{name}', member.name),
     ...urlSettings(record, member),
     'initial-cluster-state': member.joins ? 'existing' : 'new',
+    ...(record.hasInitialAuth && { 'initial-auth': true }),
     autopilot: true,
     'join-token-file': path('join-token'),
     'shutdown-delay': '5s',

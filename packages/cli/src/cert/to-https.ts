@@ -1,20 +1,11 @@
 import { services } from '@quorate/api';
-import { connect, EtcdError } from '@quorate/client';
 import { parseDocument } from 'yaml';
 import { durationOf } from '../backup/times.ts';
 import type { Invocation } from '../command-line/command.ts';
+import { asRoot } from './as-root.ts';
 import { changeCluster, findHolder, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
-import {
-  type ClusterRecord,
-  folderOf,
-  type Member,
-  membersOf,
-  ports,
-  trustedAuthorities,
-  withHolder,
-} from './cluster-record.ts';
-import { temporaryPair } from './issue.ts';
+import { type ClusterRecord, folderOf, type Member, membersOf, ports, withHolder } from './cluster-record.ts';
 import { urlOf } from './member-address.ts';
 import { configFileName, urlSettings, yamlOptions } from './settings-files.ts';
 
@@ -53,12 +44,7 @@ async function withNewUrls(folder: ClusterFolder, record: ClusterRecord, owner: 
 }
 
 async function updatePeerUrl(folder: ClusterFolder, record: ClusterRecord, member: Member, timeoutMs: number) {
-  const { client: authorities } = record.authorities;
-  const ca = trustedAuthorities(authorities).map(({ pem }) => pem);
-  const tls = { ca, ...(await temporaryPair(folder, authorities.signer, { user: 'root' })) };
-  const endpoints = membersOf(record).map((each) => urlOf(each, 'client'));
-  const client = connect(endpoints, { tls, timeoutMs });
-  try {
+  await asRoot(folder, record, { purpose: `change the peer URL of ${member.name}`, timeoutMs }, async (client) => {
     const { members } = await client.call(MemberList, { linearizable: true });
     const unknown = members.find(({ name }) => !membersOf(record).some((each) => each.name === name));
     if (unknown !== undefined)
@@ -66,11 +52,5 @@ async function updatePeerUrl(folder: ClusterFolder, record: ClusterRecord, membe
     const id = members.find(({ name }) => name === member.name)?.id;
     if (id === undefined) throw failure(`the cluster has no member ${member.name}`);
     await client.call(MemberUpdate, { id, peerUrls: [urlOf(member, 'peer')] });
-  } catch (error) {
-    throw error instanceof EtcdError
-      ? failure(`cannot change the peer URL of ${member.name}: ${error.message}`)
-      : error;
-  } finally {
-    await client.close();
-  }
+  });
 }
