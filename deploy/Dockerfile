@@ -7,12 +7,13 @@ COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund
 # npm builds the package before it packs it. The image needs only the command.
 RUN npm pack --silent --pack-destination=/tmp && mkdir /quorate && tar -xzf /tmp/quorate-*.tgz -C /quorate --strip-components=1 \
-  && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh /quorate
+  && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh deploy/health-check.sh /quorate
 
 FROM node:24-alpine
 COPY --from=build /quorate /usr/lib/quorate
+# A new volume gets the owner of its mount point, so the usual data directories of etcd exist too.
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
-  && mkdir /var/lib/quorate && chown 65532:65532 /var/lib/quorate
+  && for folder in /var/lib/quorate /var/lib/etcd /etcd-data /default.etcd; do mkdir $folder && chown 65532:65532 $folder; done
 USER 65532:65532
 VOLUME /var/lib/quorate
 EXPOSE 2379 2380
@@ -22,7 +23,6 @@ ENV ETCD_DATA_DIR=/var/lib/quorate
 ENV ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 ENV ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
 ENV ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
-# Docker passes a configured proxy to each container, and -Y off bypasses it.
 # A start with many keys can take minutes. The start period ends with the first check that succeeds.
-HEALTHCHECK --interval=10s --start-period=30m CMD ["wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:2381/readyz"]
+HEALTHCHECK --interval=10s --start-period=30m CMD ["/usr/lib/quorate/health-check.sh"]
 ENTRYPOINT ["quorate"]

@@ -16,5 +16,7 @@ esac
 case ${0##*/} in
   etcd | etcdctl | etcdutl) set -- "${0##*/}" "$@" ;;
 esac
+# A member then checks its volumes, and listens for the health check.
+export QUORATE_IMAGE=1
 self=$(readlink -f "$0")
 exec "${self%/*}/dist/bin/quorate" "$@"

@@ -25,8 +25,10 @@ import { limitYoungGeneration } from './young-generation.ts';
 export async function serve(args: readonly string[], program: Program): Promise<number> {
   const outcome = await readConfiguration(args, program);
   if ('exitCode' in outcome) return outcome.exitCode;
-  const { config, logger, settings } = outcome;
-  const directory = await checkDataDir(outcome, program);
+  const { logger, settings } = outcome;
+  const image = program.env.QUORATE_IMAGE ? await import('./image.ts') : undefined;
+  const config = image?.withHealthListener(outcome.config) ?? outcome.config;
+  const directory = image?.checkVolumes(logger, config) === false ? 1 : await checkDataDir(outcome, program);
   if (typeof directory === 'number') {
     await logger.flush();
     return directory;

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { chmodSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { Logger } from '@quorate/base';
+import { run, scratchDir } from '@quorate/harness';
+import { makeConfig, parseArguments } from 'quorate/config';
+import { checkVolumes, withHealthListener } from './image.ts';
+
+const skip = process.platform !== 'linux' && 'the image runs on Linux';
+const configOf = (...args: string[]) => makeConfig(parseArguments(args), {});
+
+function check(folders: readonly string[], dataDir = 'var/lib/quorate') {
+  const root = scratchDir('image');
+  for (const folder of folders) mkdirSync(join(root, folder), { recursive: true });
+  let log = '';
+  const write: Logger['warn'] = (message, fields) => {
+    log += `${message}: ${fields?.advice}\n`.replaceAll(root, '');
+  };
+  const logger = { debug: write, info: write, warn: write, error: write, fatal: write };
+  return { starts: checkVolumes(logger, configOf(`--data-dir=${join(root, dataDir)}`), root), log };
+}
+
+test('the image refuses to start empty beside data of etcd, and names that data', { skip }, () => {
+  for (const place of ['/default.etcd', '/m1.etcd', '/var/lib/etcd', '/var/lib/etcd/default.etcd', '/etcd-data']) {
+    const { starts, log } = check([`${place}/member`]);
+    assert.equal(starts, false);
+    assert.ok(log.includes(`ETCD_DATA_DIR to ${place}. `), log);
+  }
+});
+
+test('the image starts beside empty folders, in a chosen directory, and with data of its own', { skip }, () => {
+  assert.deepEqual(check(['default.etcd', 'etcd-data']), { starts: true, log: '' });
+  for (const chosen of ['default.etcd', 'var/lib/quorate/data'])
+    assert.deepEqual(check(['default.etcd/member'], chosen), { starts: true, log: '' });
+  const { starts, log } = check(['default.etcd/member', 'var/lib/quorate/member']);
+  assert.equal(starts, true);
+  assert.match(log, /does not use a volume of etcd/);
+});
+
+test('the image says how to change the owner of a directory that it cannot read', { skip }, async (t) => {
+  const root = scratchDir('image');
+  const hidden = join(root, 'default.etcd');
+  chmodSync(root, 0o755);
+  mkdirSync(hidden, 0);
+  t.after(() => chmodSync(hidden, 0o700));
+  // Root may read everything, so another process gives up that user.
+  const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('image.js', import.meta.url))});
+    if (process.getuid() === 0) process.setuid(65532);
+    const root = process.argv[1], write = (message, { advice }) => console.log(message, advice);
+    checkVolumes({ error: write, fatal: write }, { dataDir: root + '/var/lib/quorate' }, root);`;
+  const { stdout, stderr } = await run(process.execPath, ['--input-type=module', '--eval', script, root]);
+  assert.match(stdout + stderr, /chown IMAGE -R \d+:\d+ .*default\.etcd.*\nrefused to start empty/);
+});
+
+test('the image listens for its health check with any settings for metrics', () => {
+  const urlsOf = (...args: string[]) => withHealthListener(configOf(...args)).listenMetricsUrls.map(({ href }) => href);
+  assert.deepEqual(urlsOf(), ['http://127.0.0.127:0']);
+  assert.deepEqual(urlsOf('--listen-metrics-urls=http://0.0.0.0:9379'), [
+    'http://0.0.0.0:9379',
+    'http://127.0.0.127:0',
+  ]);
+  assert.deepEqual(urlsOf('--listen-metrics-urls=http://0.0.0.0:2381'), ['http://0.0.0.0:2381']);
+});
