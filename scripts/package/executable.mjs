@@ -16,18 +16,16 @@ import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
 import { serverOptions } from '../../packages/cli/bin/v8-options.cjs';
-import { bundleCommonJs } from '../bundling.mjs';
-import { buildOrExit, root } from '../checkout.mjs';
+import { bundleCommonJs, bundleModules } from '../bundling.mjs';
+import { buildOrExit } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
+import { folder, keepsOptions, licensesFile, program } from './executable-files.mjs';
+import { bundledLicenses } from './licenses.mjs';
 
-const folder = join(root, '.build', 'executable');
-const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe' : 'quorate');
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-/** Older versions of Node.js ignore the options of an executable. */
-const options = major > 24 || (major === 24 && minor >= 6) ? serverOptions : [];
+const options = keepsOptions ? serverOptions : [];
 
 /** A CommonJS script cannot wait for the command, as packages/cli/src/main.ts does. */
 const entryPoint = `
@@ -50,6 +48,8 @@ async function buildExecutable() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));
+  const { inputs } = await bundleModules(folder, { main: 'packages/cli/src/main.ts' });
+  writeFileSync(licensesFile, bundledLicenses(inputs));
   const settings = {
     main: 'quorate.cjs',
     output: 'quorate.blob',
