@@ -2,18 +2,9 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { waitUntil } from '@quorate/harness';
-import { parse } from 'yaml';
 import { type DeploySite, responds, withOnly } from './deploy-site.ts';
 import { packagedCommand } from './packaged-command.ts';
-import {
-  type Environment,
-  expandContainer,
-  firstOf,
-  podOf,
-  portOf,
-  readDeployFile,
-  readDockerfile,
-} from './settings.ts';
+import { type Environment, expandContainer, firstOf, podOf, portOf } from './settings.ts';
 
 const addressOf = (index: number) => `127.0.77.${index + 1}`;
 const whenReady = (url: string) => waitUntil(url, 60_000, () => responds(url), 50);
@@ -41,15 +32,6 @@ async function startMembers(site: DeploySite, members: [host: string, Environmen
 async function stopMembers({ children }: DeploySite): Promise<void> {
   for (const child of children.keys()) child.signal('SIGTERM');
   await waitUntil('the members to stop', 60_000, () => [...children.keys()].every(({ exit }) => exit !== undefined));
-}
-
-export async function checkCompose(site: DeploySite): Promise<void> {
-  const { services } = parse(readDeployFile('compose.yaml'), { merge: true });
-  const members = Object.entries<{ environment: Environment }>(services).map(
-    ([name, { environment }]): [string, Environment] => [name, { ...readDockerfile().environment, ...environment }],
-  );
-  await startMembers(site, members, { ETCDCTL_ENDPOINTS: 'http://m1:2379' });
-  await stopMembers(site);
 }
 
 export async function checkKubernetes(site: DeploySite): Promise<void> {

@@ -93,14 +93,12 @@ export function expandContainer({ env = [], command, args = [] }: Container, pod
 
 export function readDockerfile() {
   const text = readDeployFile('Dockerfile').replaceAll('\\\n', '');
-  const [build = '', image = ''] = text.split(/\nFROM (?=\S+\n)/);
+  const [, image = ''] = text.split(/\nFROM (?=\S+\n)/);
   const values = (stage: string, instruction: string) =>
-    [...stage.matchAll(new RegExp(`^(?:HEALTHCHECK .*)?${instruction} (.*)$`, 'gm'))].map(([, value = '']) => value);
+    [...stage.matchAll(new RegExp(`^${instruction} (.*)$`, 'gm'))].map(([, value = '']) => value);
   return {
-    buildSteps: values(build, 'RUN'),
     environment: Object.fromEntries(values(image, 'ENV').map((value) => value.split(/=(.*)/s))) as Environment,
     commands: /for name in ([^;]+);/.exec(image)?.[1]?.split(' ') ?? [],
     user: values(image, 'USER')[0] ?? '',
-    healthCheck: (JSON.parse(values(image, 'CMD')[0] ?? '') as string[]).join(' '),
   };
 }

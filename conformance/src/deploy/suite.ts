@@ -3,6 +3,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { checkChartOutput, checkChartPackage, checkManifestsAreCurrent, checkRefusedValues } from './chart.ts';
 import { type DeploySite, runOnSites } from './deploy-site.ts';
+import { checkUnderDocker } from './docker.ts';
 import {
   checkBackupLifecycle,
   checkFixedFields,
@@ -11,14 +12,14 @@ import {
   checkPodSecurity,
   checkUpdateRules,
 } from './manifest-rules.ts';
-import { checkCompose, checkKubernetes } from './members.ts';
-import { checkImage, checkImageCommands, checkUnits } from './packaged-command.ts';
+import { checkKubernetes } from './members.ts';
+import { checkImageCommands, checkUnits } from './packaged-command.ts';
 import { deployFile, manifestFiles } from './settings.ts';
 
 /** A check is skipped if its shell command fails. The command `unshare` needs root on Linux. */
 type Check = [name: string, check: (site: DeploySite) => unknown, precondition?: string];
 
-/** Checks the files in `deploy` without a container engine. The filter may have several texts, with commas. */
+/** Checks the files in `deploy`. The quick form needs no lab. The filter may have several texts, with commas. */
 export async function runDeploySuite(options: Options, report: Report): Promise<void> {
   const python = scratchDir('python');
   async function checkSchemas(site: DeploySite): Promise<void> {
@@ -38,16 +39,16 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
     ['the chart has the alerts and the dashboard after `helm package`', checkChartPackage, 'helm version'],
     ['the units of systemd', checkUnits, 'systemd-analyze --version'],
     ['the commands of the image', checkImageCommands],
-    ['the steps of the image', checkImage, 'unshare --mount wget --version && ip -Version'],
-    ['the members of compose.yaml', checkCompose, 'unshare --mount etcdctl version'],
     ['the members and the backups of Kubernetes with TLS', checkKubernetes, 'unshare --mount etcdctl version'],
     ['the schemas of the manifests', checkSchemas, 'python3 -m pip install --quiet --target . kubernetes-validate'],
   ];
+  const isSelected = (name: string) => options.filter.split(',').some((text) => name.includes(text));
   for (const [name, check, precondition = 'true'] of checks) {
-    if (!options.filter.split(',').some((text) => name.includes(text))) continue;
+    if (!isSelected(name)) continue;
     const { exit, stderr } = await run('sh', ['-c', precondition], { cwd: python, timeoutMs: 600_000 });
     const scenario = { name, isQuick: true, run: async (site: DeploySite) => void (await check(site)) };
     if (exit === 0) await runOnSites([scenario], { ...options, filter: '' }, report);
     else report.missing(name, `\`${precondition}\` fails: ${stderr.trim()}`);
   }
+  if (!options.quick) await checkUnderDocker(isSelected, report);
 }
