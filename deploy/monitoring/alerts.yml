@@ -65,6 +65,20 @@ groups:
             Delete nothing, and check first whether all volumes are mounted.
           runbook: docs/recovery.md#two-histories
 
+      # Members that were founded separately never contact each other, so they do not report two histories.
+      - alert: QuorateSeparateClusters
+        expr: >-
+          count by (namespace, job) (count by (namespace, job, instance_id) (quorate_cluster_instance_info == 1)) > 1
+          unless count by (namespace, job) (quorate_cluster_other_instance_info == 1)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The members of one job belong to separate clusters.
+          description: >-
+            The members of the job {{ $labels.job }} form {{ $value }} clusters, so clients may see different keys.
+            Delete nothing. "quorate ctl endpoint health" with all endpoints names the groups.
+          runbook: docs/recovery.md#separate-clusters
+
       # The autopilot usually ends this alarm by itself.
       - alert: QuorateDataDiffers
         expr: max by (namespace, job, server_id) (etcd_debugging_server_alarms{alarm_type="CORRUPT"}) == 1

@@ -104,6 +104,15 @@ const slowMembers: readonly Scenario<WatchedSite>[] = [
 
 const damagedData: readonly Scenario<WatchedSite>[] = [
   {
+    name: 'each member founds a cluster of its own',
+    async run(site) {
+      const machines = [await site.add(), await site.add()];
+      await site.watch();
+      await site.expectAlert('QuorateSeparateClusters', { job: 'members' }, () => startAll(machines));
+      await site.expectNoOthers();
+    },
+  },
+  {
     name: 'members boot without their volumes, and one gets its volume back',
     async run(site) {
       const machines = await site.found();

@@ -83,7 +83,7 @@ async function membersWithoutFolder(folder: ClusterFolder, record: ClusterRecord
 }
 
 /** The key of the old CA may be lost, which is a reason for a replacement. */
-const newestOf = (authorities: Authorities): Authority =>
+export const newestOf = (authorities: Authorities): Authority =>
   authorities.step === 'started' ? authorities.next : authorities.signer;
 
 async function probesOf(folder: ClusterFolder, record: ClusterRecord, port: Port): Promise<Probes> {

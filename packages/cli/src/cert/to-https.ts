@@ -1,21 +1,13 @@
 import { services } from '@quorate/api';
-import { connect, EtcdError } from '@quorate/client';
+import { EtcdError } from '@quorate/client';
 import { parseDocument } from 'yaml';
 import { durationOf } from '../backup/times.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { changeCluster, findHolder, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
-import {
-  type ClusterRecord,
-  folderOf,
-  type Member,
-  membersOf,
-  ports,
-  trustedAuthorities,
-  withHolder,
-} from './cluster-record.ts';
-import { temporaryPair } from './issue.ts';
+import { type ClusterRecord, folderOf, type Member, membersOf, ports, withHolder } from './cluster-record.ts';
 import { urlOf } from './member-address.ts';
+import { connectAsRoot } from './root-client.ts';
 import { configFileName, urlSettings, yamlOptions } from './settings-files.ts';
 
 const { MemberList, MemberUpdate } = services.Cluster.methods;
@@ -53,11 +45,7 @@ async function withNewUrls(folder: ClusterFolder, record: ClusterRecord, owner: 
 }
 
 async function updatePeerUrl(folder: ClusterFolder, record: ClusterRecord, member: Member, timeoutMs: number) {
-  const { client: authorities } = record.authorities;
-  const ca = trustedAuthorities(authorities).map(({ pem }) => pem);
-  const tls = { ca, ...(await temporaryPair(folder, authorities.signer, { user: 'root' })) };
-  const endpoints = membersOf(record).map((each) => urlOf(each, 'client'));
-  const client = connect(endpoints, { tls, timeoutMs });
+  const client = await connectAsRoot(folder, record, membersOf(record), timeoutMs);
   try {
     const { members } = await client.call(MemberList, { linearizable: true });
     const unknown = members.find(({ name }) => !membersOf(record).some((each) => each.name === name));

@@ -1,9 +1,10 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import type { Client } from '@quorate/client';
-import { formatDuration, printable } from '@quorate/text-formats';
+import { endpointAddress, formatDuration, printable } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
+import { readIdentity, separateClusters } from '../../separate-clusters.ts';
 import { describeFailure } from '../call-failure.ts';
 import {
   type Answer,
@@ -58,8 +59,26 @@ export async function health(invocation: Invocation): Promise<void> {
     // The endpoints are listed in the order in which they have answered.
     await Promise.all(endpoints.map(async (endpoint) => void list.push(await checkHealth(session, endpoint))));
     session.print(healthRendering(list, (line) => invocation.program.stderr.write(line)));
+    const failed = list.flatMap(({ endpoint, isHealthy }) => (isHealthy ? [] : endpoint));
+    const warning = await compareClusters(session, endpoints, failed);
+    if (warning !== undefined) invocation.program.stderr.write(`Warning: ${warning}\n`);
     if (list.some(({ error }) => error !== '')) throw new ExitError(exitCodes.failure, 'unhealthy cluster');
   });
+}
+
+/** Includes the endpoints of the flags, because `--cluster` lists only the members of one of their clusters. */
+async function compareClusters(
+  session: Session,
+  asked: readonly string[],
+  failed: readonly string[],
+): Promise<string | undefined> {
+  const endpoints = new Map([...asked, ...session.endpoints].map((endpoint) => [endpointAddress(endpoint), endpoint]));
+  for (const endpoint of failed) endpoints.delete(endpointAddress(endpoint));
+  if (endpoints.size < 2) return undefined;
+  const identities = [...endpoints.values()].map((endpoint) =>
+    readIdentity(endpoint, session.connect([endpoint]), session.probeTimeoutMs),
+  );
+  return separateClusters(await Promise.all(identities));
 }
 
 async function checkHealth(session: Session, endpoint: string): Promise<EndpointHealth> {
@@ -140,7 +159,9 @@ export async function status(invocation: Invocation): Promise<void> {
     session.print(statusRendering(answers, session.isHex));
     const { stdout } = session.program;
     if (stdout.isTTY === true && !session.flags.isSet('write-out')) {
-      stdout.write(`\n${verdict(answers, failed, await readMembership(session, answers)).join('\n')}\n`);
+      const asked = answers.map(({ endpoint }) => endpoint);
+      const warning = await compareClusters(session, asked, failed);
+      stdout.write(`\n${warning ?? verdict(answers, failed, await readMembership(session, answers)).join('\n')}\n`);
     }
     if (error !== undefined) throw new SilentExit(exitCodes.failure);
   });
