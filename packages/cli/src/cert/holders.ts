@@ -3,13 +3,13 @@ import { shellWord } from '@quorate/text-formats';
 import { durationOf } from '../backup/times.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { badArguments } from '../ctl/arguments.ts';
-import { asRoot } from './as-root.ts';
 import { changeCluster, findHolder } from './change-cluster.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
 import { grant, grantsOf } from './grants.ts';
 import { issue, withRevocationList } from './issue.ts';
 import { authorityOf, checkName, parseMember } from './member-address.ts';
+import { asRoot } from './root-client.ts';
 
 const socketsOf = (holder: Holder): string[] =>
   holder.kind === 'member' ? ports.map((port) => authorityOf(holder, port)) : [];

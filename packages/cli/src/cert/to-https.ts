@@ -2,11 +2,11 @@ import { services } from '@quorate/api';
 import { parseDocument } from 'yaml';
 import { durationOf } from '../backup/times.ts';
 import type { Invocation } from '../command-line/command.ts';
-import { asRoot } from './as-root.ts';
 import { changeCluster, findHolder, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import { type ClusterRecord, folderOf, type Member, membersOf, ports, withHolder } from './cluster-record.ts';
 import { urlOf } from './member-address.ts';
+import { asRoot } from './root-client.ts';
 import { configFileName, urlSettings, yamlOptions } from './settings-files.ts';
 
 const { MemberList, MemberUpdate } = services.Cluster.methods;

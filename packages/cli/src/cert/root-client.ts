@@ -1,0 +1,42 @@
+import { type Client, connect, EtcdError } from '@quorate/client';
+import { hasKey } from './authorities.ts';
+import { type ClusterFolder, failure } from './cluster-folder.ts';
+import { type ClusterRecord, type Member, membersOf, trustedAuthorities } from './cluster-record.ts';
+import { temporaryPair } from './issue.ts';
+import { urlOf } from './member-address.ts';
+import { newestOf } from './running-members.ts';
+
+/** Connects to members as the user root, with a certificate that is never stored. The caller closes the client. */
+export async function connectAsRoot(
+  folder: ClusterFolder,
+  record: ClusterRecord,
+  members: readonly Member[],
+  timeoutMs: number,
+): Promise<Client> {
+  const { client: authorities } = record.authorities;
+  const ca = trustedAuthorities(authorities).map(({ pem }) => pem);
+  const signer = (await hasKey(folder, authorities.signer)) ? authorities.signer : newestOf(authorities);
+  const tls = { ca, ...(await temporaryPair(folder, signer, { user: 'root' })) };
+  const endpoints = members.map((member) => urlOf(member, 'client'));
+  return connect(endpoints, { tls, timeoutMs, connectTimeoutMs: timeoutMs });
+}
+
+/**
+ * Calls the running cluster as the user root.
+ * @param options `purpose` follows "cannot" in the message of a failure
+ */
+export async function asRoot<Result>(
+  folder: ClusterFolder,
+  record: ClusterRecord,
+  { purpose, timeoutMs }: { readonly purpose: string; readonly timeoutMs: number },
+  work: (client: Client) => Promise<Result>,
+): Promise<Result> {
+  const client = await connectAsRoot(folder, record, membersOf(record), timeoutMs);
+  try {
+    return await work(client);
+  } catch (error) {
+    throw error instanceof EtcdError ? failure(`cannot ${purpose}: ${error.message}`) : error;
+  } finally {
+    await client.close();
+  }
+}
