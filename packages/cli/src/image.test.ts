@@ -17,7 +17,7 @@ function check(folders: readonly string[], dataDir = 'var/lib/quorate') {
   const write: Logger['warn'] = (message, fields) => {
     log += `${message}: ${fields?.advice}\n`.replaceAll(root, '');
   };
-  const logger = { debug: write, info: write, warn: write, error: write, fatal: write };
+  const logger = { warn: write, error: write, fatal: write };
   return { starts: checkVolumes(logger, configOf(`--data-dir=${join(root, dataDir)}`), root), log };
 }
 

@@ -1,9 +1,12 @@
 // Adapts the start of a member to the container image, whose user and data directory differ from those of etcd's image.
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { attempt, type Logger } from '@quorate/base';
+import { attempt } from '@quorate/base';
+import type { ProgramLogger } from '@quorate/telemetry/node';
 import { shellWord } from '@quorate/text-formats';
 import { type MemberConfig, makeConfig, parseArguments } from 'quorate/config';
+
+type Logger = Pick<ProgramLogger, 'warn' | 'error' | 'fatal'>;
 
 const imageDataDir = '/var/lib/quorate';
 /** etcd's images and its manual use these folders, or NAME.etcd in the working directory. */
