@@ -26,7 +26,9 @@ export async function bootDocker(lab: Lab): Promise<Machine> {
   return machine;
 }
 
-/** Builds `quorate:latest` in a lab of its own, and `pause:1` for the sandbox of a pod. Returns the tar file of both. */
+/**
+ * Builds `quorate:latest` in a lab of its own, and `pause:1` for the sandbox of a pod. Returns the tar file of both.
+ */
 export async function imageArchive(): Promise<string> {
   const script = `cd /share/clone; docker build --file deploy/Dockerfile --tag quorate .
     printf '%s\\n' 'FROM node:24-alpine' 'ENTRYPOINT ["sleep", "9999999"]' | docker build --tag pause:1 -
