@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { startStranger, startWriter, type Writer } from './clients.ts';
 import { until } from './control-plane.ts';
-import { manualBlock, type Namespace, smallRequests } from './namespace.ts';
+import { manual, type Namespace, smallRequests } from './namespace.ts';
 import { step } from './step.ts';
 
 /** Without client certificates, only authentication keeps the stranger out. */
 const imageAndValues = `quorate:1,${smallRequests},update.stableSeconds=1,tls.clientCertAuth=false`;
 const anyMember = /^quorate-[012]$/;
 const upgrade = 'helm upgrade quorate deploy/helm/quorate --reuse-values';
-const restoreTo = (timeMs: number) => manualBlock('from=backup').replace('MOMENT', new Date(timeMs).toISOString());
+const restoreTo = (timeMs: number) =>
+  manual.take('Restore the backup', 1).replace('MOMENT', new Date(timeMs).toISOString());
 
 const whenWhole = ({ pods }: Namespace) =>
   until('three ready members', () => [0, 1, 2].every((ordinal) => pods.get(`quorate-${ordinal}`)?.isReady));
@@ -17,17 +18,17 @@ const whenWhole = ({ pods }: Namespace) =>
 export async function checkManual(namespace: Namespace): Promise<void> {
   const { shell, loseVolumes } = namespace;
   const checkStranger = await startStranger(namespace);
-  await step('the install has authentication', () => shell(manualBlock('--install').replace('IMAGE', imageAndValues)));
+  await step('the install has authentication', () => shell(manual.take('Install').replace('IMAGE', imageAndValues)));
   const writer = await startWriter(namespace, 'quorate-client-tls', 'quorate-root');
   for (const replicas of [5, 3]) {
     await step(`replicas goes to ${replicas}, and a client reaches each advertised URL`, async () => {
-      await writer.withoutOutage(() => shell(manualBlock('replicas=5').replace('=5', `=${replicas}`)));
+      await writer.withoutOutage(() => shell(manual.take('Updates').replace('=5', `=${replicas}`)));
       const statuses = await writer.etcdctl('endpoint', 'status', '--cluster');
       assert.equal(statuses.match(/svc\.cluster\.local:2379/g)?.length, replicas);
     });
   }
   await step('a member that loses its volume replaces itself', () =>
-    writer.withoutOutage(() => shell(manualBlock('data-quorate-1')).then(() => whenWhole(namespace))),
+    writer.withoutOutage(() => shell(manual.take('Recovery')).then(() => whenWhole(namespace))),
   );
   await checkLostMajority(namespace, writer);
   const { version } = JSON.parse(await shell('helm status quorate --output=json'));
@@ -53,7 +54,7 @@ export async function checkManual(namespace: Namespace): Promise<void> {
 async function checkLostMajority({ shell, pods, loseVolumes, whenJobLogs }: Namespace, writer: Writer): Promise<void> {
   await step('a needless recovery and a moment that the backup lacks stop no member', async () => {
     const stops = await pods.stopsOf(anyMember, async () => {
-      await assert.rejects(shell(manualBlock('from=members')));
+      await assert.rejects(shell(manual.take('A majority is lost')));
       await whenJobLogs('quorate-recover', /The cluster has a majority/);
       await assert.rejects(shell(restoreTo(Date.now() - 86_400_000)));
       await whenJobLogs('quorate-recover', /cannot be restored/);
@@ -64,7 +65,7 @@ async function checkLostMajority({ shell, pods, loseVolumes, whenJobLogs }: Name
     const startMs = Date.now();
     const { lost } = await writer.during(async () => {
       await loseVolumes('quorate-0', 'quorate-1');
-      await shell(manualBlock('from=members'));
+      await shell(manual.take('A majority is lost'));
     });
     assert.deepEqual(
       lost.filter(({ timeMs }) => timeMs < startMs),
@@ -76,7 +77,7 @@ async function checkLostMajority({ shell, pods, loseVolumes, whenJobLogs }: Name
 async function checkRestore({ shell, kubectl, whenJobLogs }: Namespace, writer: Writer): Promise<void> {
   await step('one upgrade restores a time although its job is interrupted, and the former files remain', async () => {
     // The backup begins a new timeline after a recovery.
-    await until('the backup', async () => /\b1\d{9}\b/.test(await shell(manualBlock('backup list'))));
+    await until('the backup', async () => /\b1\d{9}\b/.test(await shell(manual.take('Restore the backup'))));
     const momentMs = Date.now() + 3_000;
     await until('later writes', () => Number(writer.writes().at(-1)?.timeMs) > momentMs + 5_000);
     const later = writer.writes().at(-1);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { startStranger, startWriter } from './clients.ts';
 import { until } from './control-plane.ts';
-import { formerDeploy, imageOf, manualBlock, type Namespace } from './namespace.ts';
+import { formerDeploy, imageOf, manual, type Namespace } from './namespace.ts';
 import { step } from './step.ts';
 
 const firstThree = /^quorate-[012]$/;
@@ -57,7 +57,7 @@ export async function checkAdoption(namespace: Namespace): Promise<void> {
   const { name, site, shell, copyDeploy, upgrade, pods } = namespace;
   await step('the former manifests start a cluster', async () => {
     await copyDeploy(formerDeploy);
-    await shell(manualBlock('make-certificates.sh').replace('.sh certificates', `$& ${name}`));
+    await shell(manual.take('Without Helm').replace('.sh certificates', `$& ${name}`));
     await etcdctl(namespace, 'put', 'first', 'value');
   });
   await step('the present manifests and update.sh replace one member at a time', async () => {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryDir, waitUntil } from '@quorate/harness';
 import { valuesFlag } from '../deploy/chart.ts';
 import type { DeploySite } from '../deploy/deploy-site.ts';
+import { Page } from '../lab/page.ts';
 import { watchPods } from './pods.ts';
 
 export type Namespace = Awaited<ReturnType<typeof openNamespace>>;
@@ -14,13 +15,7 @@ export const formerDeploy = '/share/former/deploy';
 export const smallRequests = 'resources.requests.cpu=10m';
 export const imageOf = (tag: string) => ({ repository: 'quorate', tag, pullPolicy: 'Never' });
 
-/** Returns the only block of commands in the manual that has this text. */
-export function manualBlock(text: string): string {
-  const page = readFileSync(join(repositoryDir, 'docs', 'kubernetes.md'), 'utf8');
-  const blocks = page.split(/^```.*\n/m).filter((block, i) => i % 2 === 1 && block.includes(text));
-  assert.equal(blocks.length, 1, `the manual must have one block with "${text}"`);
-  return String(blocks[0]);
-}
+export const manual = new Page('kubernetes');
 
 /** Makes a namespace the current one of this process, with the Pod Security level "restricted". */
 export async function openNamespace(site: DeploySite, name: string) {

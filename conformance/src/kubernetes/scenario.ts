@@ -8,7 +8,7 @@ import { DeploySite } from '../deploy/deploy-site.ts';
 import { loopbackFlags, startApiServer } from './api-server.ts';
 import { until } from './control-plane.ts';
 import { observeMembers } from './members.ts';
-import { manualBlock, type Namespace } from './namespace.ts';
+import { manual, type Namespace } from './namespace.ts';
 import { step } from './step.ts';
 import { startWorkload } from './workload.ts';
 
@@ -17,11 +17,11 @@ type Workload = Awaited<ReturnType<typeof startWorkload>>;
 
 export async function checkUnderApiServer(namespace: Namespace): Promise<void> {
   const { site, shell, pods } = namespace;
-  await step('the manifests form a cluster', () => shell(manualBlock('make-certificates.sh')));
+  await step('the manifests form a cluster', () => shell(manual.take('Without Helm')));
   const members = observeMembers(site.path('certificates'), (ordinal) => pods.get(`quorate-${ordinal}`));
   await members.whenWhole(3);
   const apiServer = await step('kube-apiserver starts', async () => {
-    await shell(manualBlock('cert sign'));
+    await shell(manual.take('Without Helm', 1));
     await shell(`echo "$(kubectl get service quorate --output=jsonpath={.spec.clusterIP}) quorate" >hosts
       cat /etc/hosts >>hosts; mount --bind hosts /etc/hosts`);
     const flags = ['cafile=ca.crt', 'certfile=app.crt', 'keyfile=app.key', 'compaction-interval=15s'];
@@ -93,7 +93,7 @@ async function disturbMembers(namespace: Namespace, members: Members, workload: 
   });
   for (const replicas of [4, 3]) {
     const id = BigInt(String(ids[replicas])).toString(16);
-    const commands = manualBlock('member remove').replaceAll('4', String(replicas)).replaceAll('ID', id);
+    const commands = manual.take('Without Helm', 2).replaceAll('4', String(replicas)).replaceAll('ID', id);
     await disturb(`replicas goes to ${replicas}, as documented`, [], () => shell(commands), replicas);
   }
 }
