@@ -65,7 +65,7 @@ test('a recovery that is killed at any point continues, and never changes a volu
       const { events, run, state } = makeRelease();
       isKilled = (await run(requestAt(9), { callsMax }).catch(({ message }) => message)) === 'killed';
       const isStopped = state.set.replicas === 0;
-      if (isStopped && events.includes('found 2')) assert.throws(() => checkNoRecovery(state), /unfinished/);
+      if (isStopped) assert.throws(() => checkNoRecovery(state), /unfinished/);
       // The operator may repeat the command, which has a new time.
       const request = requestAt(isStopped ? hour : 9);
       await run(request);

@@ -43,6 +43,9 @@ export const patchConfigMap = (name, data) => call('PATCH', '/api/v1', `configma
 export const getClaim = (name) => call('GET', '/api/v1', `persistentvolumeclaims/${name}`, [404]);
 export const deleteClaim = (name) => call('DELETE', '/api/v1', `persistentvolumeclaims/${name}`, [404]);
 
+/** Returns the status of the main container, beside which a pod may have sidecars. */
+export const statusOf = (pod) => pod.status.containerStatuses?.find(({ name }) => name === 'quorate');
+
 /** Creates an object of the core API, unless it exists. */
 export const create = (resource, object) => call('POST', '/api/v1', resource, [409], object);
 

@@ -2,7 +2,7 @@
 // So this file also asks each member whether it is ready, and asks the cluster which members it has.
 import { isIPv6 } from 'node:net';
 import { podNames } from './cluster.mjs';
-import { deleteClaim, deletePod, evict, getPod, getStatefulSet } from './kubernetes.mjs';
+import { deleteClaim, deletePod, evict, getPod, getStatefulSet, statusOf } from './kubernetes.mjs';
 import { PermanentError } from './retry.mjs';
 
 /**
@@ -12,7 +12,6 @@ import { PermanentError } from './retry.mjs';
 
 const isReported = (pod) => pod.status.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True');
 
-const statusOf = (pod) => pod.status.containerStatuses?.find(({ name }) => name === 'quorate');
 const hasStarted = (pod) => statusOf(pod)?.started === true;
 const isOutdated = ({ metadata }, set) =>
   metadata.labels['controller-revision-hash'] !== set.status.updateRevision && metadata.deletionTimestamp === undefined;

@@ -68,6 +68,7 @@ export function recoverySteps(name, { reader }) {
     startMembers: (replicas) => retryCall(() => scale(name, replicas)),
 
     async stopMembers() {
+      console.log('The job now stops the members. It does the steps that `quorate recover` advises below by itself.');
       await retryCall(() => scale(name, 0), patienceMs);
       await whenGone(`app=${name},controller-revision-hash`, patienceMs);
     },

@@ -41,14 +41,16 @@ const interruptedIn = ({ set, last }) =>
   set?.replicas === 0 && last?.phase !== 'done' && last?.phase !== 'refused' ? last : undefined;
 
 /**
- * Fails if Helm would start the members on volumes that may have two histories.
+ * Fails if Helm would start the members on volumes that may have two histories, or that a job is about to change.
  * @param {State} state
  */
 export function checkNoRecovery(state) {
   const recovery = interruptedIn(state);
-  if (recovery === undefined || isBeforeChanges(recovery)) return;
+  if (recovery === undefined) return;
   const values = Object.entries(recovery.request).map(([key, value]) => `recovery.${key}=${value}`);
-  throw new PermanentError(`A recovery is unfinished. Finish it with an upgrade that has --set ${values}`);
+  const finish = `A recovery is unfinished. Finish it with an upgrade that has --set ${values}`;
+  const cancel = `No volume has changed so far. To cancel, delete its job, and scale the StatefulSet to ${recovery.replicas}.`;
+  throw new PermanentError(isBeforeChanges(recovery) ? `${finish}\n${cancel}` : finish);
 }
 
 /**

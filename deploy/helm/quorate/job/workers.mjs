@@ -1,7 +1,7 @@
 // A worker is a pod in which a recovery runs one command.
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
-import { create, deletePod, getLog, getPod, listPods } from './kubernetes.mjs';
+import { create, deletePod, getLog, getPod, listPods, statusOf } from './kubernetes.mjs';
 import { PermanentError, retry, retryCall } from './retry.mjs';
 
 /** A pod must start or stop within this time. Kubernetes needs six minutes to detach a volume from a lost node. */
@@ -15,8 +15,6 @@ export const whenGone = (selector, timeoutMs = Infinity) =>
     if (names.length === 0) return undefined;
     return `Waiting for ${names.join(', ')} to stop. If a node is lost, turn it off and run \`kubectl delete node\`.`;
   }, timeoutMs);
-
-const statusOf = (pod) => pod.status.containerStatuses?.find(({ name }) => name === 'quorate');
 
 /** Completes a pod. It gets the image of the job, because the image of the members may lack the flags of the command. */
 function workerPod({ metadata, spec }, job, fields) {
