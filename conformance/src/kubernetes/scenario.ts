@@ -1,6 +1,6 @@
 // Deletes volumes and changes `replicas` of the manifests while a second kube-apiserver writes to the members and
-// compacts, and then starts etcd on the volumes. It fails if an object or an event is lost, a second cluster appears, or
-// a container restarts by itself.
+// compacts, and then starts etcd on the volumes. It fails if an object or an event is lost, a second cluster appears,
+// or a container restarts by itself.
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { waitUntil } from '@quorate/harness';

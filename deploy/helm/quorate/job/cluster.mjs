@@ -11,7 +11,8 @@ import { PermanentError } from './retry.mjs';
  * @typedef {{ type: 'read' | 'write' | 'readwrite', key?: string, prefix?: string }} Permission
  * @typedef {{ name: string, permissions?: Permission[] }} Role
  * @typedef {{ enabled: boolean, rootPassword: Secret, users?: User[], roles?: Role[] }} Auth
- * @typedef {{ name: string, serviceDomain: string, replicas: number, hasTls: boolean, stableSeconds: number, auth: Auth }} Settings
+ * @typedef {{ name: string, serviceDomain: string, replicas: number, hasTls: boolean, stableSeconds: number, auth: Auth
+ * }} Settings
  */
 
 /** @param {Pick<Settings, 'name' | 'replicas'>} settings */

@@ -1,5 +1,5 @@
-// The program of the chart's jobs. `recover` and `prepare` run before Helm changes any object, and `repair` and `update`
-// run afterwards. All may be interrupted and repeated at any time.
+// The program of the chart's jobs. `recover` and `prepare` run before Helm changes any object, and `repair` and
+// `update` run afterwards. All may be interrupted and repeated at any time.
 import { readFileSync } from 'node:fs';
 import { connectAs, readPassword } from './cluster.mjs';
 import { checkDomain } from './domain.mjs';

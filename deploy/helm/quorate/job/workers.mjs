@@ -16,7 +16,9 @@ export const whenGone = (selector, timeoutMs = Infinity) =>
     return `Waiting for ${names.join(', ')} to stop. If a node is lost, turn it off and run \`kubectl delete node\`.`;
   }, timeoutMs);
 
-/** Completes a pod. It gets the image of the job, because the image of the members may lack the flags of the command. */
+/**
+ * Completes a pod. It gets the image of the job, because the image of the members may lack the flags of the command.
+ */
 function workerPod({ metadata, spec }, job, fields) {
   const [{ startupProbe, livenessProbe, ...container }] = spec.containers;
   const { image, imagePullPolicy } = job.spec.containers.find(({ name }) => name === 'recover');
