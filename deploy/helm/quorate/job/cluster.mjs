@@ -11,8 +11,13 @@ import { PermanentError } from './retry.mjs';
  * @typedef {{ type: 'read' | 'write' | 'readwrite', key?: string, prefix?: string }} Permission
  * @typedef {{ name: string, permissions?: Permission[] }} Role
  * @typedef {{ enabled: boolean, rootPassword: Secret, users?: User[], roles?: Role[] }} Auth
- * @typedef {{ name: string, serviceDomain: string, replicas: number, hasTls: boolean, stableSeconds: number, auth: Auth
- * }} Settings
+ * @typedef {object} Settings
+ * @property {string} name
+ * @property {string} serviceDomain
+ * @property {number} replicas
+ * @property {boolean} hasTls
+ * @property {number} stableSeconds
+ * @property {Auth} auth
  */
 
 /** @param {Pick<Settings, 'name' | 'replicas'>} settings */

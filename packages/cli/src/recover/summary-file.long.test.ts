@@ -9,7 +9,7 @@ import { startQuorate } from 'quorate';
 test('--summary-file describes the files from before the plan, and tells whether the plan has begun', async () => {
   const folder = scratchDir('summary');
   const [dataDir, file] = [join(folder, 'data'), join(folder, 'summary.json')];
-  const member = await startQuorate({ dataDir, name: 'm1' });
+  const member = await startQuorate({ dataDir });
   await member.client().put('key', 'value');
   await member.stop();
   const [port] = await reusablePorts(1);
