@@ -101,6 +101,11 @@ async function checkUsers(namespace: Namespace): Promise<void> {
     await setSecret('app', { password: 'one\n' });
     await first();
     await as('app:one', 'user', 'list');
+    // The backup has connected before authentication began, and must sign in now.
+    await as('app:one', 'put', 'signed-in', '');
+    const log = () =>
+      namespace.shell('kubectl exec deployment/quorate-continuous-backup -- quorate backup log --from=/backup');
+    await until('the key in the backup', async () => (await log()).includes('signed-in'));
     const status = await as('root:secret', 'auth', 'status');
     await first();
     assert.equal(await as('root:secret', 'auth', 'status'), status);

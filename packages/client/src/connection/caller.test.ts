@@ -164,6 +164,17 @@ test('a rejected token is renewed once for all calls, and wrong credentials fail
   assert.ok(fetched <= 6);
 });
 
+test('a client with a certificate and a password signs in when authentication begins', async () => {
+  let fetched = 0;
+  const cluster = new FakeCluster(['a'], async () => (fetched++ === 0 ? '' : 'token'));
+  const denied = () => status('ErrGRPCPermissionDenied');
+  cluster.server('a').respond = ({ metadata }) => (metadata.token === 'token' ? new Uint8Array(0) : denied());
+  assert.equal(await outcome(cluster, callPolicies.write), 'ok');
+  cluster.server('a').respond = denied;
+  assert.equal(await outcome(cluster, callPolicies.write), 'PermissionDeniedError');
+  assert.equal(fetched, 2);
+});
+
 test('a client with a certificate repeats a request that met a change of users', async () => {
   const cluster = new FakeCluster(['a']);
   let responses = 0;

@@ -201,7 +201,10 @@ export class UnaryCall implements Waiter, Movable {
     const message = connection.closeReason ?? text;
     this.lastProblem = message;
     const { tokens, balancer, clock } = this.parts;
-    const failure = failureOf(code, message);
+    // If authentication has begun since the client asked for a token, the server has used the name in the certificate.
+    const lacksToken =
+      code === GrpcStatus.PermissionDenied && tokens.canRenew && !metadata.some(([name]) => name === 'token');
+    const failure = lacksToken ? 'token' : failureOf(code, message);
     if (failure === 'final') {
       this.failWith(errorOfStatus(code, message));
     } else if (failure === 'token') {
