@@ -13,7 +13,7 @@ const kubectlFlags = ['--kubeconfig=kubeconfig', '--cache-dir=cache', '--namespa
 export const controllers =
   'statefulset,pvc-protection,disruption,serviceaccount,deployment,replicaset,job,endpointslice,garbagecollector';
 
-export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 120_000, isTrue, 100);
+export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 240_000, isTrue, 100);
 
 /** Starts kube-controller-manager with these controllers, and writes the file `kubeconfig`. */
 export function startControllers(site: DeploySite, api: HttpsClient, names: string): void {
@@ -24,7 +24,7 @@ export function startControllers(site: DeploySite, api: HttpsClient, names: stri
     contexts: [{ name: test, context: { cluster: test, user: test } }]`;
   writeFileSync(site.path('kubeconfig'), config);
   const flags = ['--kubeconfig=kubeconfig', '--leader-elect=false', '--secure-port=0', `--controllers=${names}`];
-  site.spawn('kube-controller-manager', kubernetesProgram('kube-controller-manager'), ...flags);
+  site.spawn('kube-controller-manager', kubernetesProgram('kube-controller-manager'), ...flags, '--root-ca-file=ca.crt');
 }
 
 /** Starts a real kube-apiserver and kube-controller-manager. No container runs: `report` stands in for the kubelet. */

@@ -15,8 +15,9 @@ import { memberSyntax } from './member-address.ts';
 const holders = lazyModule(() => import('./holders.ts'));
 const replaceCa = lazyModule(() => import('./replace-ca.ts'));
 
+const caValidityFlag = flag('ca-validity', 'string', 'how long a new CA is valid', { default: '3650d' });
 const authorityFlags = [
-  flag('ca-validity', 'string', 'how long a new CA is valid', { default: '3650d' }),
+  caValidityFlag,
   ...ports.flatMap((port) => [
     flag(`${port}-ca-cert`, 'string', `the certificate of your own CA for ${port}s, instead of a new CA`),
     flag(`${port}-ca-key`, 'string', `the key of --${port}-ca-cert; it is not copied, so keep it at this path`),
@@ -57,6 +58,7 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
           default: '/var/lib/quorate',
         }),
         flag('validity', 'string', 'how long the certificates of members and users are valid', { default: '365d' }),
+        flag('initial-auth', 'bool', 'the new cluster has the user root and authentication before it serves a client'),
         flag('from-http', 'bool', 'the members run already without TLS, and keep http until "to-https"'),
         ...authorityFlags,
       ],
@@ -76,6 +78,14 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       summary: 'Creates a folder with a client certificate for a user',
       flags: [
         flag('anonymous', 'bool', 'the certificate identifies no user, as the gRPC proxy and the JSON gateway require'),
+        flag(
+          'prefix',
+          'string',
+          'also creates the user in the cluster, with a role of its name for the keys of this prefix',
+        ),
+        flag('read-only', 'bool', 'the role may only read the keys of --prefix'),
+        flag('role', 'string', 'also creates the user in the cluster, with this existing role'),
+        flag('timeout', 'string', 'how long --prefix and --role wait for the cluster', { default: '60s' }),
       ],
       argumentProblem: exactArguments(1),
       run: holders('addUser'),
@@ -141,6 +151,23 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       summary: 'Checks the folders and the running members, or any certificate files; exits with 1 on a problem',
       flags: [timeoutFlag],
       run: lazyModule(() => import('./check.ts'))('check'),
+    },
+    {
+      name: 'sign',
+      usage: '<name> [host]...',
+      summary: 'Writes NAME.crt and NAME.key into a plain folder with ca.crt and ca.key, for a secret of Kubernetes',
+      description: `Writes NAME.crt and NAME.key into a plain folder with ca.crt and ca.key, for a secret of Kubernetes.
+
+It creates the CA if both of its files are missing, and keeps an existing NAME.key. A certificate without hosts is valid
+only for a client.`,
+      examples: '  quorate cert sign --dir=certificates app',
+      flags: [
+        flag('common-name', 'string', 'the user that the certificate identifies, instead of the name'),
+        flag('validity', 'string', 'how long the certificate is valid', { default: '365d' }),
+        caValidityFlag,
+      ],
+      argumentProblem: (args) => (args.length > 0 ? undefined : 'requires a name'),
+      run: lazyModule(() => import('./sign.ts'))('signCertificate'),
     },
     helpCommand(),
   ],
