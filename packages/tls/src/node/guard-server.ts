@@ -3,8 +3,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers';
 import type { Server, TLSSocket } from 'node:tls';
-import type { Logger, Refusals } from '@quorate/base';
-import { addressText } from '@quorate/base';
+import { addressText, type Logger, type Refusals } from '@quorate/base';
 import {
   addressProblem,
   alternativeNames,

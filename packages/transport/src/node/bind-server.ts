@@ -47,7 +47,7 @@ export async function bindServer(
   }
   const taken = siblings.flatMap((other) => (port !== 0 && other.port === port ? (other.host ?? []) : []));
   const ip = await resolveHost(host || '::', taken);
-  const isAll = ip === '::' || (ip === '0.0.0.0' && !taken.some((other) => isIP(other) === 6));
+  const isAll = ip === '::' || (ip === '0.0.0.0' && !taken.some((other) => other !== host && isIP(other) === 6));
   await (isAll ? bindAll(server, ip, port) : bind(server, { host: ip, port }));
   const bound = (server.address() as AddressInfo).port;
   return { address: addressText(ip, bound), port: bound, server, close };
