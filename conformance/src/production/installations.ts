@@ -69,6 +69,6 @@ export function npmPackage(node: number): Installation {
       await Promise.all(names.map((name) => addMember(machines, name)));
     },
     addMember,
-    upgrade: (machines) => machines.onMembers(`cd /share/clone; ${install}`),
+    upgrade: (machines) => machines.machine('m1').run(`cd /share/clone; ${install}`),
   };
 }
