@@ -84,21 +84,24 @@ const importedBuiltins = {
 };
 
 /**
- * Puts the code of the thread that hashes passwords into the bundle. It is valid as a script and as a module, because
- * `--input-type` decides that.
- * @type {import('esbuild').Plugin}
+ * Replaces each `worker-script.ts` with the code of the thread that it names. The code is valid as a script and as a
+ * module, because `--input-type` decides that.
+ * @param {string[]} inputs receives the files in the threads, for the list of licences
+ * @returns {import('esbuild').Plugin}
  */
-const embeddedWorker = {
-  name: 'embedded-worker',
+const embeddedWorkers = (inputs = []) => ({
+  name: 'embedded-workers',
   setup({ onLoad }) {
-    onLoad({ filter: /node[\\/]worker-script\.ts$/ }, async ({ path }) => {
-      const entryPoints = [join(dirname(path), 'bcrypt-worker.ts')];
-      const { outputFiles } = await bundle({ ...forNode, entryPoints, minify: true });
+    onLoad({ filter: /[\\/]worker-script\.ts$/ }, async ({ path }) => {
+      const [name] = /[\w-]+-worker(?=\.js')/.exec(readFileSync(path, 'utf8')) ?? [];
+      const entryPoints = [join(dirname(path), `${name}.ts`)];
+      const { outputFiles, metafile } = await bundle({ ...forNode, entryPoints, minify: true });
+      inputs.push(...Object.keys(metafile.inputs));
       const script = `import('node:module').then(({ createRequire }) => { const require = createRequire(process.execPath); ${outputFiles[0]?.text} })`;
       return { contents: `export const workerScript = () => ${JSON.stringify(script)};` };
     });
   },
-};
+});
 
 /** The package `ws` would look for native modules. */
 const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
@@ -142,6 +145,8 @@ function positionTable(sourceMap, bundled, folder) {
  * @returns {Promise<Bundle>}
  */
 export async function bundleModules(folder, entryPoints, imported = [], plugins = []) {
+  /** @type {string[]} */
+  const workerInputs = [];
   const { outputFiles, metafile } = await bundle(
     {
       ...forNode,
@@ -153,7 +158,7 @@ export async function bundleModules(folder, entryPoints, imported = [], plugins 
       sourcesContent: false,
       format: 'esm',
       define: withoutNativeModules,
-      plugins: [...plugins, embeddedWorker, importedBuiltins],
+      plugins: [...plugins, embeddedWorkers(workerInputs), importedBuiltins],
     },
     imported,
   );
@@ -167,7 +172,7 @@ export async function bundleModules(folder, entryPoints, imported = [], plugins 
       files.set(`${bundled}.positions`, positionTable(text, file?.text ?? '', folder));
     }
   }
-  return { files, inputs: Object.keys(metafile.inputs) };
+  return { files, inputs: [...Object.keys(metafile.inputs), ...workerInputs] };
 }
 
 /**
@@ -186,7 +191,7 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
       minifyWhitespace: true,
       minifySyntax: true,
       define: { ...withoutNativeModules, 'import.meta.url': 'fileUrl' },
-      plugins: [...plugins, embeddedWorker],
+      plugins: [...plugins, embeddedWorkers()],
     },
     imported,
   );

@@ -1,69 +1,103 @@
+import { devNull } from 'node:os';
 import { messageOf } from '@quorate/base';
-import { type AwsProfile, type Env, readProfile, variable } from './aws-profile.ts';
+import { type AwsProfile, type Env, readProfile, readTextFile, variable } from './aws-profile.ts';
 import type { Credentials, CredentialsSource, IssuedCredentials } from './credentials-cache.ts';
-import {
-  containerCredentials,
-  containerEndpoint,
-  instanceCredentials,
-  instanceEndpoint,
-  type RoleAddresses,
-  type RoleDeps,
-} from './role-credentials.ts';
-import { awsEndpoint, customEndpoint } from './s3-config.ts';
+import { customEndpoint, type S3Config } from './s3-config.ts';
 import type { S3Limits } from './s3-limits.ts';
-import { detailsOf, targetError } from './store-error.ts';
-import { assumeRole } from './web-identity.ts';
+import { askSdk, type SdkTask } from './sdk/ask-sdk.ts';
+import { targetError, withContext } from './store-error.ts';
 
 const rereadMs = 60_000;
 const keysAdvice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
-const unsupportedSettings = ['role_arn', 'credential_process', 'sso_session', 'sso_start_url'];
+const profileSources = ['role_arn', 'credential_process', 'sso_session', 'sso_start_url', 'login_session'];
 
 interface CredentialsOptions {
   readonly env: Env;
   readonly profile: AwsProfile;
-  readonly region: string;
+  readonly config: S3Config;
   readonly limits: S3Limits;
-  readonly addresses: RoleAddresses;
 }
 
 /**
- * Chooses the source in the order of the AWS CLI: keys in variables, a web identity, keys in the profile, the role of a
- * container, the role of an instance. The user learns of missing credentials here, before the first request to S3.
+ * Chooses the source in the order of the AWS CLI, which differs from the order of the SDK: keys in variables, a web
+ * identity, the profile, the role of a container, the role of an instance. The SDK gets all but fixed keys. The user
+ * learns of missing credentials here, before the first request to S3.
  */
-export async function chooseCredentials(deps: RoleDeps, options: CredentialsOptions): Promise<CredentialsSource> {
-  const { env, profile, region, limits, addresses } = options;
-  const { timeoutMs } = limits;
+export async function chooseCredentials(signal: AbortSignal, options: CredentialsOptions): Promise<CredentialsSource> {
+  const { env, profile, config, limits } = options;
   const fixed = keysOf((name) => variable(env, name));
   if (fixed !== undefined) return async () => withoutExpiry(fixed, Infinity);
 
-  const setting = (name: string, inProfile: string) => variable(env, name) ?? profile.values.get(inProfile);
-  const tokenFile = setting('AWS_WEB_IDENTITY_TOKEN_FILE', 'web_identity_token_file');
-  if (tokenFile !== undefined) {
-    const roleArn = setting('AWS_ROLE_ARN', 'role_arn');
-    if (roleArn === undefined) throw targetError('AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not');
-    const sessionName = setting('AWS_ROLE_SESSION_NAME', 'role_session_name') ?? 'quorate-backup';
-    const endpoint = customEndpoint('sts', env, profile) ?? awsEndpoint('sts', region);
-    return () => assumeRole(deps, { endpoint, tokenFile, roleArn, sessionName, timeoutMs });
-  }
-
+  const ask = (provider: SdkTask['provider'], what: string, more: Env = {}, timeoutMs = limits.timeoutMs) => {
+    const all = { ...env, AWS_PROFILE: profile.name, AWS_REGION: config.region, ...more };
+    const task = { provider, env: all, ca: config.ca, timeoutMs, totalMs: limits.credentialsTimeoutMs };
+    return askSdk(task, signal).catch((error: unknown) => Promise.reject(withContext(`cannot get ${what}`, error)));
+  };
+  const identity = webIdentity(options);
+  if (identity !== undefined) return () => ask('fromTokenFile', `the role ${identity.AWS_ROLE_ARN}`, identity);
   if (keysOfProfile(profile) !== undefined) return () => rereadKeys(env);
-  const container = containerEndpoint(env, addresses);
-  if (container !== undefined) return () => containerCredentials(deps, { endpoint: container, env, timeoutMs });
-  return instanceSource(deps, options);
+  const metadata = metadataVariables(options);
+  if (profileSources.some((key) => profile.values.has(key))) {
+    // For a `credential_source`, the SDK ignores that the service is turned off, but it cannot connect to this text.
+    const more = metadata ?? { AWS_EC2_METADATA_SERVICE_ENDPOINT: 'disabled' };
+    return () => ask('fromIni', `the credentials of the AWS profile "${profile.name}"`, more);
+  }
+  if (variable(env, 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', 'AWS_CONTAINER_CREDENTIALS_FULL_URI') !== undefined)
+    return async () => ask('remoteProvider', 'the role of the container', await containerToken(env));
+
+  if (metadata === undefined) throw noCredentialsError(profile);
+  const askInstance = (timeoutMs?: number) => ask('remoteProvider', 'the role of an EC2 instance', metadata, timeoutMs);
+  // No variable shows that a machine is an instance of EC2, so this asks the metadata service at once.
+  await askInstance(limits.probeTimeoutMs)
+    .catch(() => askInstance(limits.probeTimeoutMs))
+    .catch((error: unknown) => Promise.reject(noCredentialsError(profile, ` (${messageOf(error)})`)));
+  return askInstance;
 }
 
-/** No variable shows that a machine is an instance of EC2, so this asks the metadata service at once. */
-async function instanceSource(deps: RoleDeps, options: CredentialsOptions): Promise<CredentialsSource> {
-  const { env, profile, limits, addresses } = options;
-  const endpoint = instanceEndpoint(env, profile, addresses);
-  if (endpoint === undefined) throw noCredentialsError(profile);
-  const probe = () => instanceCredentials(deps, { endpoint, timeoutMs: limits.probeTimeoutMs });
-  await probe()
-    .catch((error: unknown) => (detailsOf(error).isTransient === true ? probe() : Promise.reject(error)))
-    .catch((error: unknown) => {
-      throw noCredentialsError(profile, ` (${messageOf(error)})`);
-    });
-  return () => instanceCredentials(deps, { endpoint, timeoutMs: limits.timeoutMs });
+/** Returns the SDK's variables for a web identity. They hide the profile, whose keys the SDK would prefer. */
+function webIdentity(options: CredentialsOptions): Env | undefined {
+  const [tokenFile, roleArn] = [settingOf(options, 'WEB_IDENTITY_TOKEN_FILE'), settingOf(options, 'ROLE_ARN')];
+  if (tokenFile === undefined) return undefined;
+  if (roleArn === undefined) throw targetError('AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not');
+  return {
+    AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
+    AWS_ROLE_ARN: roleArn,
+    AWS_ROLE_SESSION_NAME: settingOf(options, 'ROLE_SESSION_NAME') ?? 'quorate-backup',
+    AWS_ENDPOINT_URL_STS: customEndpoint('sts', options.env, options.profile)?.href,
+    AWS_CONFIG_FILE: devNull,
+    AWS_SHARED_CREDENTIALS_FILE: devNull,
+  };
+}
+
+/**
+ * Returns the SDK's variables for the metadata service of EC2, unless the service is turned off. A process that has
+ * turned it off stays away from its default address, even if it gives a store other variables.
+ */
+function metadataVariables(options: CredentialsOptions): Env | undefined {
+  const isOff = (each: Env) => variable(each, 'AWS_EC2_METADATA_DISABLED')?.toLowerCase() === 'true';
+  const endpoint = settingOf(options, 'EC2_METADATA_SERVICE_ENDPOINT');
+  if (isOff(options.env) || (endpoint === undefined && isOff(process.env))) return undefined;
+  const isIpv6 = settingOf(options, 'EC2_METADATA_SERVICE_ENDPOINT_MODE')?.toLowerCase() === 'ipv6';
+  return {
+    AWS_EC2_METADATA_DISABLED: undefined,
+    AWS_EC2_METADATA_SERVICE_ENDPOINT: endpoint,
+    AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: isIpv6 ? 'IPv6' : 'IPv4',
+  };
+}
+
+function settingOf({ env, profile }: CredentialsOptions, name: string): string | undefined {
+  return variable(env, `AWS_${name}`) ?? profile.values.get(name.toLowerCase());
+}
+
+/** Passes the token as a variable, because the SDK fails on a line break at the end of the file. */
+async function containerToken(env: Env): Promise<Env> {
+  const name = 'AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE';
+  const file = variable(env, name);
+  if (file === undefined) return {};
+  const token = await readTextFile(file).catch((error: unknown) => {
+    throw targetError(`cannot read ${name}: ${messageOf(error)}`, error);
+  });
+  return { [name]: undefined, AWS_CONTAINER_AUTHORIZATION_TOKEN: token };
 }
 
 async function rereadKeys(env: Env): Promise<IssuedCredentials> {
@@ -78,13 +112,10 @@ function withoutExpiry(credentials: Credentials, refreshAfterMs: number): Issued
 }
 
 function keysOfProfile({ name, values }: AwsProfile): Credentials | undefined {
-  const keys = keysOf((key) => values.get(key.toLowerCase()));
-  // With a role, the keys of the profile belong to another identity than the intended one.
-  if (keys !== undefined && !values.has('role_arn')) return keys;
-  // The role of the machine would be another identity too.
-  const unsupported = unsupportedSettings.find((key) => values.has(key));
-  if (unsupported === undefined) return undefined;
-  throw targetError(`the AWS profile "${name}" uses ${unsupported}, which is not supported: ${keysAdvice}`);
+  if (!values.has('role_arn')) return keysOf((key) => values.get(key.toLowerCase()));
+  if (values.has('source_profile') !== values.has('credential_source')) return undefined;
+  // The SDK would use the keys of the profile, which belong to another identity than the role.
+  throw targetError(`the AWS profile "${name}" has role_arn, and needs either source_profile or credential_source`);
 }
 
 function noCredentialsError({ name, credentialsFile }: AwsProfile, detail = ''): Error {

@@ -29,7 +29,7 @@ export function proxyFor(server: URL, env: Env): HttpProxy | undefined {
   };
 }
 
-export function isLoopback(url: URL): boolean {
+function isLoopback(url: URL): boolean {
   return /^(localhost|127(\.\d+){3}|::1)$/.test(hostOf(url));
 }
 

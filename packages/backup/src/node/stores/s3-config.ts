@@ -37,7 +37,7 @@ export function customEndpoint(service: 's3' | 'sts', env: Env, { values }: AwsP
 }
 
 /** `source` names the setting for the message of an error. */
-export function parseEndpoint(text: string, source: string): URL {
+function parseEndpoint(text: string, source: string): URL {
   if (text.includes('@')) throw targetError(`${source} must not contain credentials`);
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
     throw targetError(`${source} is not a URL that starts with https:// or http://`);
@@ -45,13 +45,13 @@ export function parseEndpoint(text: string, source: string): URL {
   return new URL(text);
 }
 
-export function awsEndpoint(service: 's3' | 'sts', region: string): URL {
-  return new URL(`https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+function awsEndpoint(region: string): URL {
+  return new URL(`https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
 }
 
 /** Returns the URL of a bucket, whose path ends with a slash. */
 export function bucketUrl({ endpoint, region, addressingStyle }: S3Config, bucket: string): URL {
-  const url = new URL(endpoint ?? awsEndpoint('s3', region));
+  const url = new URL(endpoint ?? awsEndpoint(region));
   // The certificates of AWS do not cover a host name with further dots.
   const fitsAwsHost = endpoint === undefined && /^[a-z0-9-]+$/.test(bucket);
   const isVirtual = addressingStyle === 'virtual' || (fitsAwsHost && addressingStyle !== 'path');

@@ -5,6 +5,8 @@ export interface S3Limits {
   readonly bytesPerTimeout: number;
   /** Replaces `timeoutMs` while the store opens and asks whether this machine is an instance of EC2. */
   readonly probeTimeoutMs: number;
+  /** Limits the time that the AWS SDK may take to get credentials. */
+  readonly credentialsTimeoutMs: number;
   /** Replaces `timeoutMs` while the server joins the parts of an upload. */
   readonly completeTimeoutMs: number;
   readonly attemptsMax: number;
@@ -21,6 +23,7 @@ export const defaultS3Limits: S3Limits = {
   timeoutMs: 15_000,
   bytesPerTimeout: 256 * 1024,
   probeTimeoutMs: 1000,
+  credentialsTimeoutMs: 120_000,
   completeTimeoutMs: 120_000,
   attemptsMax: 4,
   patientAttemptsMax: 10,

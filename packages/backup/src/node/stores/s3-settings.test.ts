@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { describe, it, type TestContext } from 'node:test';
+import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '@quorate/base';
 import { Authority } from '@quorate/tls/testing';
@@ -9,15 +9,9 @@ import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { bucketUrl, readS3Config } from './s3-config.ts';
 import { fileWith, lastSigner, noKeys, openOnMock, startMock, temporaryDirectory } from './testing/fixtures.ts';
-import { errorReply, type Reply, tag } from './testing/mock-s3.ts';
+import { errorReply } from './testing/mock-s3.ts';
 
 const keysOf = (id: string): string => `aws_access_key_id = ${id}\r\naws_secret_access_key=secret\r\n`;
-
-function granted(id: string): Reply {
-  const expiration = new Date(Date.now() + 3_600_000).toISOString();
-  const values = { AccessKeyId: id, SecretAccessKey: 'secret', SessionToken: 'session', Expiration: expiration };
-  return { body: tag('Credentials', ...Object.entries(values).map(([name, value]) => tag(name, value))) };
-}
 
 describe('the settings of S3', () => {
   it('prefer variables to files and ignore their line breaks', async (t) => {
@@ -70,7 +64,7 @@ describe('the settings of S3', () => {
       [{ AWS_SECRET_ACCESS_KEY: ' ' }, /but AWS_SECRET_ACCESS_KEY is not/],
       [{ AWS_SESSION_TOKEN: 'a\nb' }, /line break/],
       [{ AWS_PROFILE: 'missing' }, /profile "missing"/],
-      [{ ...noKeys, AWS_CONFIG_FILE: withRole }, /role_arn, which is not supported/],
+      [{ ...noKeys, AWS_CONFIG_FILE: withRole }, /role_arn, and needs either/],
       [{ ...noKeys, AWS_WEB_IDENTITY_TOKEN_FILE: 'token' }, /AWS_ROLE_ARN/],
       [{ AWS_CONFIG_FILE: temporaryDirectory(t) }, /cannot read AWS_CONFIG_FILE/],
       [{ AWS_REGION: 'eu west' }, /region/],
@@ -103,43 +97,6 @@ describe('the settings of S3', () => {
     const AWS_ENDPOINT_URL = (await startMock(t)).url.replace('http', 'https');
     const plain = await openOnMock(t, s3, { env: { AWS_CA_BUNDLE, AWS_ENDPOINT_URL } });
     await assert.rejects(plain.list(''), { code: 'backup/target', message: /does not use TLS/ });
-  });
-});
-
-describe('a web identity', () => {
-  const operation = 'AssumeRoleWithWebIdentity';
-
-  async function setUp(t: TestContext) {
-    const [s3, sts] = [await startMock(t), await startMock(t)];
-    const file = fileWith(t, 'first-token\n');
-    const env = {
-      ...noKeys,
-      AWS_WEB_IDENTITY_TOKEN_FILE: file,
-      AWS_ROLE_ARN: 'arn:role',
-      AWS_ENDPOINT_URL_STS: sts.url,
-    };
-    return { s3, sts, file, store: await openOnMock(t, s3, { env }) };
-  }
-
-  it('is exchanged once, and again with the newest token when the credentials expire', async (t) => {
-    const { s3, sts, file, store } = await setUp(t);
-    for (const reply of [errorReply(400, 'IDPCommunicationError'), granted('one'), granted('two')]) {
-      sts.inject(operation, reply);
-    }
-    await Promise.all([store.list(''), store.list('')]);
-    assert.deepEqual(lastSigner(s3), ['one', 'us-east-1', 'session']);
-    fs.writeFileSync(file, 'second-token');
-    s3.inject('ListObjects', errorReply(400, 'ExpiredToken'));
-    await store.list('');
-    assert.equal(lastSigner(s3)[0], 'two');
-    const tokens = sts.requests.map(({ body }) => new URLSearchParams(body.toString()).get('WebIdentityToken'));
-    assert.deepEqual(tokens, ['first-token', 'first-token', 'second-token']);
-  });
-
-  it('is not repeated in the message of a refusal', async (t) => {
-    const { sts, store } = await setUp(t);
-    sts.inject(operation, errorReply(400, 'InvalidIdentityToken', 'bad first-token'));
-    await assert.rejects(store.list(''), { code: 'backup/target', message: /role arn:role: .*bad \*\*\*$/ });
   });
 });
 

@@ -7,7 +7,6 @@ import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { HttpClient } from './http-client.ts';
 import type { S3Target } from './parse-target.ts';
-import { awsRoleAddresses, type RoleAddresses } from './role-credentials.ts';
 import { isArchived, restoreStatusHeaders } from './s3-archive.ts';
 import { S3Client, type S3Request } from './s3-client.ts';
 import { readS3Config } from './s3-config.ts';
@@ -27,7 +26,6 @@ export async function openS3Store(
   target: S3Target,
   { env, logger }: StoreSettings,
   limits: S3Limits = defaultS3Limits,
-  addresses: RoleAddresses = awsRoleAddresses(),
 ): Promise<BackupStore> {
   const location = `s3://${target.bucket}/${target.prefix}`.slice(0, -1);
   const profile = await readProfile(env);
@@ -40,8 +38,7 @@ export async function openS3Store(
     closing.abort(closedError(location));
     http.close();
   };
-  const options = { env, profile, region: config.region, limits, addresses };
-  const source = await chooseCredentials({ http, signal }, options).catch((error: unknown) => {
+  const source = await chooseCredentials(signal, { env, profile, config, limits }).catch((error: unknown) => {
     close();
     throw error;
   });

@@ -49,18 +49,16 @@ export async function startMock(t: TestContext, tls?: https.ServerOptions): Prom
   return s3;
 }
 
-/** Opens a store with small parts and short delays. `roleUrl` replaces the addresses of ECS and EC2. */
+/** Opens a store with small parts and short delays. */
 export async function openOnMock(
   t: TestContext,
   s3: MockS3,
-  options: { target?: string; env?: Env; limits?: Partial<S3Limits>; logger?: Logger; roleUrl?: string } = {},
+  options: { target?: string; env?: Env; limits?: Partial<S3Limits>; logger?: Logger } = {},
 ): Promise<BackupStore> {
-  const { roleUrl = s3.url } = options;
   const store = await openS3Store(
     parseTarget(options.target ?? 's3://bucket') as S3Target,
     { env: { ...s3.env, ...options.env }, logger: options.logger ?? silentLogger },
     { ...defaultS3Limits, firstDelayMs: 0.01, partBytes: testPartBytes, ...options.limits },
-    { container: roleUrl, instance: { ipv4: roleUrl, ipv6: roleUrl } },
   );
   t.after(() => store.close());
   return store;

@@ -1,9 +1,9 @@
 import net from 'node:net';
 
 /**
- * Keeps all connections of this process on loopback, so that a mistake in a test or in the store cannot reach AWS or a
+ * Keeps all connections of this thread on loopback, so that a mistake in a test or in the store cannot reach AWS or a
  * metadata service. Names that end in `.test` lead to loopback without DNS, because the store uses no proxy for the
- * address itself.
+ * address itself. The SDK has another thread, so `MockS3.env` gives it an address on loopback for each service.
  */
 export function allowOnlyLoopback(): void {
   const { connect } = net.Socket.prototype;

@@ -84,7 +84,8 @@ export class MockS3 {
   get env(): Record<string, string> {
     const home = path.join(os.tmpdir(), 'quorate-no-home');
     const keys = { AWS_ACCESS_KEY_ID: 'the-key-id', AWS_SECRET_ACCESS_KEY: 'the/secret' };
-    return { HOME: home, USERPROFILE: home, AWS_ENDPOINT_URL: this.url, AWS_EC2_METADATA_DISABLED: 'true', ...keys };
+    const metadata = { AWS_EC2_METADATA_DISABLED: 'true', AWS_EC2_METADATA_SERVICE_ENDPOINT: this.url };
+    return { HOME: home, USERPROFILE: home, AWS_ENDPOINT_URL: this.url, ...metadata, ...keys };
   }
 
   /** Applies a fault to the next requests of an operation. */
