@@ -21,6 +21,7 @@ import { buildOrExit } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 import { folder, keepsOptions, licensesFile, program } from './executable-files.mjs';
 import { bundledLicenses } from './licenses.mjs';
+import { tryAwsSdk } from './try-aws-sdk.mjs';
 
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
@@ -95,4 +96,5 @@ async function tryAsEtcd() {
 
 await buildOrExit(buildExecutable);
 await tryExecutable();
+await tryAwsSdk(folder, [program]);
 await tryAsEtcd();

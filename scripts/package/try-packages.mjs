@@ -1,5 +1,5 @@
 // Installs the tarballs into an empty project outside the checkout, and uses them there as a newcomer would.
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../checkout.mjs';
@@ -8,6 +8,7 @@ import { npmCommand } from '../portable.mjs';
 import { addPrograms, createProject, npmInstall, run } from './commands.mjs';
 import { libraries } from './modules.mjs';
 import { tryReadmes } from './readmes.mjs';
+import { tryAwsSdk } from './try-aws-sdk.mjs';
 import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
@@ -73,6 +74,10 @@ export async function tryPackages(tarballs, hasRunners) {
   const importMs = await step('import of the client', node('import-time.mjs'));
   console.log(`                ${importMs.trim()} ms without the start of Node.js`);
   await step('npx quorate --version', npx('quorate', '--version'));
+  const dist = join(folder, 'node_modules', 'quorate', 'dist');
+  await step('the AWS SDK', tryAwsSdk(folder, [process.execPath, join(dist, 'bin', 'quorate.cjs')]));
+  if (!readFileSync(join(dist, 'third-party-licenses.txt'), 'utf8').includes('@aws-sdk/credential-provider-node'))
+    throw new Error('the list of licences lacks the AWS SDK');
   await step('import', node('member.mjs'));
   await step('require', node('member.cjs'));
   await step('the libraries', node('libraries.mjs'));
