@@ -106,9 +106,9 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
   {
     name: 'each member founds a cluster of its own',
     async run(site) {
-      const machines = [await site.add(), await site.add()];
+      await startAll([await site.add(), await site.add()]);
       await site.watch();
-      await site.expectAlert('QuorateSeparateClusters', { job: 'members' }, () => startAll(machines));
+      await site.expectAlert('QuorateSeparateClusters', { job: 'members' });
       await site.expectNoOthers();
     },
   },
