@@ -1,4 +1,5 @@
 import type { Client } from '@quorate/client';
+import { printable } from '@quorate/text-formats';
 import type { FlagValues } from '../command-line/flag.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { failure } from './cluster-folder.ts';
@@ -31,7 +32,12 @@ export async function grant({ auth }: Client, user: string, { prefix, role, isRe
   const roles = await auth.roles();
   // The role root works without being created.
   if (role !== undefined && role !== 'root' && !roles.includes(role)) throw failure(`the cluster has no role ${role}`);
-  if (!(await auth.users()).includes(user)) await auth.addUser(user);
+  const users = await auth.users();
+  for (const other of prefix !== undefined && roles.includes(user) ? users : []) {
+    if (other !== user && (await auth.rolesOf(other)).includes(user))
+      throw failure(`${printable(other)} has the role ${user}, and would get the prefix too; choose another name`);
+  }
+  if (!users.includes(user)) await auth.addUser(user);
   const lines = [];
   if (prefix !== undefined) {
     if (!roles.includes(user)) await auth.addRole(user);

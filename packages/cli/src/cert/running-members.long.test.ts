@@ -148,6 +148,8 @@ test('add-user gives a program its certificate, its user and only the named righ
   await root.auth.enable();
   assert.doesNotMatch(await folder.run('add-user', 'app', '--prefix=/app/'), /Warning/);
   await folder.run('add-user', 'app', '--prefix=/shared/', '--read-only');
+  await folder.run('add-user', 'twin', '--role=app');
+  await folder.refuse(/twin has the role app/, 'add-user', 'app', '--prefix=/apple');
   await using app = connect(url, { tls: filesOf(folder.path('users/app')) });
   await app.put('/app/a', '1');
   await app.get('/shared/a');
