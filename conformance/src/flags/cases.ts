@@ -216,7 +216,7 @@ const invalidFiles: readonly string[] = [
   'socket-options: {reuse-port: 3}',
   'discovery-config: {token: a}',
   'discovery-config: {token: a, client: {endpoints: [""]}}',
-  'discovery-config: {token: a, client: {endpoints: b}}',
+  'discovery-config: {token: a, client: {endpoints: 1}}',
   '{"heartbeat-interval": 0}',
   '{\n  // a comment\n  "heartbeat-interval": 0\n}',
   '{"name": "a", /* a comment */\n  "heartbeat-interval": 0}',
@@ -232,7 +232,7 @@ const invalidFiles: readonly string[] = [
   'logger: foo',
   'auto-compaction-mode: foo',
   'discovery-srv: x\ninitial-cluster: "a=http://1.1.1.1:1"',
-  'client-transport-security: {allowed-cn: a}',
+  'client-transport-security: {allowed-cn: 1}',
   'bcrypt-cost: "x"',
   'enable-pprof: null\nheartbeat-interval: 0',
   'HEARTBEAT-INTERVAL: 0',
@@ -243,7 +243,7 @@ const invalidFiles: readonly string[] = [
   '"a',
   '[1,2',
   'x: *a',
-  'cipher-suites: a',
+  'cipher-suites: 1',
   'distributed-tracing-sampling-rate: a',
 ];
 

@@ -106,7 +106,7 @@ const damagedData: readonly Scenario<WatchedSite>[] = [
   {
     name: 'each member founds a cluster of its own',
     async run(site) {
-      await startAll([await site.add(), await site.add()]);
+      for (const machine of [await site.add(), await site.add()]) await startAll([machine]);
       await site.watch();
       await site.expectAlert('QuorateSeparateClusters', { job: 'members' });
       await site.expectNoOthers();
