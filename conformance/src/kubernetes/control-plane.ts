@@ -24,7 +24,12 @@ export function startControllers(site: DeploySite, api: HttpsClient, names: stri
     contexts: [{ name: test, context: { cluster: test, user: test } }]`;
   writeFileSync(site.path('kubeconfig'), config);
   const flags = ['--kubeconfig=kubeconfig', '--leader-elect=false', '--secure-port=0', `--controllers=${names}`];
-  site.spawn('kube-controller-manager', kubernetesProgram('kube-controller-manager'), ...flags, '--root-ca-file=ca.crt');
+  site.spawn(
+    'kube-controller-manager',
+    kubernetesProgram('kube-controller-manager'),
+    ...flags,
+    '--root-ca-file=ca.crt',
+  );
 }
 
 /** Starts a real kube-apiserver and kube-controller-manager. No container runs: `report` stands in for the kubelet. */

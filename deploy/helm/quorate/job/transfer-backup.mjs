@@ -15,7 +15,10 @@ const [role, port, host, ...command] = process.argv.slice(2);
 
 process.on('SIGTERM', () => process.exit(143));
 
-/** @param {'inherit' | 'pipe'} output */
+/**
+ * @param {string[]} words
+ * @param {'inherit' | 'pipe'} output
+ */
 function run([program, ...args], output = 'inherit') {
   const { status, stdout } = spawnSync(program, args, { stdio: ['ignore', output, 'inherit'], encoding: 'utf8' });
   if (status !== 0) process.exit(status ?? 137);
