@@ -78,9 +78,9 @@ test('a start that fails leaves the cluster new, and a restart does not undo `au
     /cannot read --initial-root-password-file/,
   );
   for (const text of ['\n', 'x'.repeat(73)]) await assert.rejects(start(0, passwordFile(text)), /1 to 72 bytes/);
-  for (const text of ['a\nb', Buffer.from('é', 'latin1')])
-    await assert.rejects(start(0, passwordFile(text)), /one line of UTF-8/);
-  const flags = passwordFile('secret');
+  for (const text of ['a\0b', Buffer.from('é', 'latin1')])
+    await assert.rejects(start(0, passwordFile(text)), /in UTF-8/);
+  const flags = passwordFile('secret\na comment\n');
   const member = await start(0, flags);
   assert.deepEqual(
     [await member.get(), await member.post('auth/disable', {}, await member.logIn('secret'))],

@@ -5,12 +5,10 @@ import { readSecretFile } from './secret-file.ts';
 /** Returns the first password of root. Without a file, nobody knows it. @throws CodedError config/start */
 export async function readRootPassword(path: string): Promise<string> {
   if (path === '') return randomBytes(32).toString('hex');
-  const password = (await readSecretFile('initial-root-password-file', path)).replace(/[\r\n]+$/, '');
+  // `ctl --password-file` also reads the first line.
+  const [password = ''] = (await readSecretFile('initial-root-password-file', path)).split(/[\r\n]/);
   // The operator could never type such a password, and would be locked out.
   if (/[\p{Cc}\ufffd]/u.test(password))
-    throw new CodedError(
-      'config/start',
-      `${path} must have the password as one line of UTF-8 without control characters`,
-    );
+    throw new CodedError('config/start', `${path} must have the password in UTF-8, without control characters`);
   return password;
 }
