@@ -26,7 +26,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
   const outcome = await readConfiguration(args, program);
   if ('exitCode' in outcome) return outcome.exitCode;
   const { logger, settings } = outcome;
-  const image = program.env.QUORATE_IMAGE ? await import('./image.ts') : undefined;
+  const image = program.env.QUORATE_IMAGE ? await import('./container-image.ts') : undefined;
   const config = image?.withHealthListener(outcome.config) ?? outcome.config;
   const directory = image?.checkVolumes(logger, config) === false ? 1 : await checkDataDir(outcome, program);
   if (typeof directory === 'number') {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Logger } from '@quorate/base';
 import { run, scratchDir } from '@quorate/harness';
 import { makeConfig, parseArguments } from 'quorate/config';
-import { checkVolumes, withHealthListener } from './image.ts';
+import { checkVolumes, withHealthListener } from './container-image.ts';
 
 const skip = process.platform !== 'linux' && 'the image runs on Linux';
 const configOf = (...args: string[]) => makeConfig(parseArguments(args), {});
