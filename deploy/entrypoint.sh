@@ -16,6 +16,11 @@ esac
 case ${0##*/} in
   etcd | etcdctl | etcdutl) set -- "${0##*/}" "$@" ;;
 esac
+# The Helm chart cannot know the domain of its Kubernetes, but the search list of a pod has it.
+if [ -r "${QUORATE_DOMAIN_FROM-}" ] && [ -n "${ETCD_ADVERTISE_CLIENT_URLS-}" ]; then
+  domain=$(sed -n 's/^search [^ ]* svc\.\([a-zA-Z0-9.-]*[a-zA-Z0-9]\).*/\1/p' "$QUORATE_DOMAIN_FROM")
+  ETCD_ADVERTISE_CLIENT_URLS=$(echo "$ETCD_ADVERTISE_CLIENT_URLS" | sed "s/\.svc\.cluster\.local:/.svc.${domain:-cluster.local}:/g")
+fi
 # A member then checks its volumes, and listens for the health check.
 export QUORATE_IMAGE=1
 self=$(readlink -f "$0")

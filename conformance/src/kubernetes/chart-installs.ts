@@ -103,7 +103,7 @@ async function checkCertManager(namespace: Namespace): Promise<void> {
 async function checkWithoutTls(namespace: Namespace): Promise<void> {
   const { upgrade, startUpgrade, setSecret, pods } = namespace;
   const etcdctl = (...args: string[]) => namespace.etcdctlIn('etcd-quorate-0', ...args);
-  const values = { ...valuesWithoutTls, ...common, backup: enabled };
+  const values = { ...valuesWithoutTls, ...common, clusterDomain: 'cluster.local', backup: enabled };
   await step('an upgrade repairs a single member without TLS that has never started', async () => {
     await setSecret('join', { token: 'sixteen characters' });
     const helm = startUpgrade('etcd', { ...values, env: { ETCD_SNAPSHOT_COUNT: 'many' } }, '--no-hooks');
@@ -116,7 +116,7 @@ async function checkWithoutTls(namespace: Namespace): Promise<void> {
     assert.deepEqual(await pods.stopsOf(anyMember, () => upgrade('etcd', { ...values, replicas: 3 })), [
       'etcd-quorate-0',
     ]);
-    assert.equal((await etcdctl('member', 'list')).match(/started.*false/g)?.length, 3);
+    assert.equal((await etcdctl('member', 'list')).match(/started.*svc.corp.example:2379, false/g)?.length, 3);
   });
   await step('three members shrink to one, which has the keys', async () => {
     await upgrade('etcd', values);

@@ -62,7 +62,7 @@ tls:
     dnsNames: []
 
 # The members advertise POD.NAME-members.NAMESPACE.svc.CLUSTER_DOMAIN to clients. Empty means that the names end with
-# .svc, which pods resolve in every domain.
+# .svc, which pods resolve in every domain. Without cert-manager, the members replace cluster.local by their domain.
 clusterDomain: cluster.local
 # PreferDualStack gives the services both IPv4 and IPv6. A cluster with only one of them needs no value.
 ipFamilyPolicy: ""

@@ -14,6 +14,7 @@ import { PermanentError } from './retry.mjs';
  * @typedef {object} Settings
  * @property {string} name
  * @property {string} serviceDomain
+ * @property {boolean} [findsDomain] the members correct `serviceDomain` by themselves
  * @property {number} replicas
  * @property {boolean} hasTls
  * @property {number} stableSeconds

@@ -22,7 +22,8 @@ const rootPassword = () => readPassword('/root-password/password', auth.rootPass
 /** @type {import('./cluster.mjs').WithClient} */
 const asRoot = (use) => connectAs(settings, auth.enabled ? { user: 'root', password: rootPassword() } : undefined, use);
 
-const checkOwnDomain = () => checkDomain(settings.serviceDomain, readFileSync('/etc/resolv.conf', 'utf8'));
+const checkOwnDomain = () =>
+  settings.findsDomain || checkDomain(settings.serviceDomain, readFileSync('/etc/resolv.conf', 'utf8'));
 const records = recoveryRecords(settings.name);
 
 const jobs = {

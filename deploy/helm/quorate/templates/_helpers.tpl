@@ -10,6 +10,11 @@
 svc{{ with .Values.clusterDomain }}.{{ . }}{{ end }}
 {{- end }}
 
+{{/* Only cert-manager must know the domain beforehand. Otherwise the image corrects the default. */}}
+{{- define "quorate.findsDomain" -}}
+{{ if and (eq .Values.clusterDomain "cluster.local") (not (and .Values.tls.enabled .Values.tls.certManager.enabled)) }}true{{ end }}
+{{- end }}
+
 {{- define "quorate.image" -}}
 {{- with .Values.image -}}
 image: {{ print .repository (ternary "" (print ":" .tag) (empty .tag)) (ternary "" (print "@" .digest) (empty .digest)) | toYaml }}

@@ -14,7 +14,7 @@ Returns a job with its program and its permissions. The program is in the folder
 {{- $isFirst := hasPrefix "pre-" (.hooks | default "") }}
 {{- $isClient := has .job (list "prepare" "update") }}
 {{- $users := ternary $values.auth.users list (eq .job "update") }}
-{{- $settings := dict "name" (include "quorate.name" $root) "serviceDomain" (include "quorate.serviceDomain" $root) "replicas" $values.replicas "hasTls" $values.tls.enabled "stableSeconds" $values.update.stableSeconds "auth" $values.auth }}
+{{- $settings := dict "name" (include "quorate.name" $root) "serviceDomain" (include "quorate.serviceDomain" $root) "findsDomain" (not (empty (include "quorate.findsDomain" $root))) "replicas" $values.replicas "hasTls" $values.tls.enabled "stableSeconds" $values.update.stableSeconds "auth" $values.auth }}
 {{- $hook := dict }}
 {{- $jobHook := dict }}
 {{- if .hooks }}

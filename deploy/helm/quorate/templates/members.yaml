@@ -134,6 +134,9 @@ spec:
             - { name: ETCD_LISTEN_PEER_URLS, value: "{{ $scheme }}://0.0.0.0:2380" }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
             - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "{{ $scheme }}://$(ETCD_NAME).{{ $name }}-members.$(POD_NAMESPACE).{{ include "quorate.serviceDomain" . }}:2379" }
+            {{- if include "quorate.findsDomain" . }}
+            - { name: QUORATE_DOMAIN_FROM, value: /etc/resolv.conf }
+            {{- end }}
             # Peers share a namespace, and the cluster stores their URLs, so these names are short.
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "{{ $scheme }}://$(ETCD_NAME).{{ $name }}-members:2380" }
             # Further replicas join these members, so they are not in the list.
