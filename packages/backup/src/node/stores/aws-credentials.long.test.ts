@@ -34,6 +34,12 @@ test('a web identity comes before the keys of a profile, is retried, and is rene
   assert.deepEqual(tokens, ['first', 'first', 'first', 'second']);
 });
 
+test('a web identity uses a given endpoint with any region, and beside the settings for FIPS and IPv6', async (t) => {
+  const { signerWith } = await startRoles(t);
+  const env = { AWS_REGION: 'my_region', AWS_USE_FIPS_ENDPOINT: 'true', AWS_USE_DUALSTACK_ENDPOINT: 'true' };
+  assert.equal(await signerWith({ ...identity(t), ...env }), 'AssumeRoleWithWebIdentity-1');
+});
+
 test('STS is reached through the tunnel of a proxy', async (t) => {
   const { tls, AWS_CA_BUNDLE } = issueCertificate(t);
   const [{ url, signerWith }, proxy] = [await startRoles(t, tls), await startProxy(t)];

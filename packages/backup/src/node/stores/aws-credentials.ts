@@ -59,11 +59,15 @@ function webIdentity(options: CredentialsOptions): Env | undefined {
   const [tokenFile, roleArn] = [settingOf(options, 'WEB_IDENTITY_TOKEN_FILE'), settingOf(options, 'ROLE_ARN')];
   if (tokenFile === undefined) return undefined;
   if (roleArn === undefined) throw targetError('AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not');
+  const endpoint = customEndpoint('sts', options.env, options.profile)?.href;
+  // The request has no signature, so these settings only choose an endpoint. The SDK rejects some beside a given one.
+  const neutral = { AWS_REGION: 'us-east-1', AWS_USE_FIPS_ENDPOINT: undefined, AWS_USE_DUALSTACK_ENDPOINT: undefined };
   return {
+    ...(endpoint !== undefined && neutral),
     AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
     AWS_ROLE_ARN: roleArn,
     AWS_ROLE_SESSION_NAME: settingOf(options, 'ROLE_SESSION_NAME') ?? 'quorate-backup',
-    AWS_ENDPOINT_URL_STS: customEndpoint('sts', options.env, options.profile)?.href,
+    AWS_ENDPOINT_URL_STS: endpoint,
     AWS_CONFIG_FILE: devNull,
     AWS_SHARED_CREDENTIALS_FILE: devNull,
   };

@@ -17,8 +17,12 @@ let reason: string | undefined;
 let hasBegun = false;
 /** The status of the last response, which the SDK's chain does not pass on. */
 let status = 200;
+/** The time of the last server. The clock of this machine may be wrong. */
+let serverMs = Number.NaN;
 subscribe('http.client.response.finish', (event) => {
-  status = (event as { response: http.IncomingMessage }).response.statusCode ?? status;
+  const { response } = event as { response: http.IncomingMessage };
+  status = response.statusCode ?? status;
+  serverMs = Date.parse(response.headers.date ?? '');
 });
 
 /** Ends the SDK's chain after the chosen provider, because the next provider would give another identity. */
@@ -46,7 +50,7 @@ async function resolveCredentials(): Promise<SdkResult> {
     timeout: timeoutMs,
     ec2MetadataV1Disabled: true,
   })();
-  const lifetimeMs = (expiration?.getTime() ?? Infinity) - Date.now();
+  const lifetimeMs = (expiration?.getTime() ?? Infinity) - (serverMs || Date.now());
   return { credentials: { accessKeyId, secretAccessKey, sessionToken }, lifetimeMs };
 }
 
