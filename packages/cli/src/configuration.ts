@@ -49,6 +49,7 @@ export async function readConfiguration(args: readonly string[], program: Progra
     }
     const file = given.values.get('config-file') || program.env.ETCD_CONFIG_FILE || '';
     const settings = file === '' ? fromEnvironment(given, program, reporter) : await fromFile(given, file, program);
+    if (file !== '') checkInitialAuth(given, program.env, settings);
     if (program.stderr.isTTY === true) {
       tellPerson(program, ...ignoredSettings(given, program.env, settings).map((text) => `Warning: ${text}`));
     }
@@ -138,6 +139,15 @@ async function fromFile(given: RawSettings, file: string, program: Program): Pro
     if (value !== undefined) settings.values.set(flag, value);
   }
   return settings;
+}
+
+/** A warning would come too late for these settings, because they act only at the first start. @throws UsageError */
+function checkInitialAuth(given: RawSettings, env: Program['env'], ofFile: RawSettings): void {
+  const names = ['initial-auth', 'initial-root-password-file'];
+  if (names.some((name) => ofFile.values.has(name))) return;
+  const lost = names.find((name) => given.values.has(name) || env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`]);
+  if (lost !== undefined)
+    throw new UsageError(`${lost} must be in the configuration file, which replaces flags and variables`, 1, 'verify');
 }
 
 function openLogger(settings: RawSettings, program: Program): ProgramLogger {

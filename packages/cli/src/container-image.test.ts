@@ -45,7 +45,7 @@ test('the image says how to change the owner of a directory that it cannot read'
   mkdirSync(hidden, 0);
   t.after(() => chmodSync(hidden, 0o700));
   // Root may read everything, so another process gives up that user.
-  const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('image.js', import.meta.url))});
+  const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('container-image.js', import.meta.url))});
     if (process.getuid() === 0) process.setuid(65532);
     const root = process.argv[1], write = (message, { advice }) => console.log(message, advice);
     checkVolumes({ error: write, fatal: write }, { dataDir: root + '/var/lib/quorate' }, root);`;

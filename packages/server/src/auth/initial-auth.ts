@@ -43,8 +43,10 @@ export async function enableInitialAuth(deps: InitialAuthDeps, form: EntryForm):
     [lastField, failure] = [field, await proposeRequest(proposals, field, request)];
   }
   if (!auth.isEnabled && (await deps.catchUp()) === undefined && !auth.isEnabled) {
-    logger.warn('authentication is off, because --initial-auth changes only a new cluster', {
-      advice: 'Run `quorate ctl user add root` and `quorate ctl auth enable`.',
+    logger.warn('authentication is off, because --initial-auth changes no cluster that has served before', {
+      'started-members': cluster.members.flatMap(({ name, clientUrls }) => (clientUrls.length > 0 ? name : [])),
+      advice:
+        'Run `quorate ctl user add root` and `quorate ctl auth enable`. A new cluster needs the flag on all members.',
     });
   }
   return undefined;

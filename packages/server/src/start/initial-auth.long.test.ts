@@ -91,7 +91,9 @@ test('a start that fails leaves the cluster new, and a restart does not undo `au
 });
 
 test('without a password file, root cannot log in with an empty password', async (t) => {
-  const member = await (await setUp(t, 1)).start(0, { 'initial-auth': true });
+  const { start, warnings } = await setUp(t, 1);
+  const member = await start(0, { 'initial-auth': true });
+  assert.ok(warnings.some((text) => text.includes('cannot log in')));
   assert.equal(await member.get(), anonymous);
   assert.match(await member.logIn(''), /authentication failed/);
 });

@@ -230,6 +230,10 @@ async function openMember(
 ): Promise<Member> {
   const random = new NodeRandom();
   const { initialAuth } = config;
+  if (initialAuth?.passwordFile === '' && !config.clientTls.clientCertAuth)
+    platform.logger.warn(
+      'root of a new cluster cannot log in without --client-cert-auth or --initial-root-password-file',
+    );
   return openPilotedMember(
     {
       ...platform,
