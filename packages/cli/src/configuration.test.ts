@@ -6,13 +6,16 @@ import { fileURLToPath } from 'node:url';
 import { run, scratchDir } from '@quorate/harness';
 
 test('a member does not start if its configuration file would replace the setting for authentication', async () => {
-  const file = join(scratchDir('configuration'), 'quorate.yaml');
-  // Without the check, this value ends the start with another message.
-  writeFileSync(file, 'heartbeat-interval: 0');
-  const args = [fileURLToPath(new URL('bundle/main.js', import.meta.url)), `--config-file=${file}`];
+  const start = (setting: string, flags: string[], env: Record<string, string> = {}) => {
+    const file = join(scratchDir('configuration'), 'quorate.yaml');
+    // Without the check, the interval ends the start with another message.
+    writeFileSync(file, `heartbeat-interval: 0\n${setting}`);
+    const main = fileURLToPath(new URL('bundle/main.js', import.meta.url));
+    return run(process.execPath, [main, `--config-file=${file}`, ...flags], { env });
+  };
   const results = await Promise.all([
-    run(process.execPath, [...args, '--initial-auth']),
-    run(process.execPath, args, { env: { ETCD_INITIAL_ROOT_PASSWORD_FILE: 'password' } }),
+    start('', ['--initial-auth']),
+    start('initial-auth: true', [], { ETCD_INITIAL_ROOT_PASSWORD_FILE: 'password' }),
   ]);
   for (const { exit, stderr } of results) {
     assert.match(stderr, /initial-\S+ must be in the configuration file/);

@@ -143,11 +143,18 @@ async function fromFile(given: RawSettings, file: string, program: Program): Pro
 
 /** A warning would come too late for these settings, because they act only at the first start. @throws UsageError */
 function checkInitialAuth(given: RawSettings, env: Program['env'], ofFile: RawSettings): void {
-  const names = ['initial-auth', 'initial-root-password-file'];
-  if (names.some((name) => ofFile.values.has(name))) return;
-  const lost = names.find((name) => given.values.has(name) || env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`]);
-  if (lost !== undefined)
-    throw new UsageError(`${lost} must be in the configuration file, which replaces flags and variables`, 1, 'verify');
+  const variables = {
+    'initial-auth': env.ETCD_INITIAL_AUTH,
+    'initial-root-password-file': env.ETCD_INITIAL_ROOT_PASSWORD_FILE,
+  };
+  for (const [name, variable] of Object.entries(variables)) {
+    if ((given.values.get(name) || variable) && !ofFile.values.has(name))
+      throw new UsageError(
+        `${name} must be in the configuration file, which replaces flags and variables`,
+        1,
+        'verify',
+      );
+  }
 }
 
 function openLogger(settings: RawSettings, program: Program): ProgramLogger {

@@ -40,7 +40,7 @@ export class ValueSplitter {
     this.valueBytesMax = valueBytesMax;
   }
 
-  /** Returns the objects that this chunk completes. The splitter owns the chunk. */
+  /** Returns the objects that this chunk completes. They may be views of the chunk. */
   push(chunk: Uint8Array): SplitValues {
     const values: Uint8Array[] = [];
     let start = 0;

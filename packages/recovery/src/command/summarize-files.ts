@@ -2,7 +2,7 @@ import { isStarted, memberIdText } from '@quorate/state-machine';
 import { revisionOf } from '../directory/read-contents.ts';
 import { type Copy, damageOf, ownerOf } from './findings.ts';
 
-/** What a program needs to compare the files of stopped members. */
+/** Describes the files of a stopped member, so that a program can compare several members. */
 export interface FilesSummary {
   /** `outdated` files are readable, but lack entries that the member has acknowledged. */
   readonly state: 'empty' | 'usable' | 'outdated' | 'unusable';

@@ -19,10 +19,10 @@ const partMs = 5;
 const waiting = new Fifo<() => void>();
 /** The sockets with only a few requests. They do not wait for those that have sent a thousand. */
 const waitingShort = new Fifo<() => void>();
-/** The same for sockets that were opened while others waited. So a crowd of new clients does not delay the old ones. */
+/** Short data waits here if its socket is newer than the backlog, so that many new clients do not delay older ones. */
 const waitingNew = new Fifo<() => void>();
-/** The last time at which no socket with short data waited. */
-let calmMs = 0;
+/** Sockets with short data have waited without a break since this time. */
+let backlogStartMs = 0;
 /** The time at which the first data of this turn arrived; undefined before that. */
 let turnStartMs: number | undefined;
 
@@ -107,8 +107,8 @@ export class FairSocketReader {
 
   private queueFor(bytes: Uint8Array, nowMs: number): Fifo<() => void> {
     if (bytes.length > shortDataBytes) return waiting;
-    if (waitingShort.length + waitingNew.length === 0) calmMs = nowMs;
-    return this.openedMs <= calmMs ? waitingShort : waitingNew;
+    if (waitingShort.length + waitingNew.length === 0) backlogStartMs = nowMs;
+    return this.openedMs <= backlogStartMs ? waitingShort : waitingNew;
   }
 
   pause(): void {
