@@ -87,12 +87,21 @@ test('the role of a container comes after the keys of a profile, with the newest
   assert.deepEqual([tokens, proxy.requests], [['first', 'first', 'second'], []]);
 });
 
-test('a failure of the agent of a container is reported without its response', async (t) => {
+test('a failure of the agent of a container is reported with its reason, but without secrets', async (t) => {
   const { url, faults, open } = await startRoles(t);
-  const { signer } = await open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url }, { attemptsMax: 1 });
-  faults.push([200, 'hunter2'], [403, ''], [403, '']);
+  const env = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN: 'hunter3' };
+  const { signer } = await open(env, { attemptsMax: 1 });
+  faults.push([200, 'hunter2'], [403, 'no role for hunter3'], [403, 'no role for hunter3']);
   assert.doesNotMatch(await signer().then(() => 'hunter2', inspect), /hunter2/);
-  await assert.rejects(signer(), { code: 'backup/target', message: /role of the container: .*403/ });
+  await assert.rejects(signer(), { code: 'backup/target', message: /the container: .*403: no role for \*\*\*$/ });
+});
+
+test('the agent of a container may write the expiration with an offset', async (t) => {
+  const { url, faults, signerWith } = await startRoles(t);
+  for (const Expiration of ['2099-01-01T00:00:00+00:00', '2099-01-01T00:00:00.123456-08:00']) {
+    faults.push([200, JSON.stringify({ AccessKeyId: 'offset', SecretAccessKey: 's', Token: 't', Expiration })]);
+    assert.equal(await signerWith({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url }, { attemptsMax: 1 }), 'offset');
+  }
 });
 
 test('the role of an instance comes from IMDSv2 after a failure, and is kept although it has expired', async (t) => {

@@ -19,11 +19,29 @@ let hasBegun = false;
 let status = 200;
 /** The time of the last server. The clock of this machine may be wrong. */
 let serverMs = Number.NaN;
+/** The start of the last refusal, which the chain does not pass on either. */
+let refusal = '';
 subscribe('http.client.response.finish', (event) => {
   const { response } = event as { response: http.IncomingMessage };
   status = response.statusCode ?? status;
   serverMs = Date.parse(response.headers.date ?? '');
+  if (status < 400) return;
+  // A listener would take the body from the SDK.
+  const push = response.push.bind(response);
+  response.push = (chunk: Buffer | null) => {
+    refusal = chunk?.toString() ?? refusal;
+    response.push = push;
+    return push(chunk);
+  };
 });
+
+/** Some agents of containers write the time with an offset, as RFC 3339 allows. The SDK accepts only `Z`. */
+function acceptTimeOffsets(): void {
+  const { parse } = JSON;
+  const inUtc = (key: string, value: unknown) =>
+    (key === 'Expiration' && typeof value === 'string' && new Date(value).toJSON()) || value;
+  JSON.parse = (text, reviver = inUtc) => parse(text, reviver);
+}
 
 /** Ends the SDK's chain after the chosen provider, because the next provider would give another identity. */
 function followChain(line: unknown): void {
@@ -36,6 +54,7 @@ function followChain(line: unknown): void {
 async function resolveCredentials(): Promise<SdkResult> {
   // Under NODE_USE_ENV_PROXY, the default agent would send the requests for the role of this machine to a proxy.
   http.globalAgent = new http.Agent();
+  acceptTimeOffsets();
   if (ca !== undefined) {
     // The provider for containers has no option for AWS_CA_BUNDLE.
     const { createSecureContext } = tls;
@@ -60,7 +79,8 @@ function failureOf(error: unknown): StoreError {
   if (error instanceof SyntaxError) return transientError('the response holds no credentials');
   const isBusy = status >= 500 || status === 429;
   if (provider !== 'remoteProvider') return (isBusy ? transientError : targetError)(safeText(messageOf(error), []));
-  if (status !== 200) return (isBusy ? transientError : targetError)(`HTTP status ${status}`);
+  const text = safeText(refusal, [process.env.AWS_CONTAINER_AUTHORIZATION_TOKEN]);
+  if (status !== 200) return (isBusy ? transientError : targetError)(`HTTP status ${status}${text && `: ${text}`}`);
   return transientError(safeText(reason ?? 'the service does not respond with credentials', []));
 }
 
