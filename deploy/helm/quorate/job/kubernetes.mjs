@@ -49,9 +49,12 @@ export const statusOf = (pod) => pod.status.containerStatuses?.find(({ name }) =
 /** Creates an object of the core API, unless it exists. */
 export const create = (resource, object) => call('POST', '/api/v1', resource, [409], object);
 
+export const patchStatefulSet = (name, body) =>
+  call('PATCH', '/apis/apps/v1', `statefulsets/${name}?fieldManager=quorate-job`, [], body);
+
 /** Sets the replicas without becoming the owner of that field, because Helm 4 does not change a field of others. */
 export async function scale(name, replicas) {
-  const patch = (body) => call('PATCH', '/apis/apps/v1', `statefulsets/${name}?fieldManager=quorate-job`, [], body);
+  const patch = (body) => patchStatefulSet(name, body);
   const { resourceVersion, managedFields: all = [] } = (await patch({ spec: { replicas } })).metadata;
   await patch({ metadata: { resourceVersion, managedFields: all.filter(({ manager }) => manager !== 'quorate-job') } });
 }
