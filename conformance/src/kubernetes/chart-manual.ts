@@ -33,8 +33,9 @@ export async function checkManual(namespace: Namespace): Promise<void> {
   await checkLostMajority(namespace, writer);
   const { version } = JSON.parse(await shell('helm status quorate --output=json'));
   await checkRestore(namespace, writer);
-  await step('the same values, a rollback to the earlier recovery, a restart and a lost volume restore nothing', () =>
+  await step('the same values without the ConfigMap, a rollback, a restart and a lost volume restore nothing', () =>
     writer.withoutOutage(async () => {
+      await shell('kubectl delete configmap quorate-recoveries');
       assert.match(await shell(`${upgrade}; kubectl logs job/quorate-recover`), /has been carried out/);
       await shell(`helm rollback quorate ${version}`);
       assert.match(await shell(`${upgrade}; kubectl logs job/quorate-recover`), /a later request/);

@@ -34,19 +34,20 @@ export async function checkUpgrades(namespace: Namespace): Promise<void> {
 /** Returns the check of the client without a user. */
 async function checkFormerChart(namespace: Namespace): Promise<() => void> {
   const { name, shell, copyDeploy, setSecret, upgrade, pods } = namespace;
-  await step('the former chart installs a cluster, with the certificate of the former script', async () => {
+  await step('the former chart installs the former image, with the certificate of the former script', async () => {
     await copyDeploy(formerDeploy);
     await shell(`deploy/kubernetes/make-certificates.sh certificates ${name}
       kubectl create secret generic quorate-tls --from-file=certificates/{tls.crt,tls.key,ca.crt}`);
     await setSecret('root', { password: 'secret' });
-    await upgrade('quorate', withPasswords);
+    await shell('ctr --namespace=k8s.io images import /former-image.tar');
+    await upgrade('quorate', { ...withPasswords, image: { repository: 'quorate:former' } });
   });
   const checkStranger = await startStranger(namespace);
   const writer = await startWriter(namespace, 'quorate-tls', 'root');
   await step('the present chart upgrades that release without an outage, and its names work elsewhere', async () => {
     await writer.etcdctl('put', 'first', 'value');
     await copyDeploy();
-    const change = () => writer.withoutOutage(() => upgrade('quorate', {}, '--reuse-values'));
+    const change = () => writer.withoutOutage(() => upgrade('quorate', { image: plain.image }, '--reuse-values'));
     assert.deepEqual(await pods.stopsOf(firstThree, change), allThree);
     await writer.etcdctl('endpoint', 'status', '--cluster');
   });

@@ -9,7 +9,7 @@ import type { Machine } from '../lab/machine.ts';
 import { kubernetesProgram } from './api-server.ts';
 import { nodeName } from './lab-parts.ts';
 
-/** Users have installed the chart, the manifests and the certificates of this commit. */
+/** Users have installed the image, the chart, the manifests and the certificates of this commit. */
 const formerCommit = '5795fa68';
 
 const shareScript = `
@@ -19,22 +19,24 @@ folder() { go mod download -json "$1" | sed -n 's/.*"Dir": "\\(.*\\)",/\\1/p'; }
 cp "$(folder github.com/cert-manager/cert-manager@v1.21.3)"/deploy/crds/cert-manager.io_{certificates,issuers}.yaml definitions
 cp "$(folder github.com/prometheus-operator/prometheus-operator@v0.92.1)"/example/prometheus-operator-crd/*_{servicemonitors,prometheusrules}.yaml definitions`;
 
-async function bootNode(lab: Lab, image: string): Promise<Machine> {
+async function bootNode(lab: Lab): Promise<Machine> {
   const servers = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'];
-  const others = ['kubelet', 'kube-proxy', 'coredns', 'kubectl', 'helm'];
+  const others = ['kubelet', 'kube-proxy', 'coredns', 'kubectl', 'helm', 'weed'];
   const bind = (name: string, path: string) => `--bind-ro=${realpathSync(path)}:/usr/local/bin/${name}`;
   const etcd = serverProgram('etcd37');
   const flags = [
     ...servers.map((name) => bind(name, kubernetesProgram(name))),
     ...others.map((name) => bind(name, onPath(name) ?? assert.fail(`${name} is not on the PATH`))),
     bind('etcd37', etcd.found ? etcd.command : assert.fail(etcd.reason)),
+    `--bind-ro=${await imageArchive()}:/image.tar`,
+    `--bind-ro=${await imageArchive(formerCommit)}:/former-image.tar`,
   ];
   await runOnHost(lab.share(), shareScript, repositoryDir);
-  return lab.boot(nodeName, 8, { node: 24, hasContainers: true, flags: [...flags, `--bind-ro=${image}:/image.tar`] });
+  return lab.boot(nodeName, 8, { node: 24, hasContainers: true, flags });
 }
 
 export async function runInLab(lab: Lab, part: string, dnsSeconds: number): Promise<void> {
-  const machine = await bootNode(lab, await imageArchive());
+  const machine = await bootNode(lab);
   const child = machine.spawn(`node /repository/conformance/dist/kubernetes/lab-main.js '${part}' ${dnsSeconds}`);
   child.process.stdout.pipe(process.stdout);
   assert.ok((await child.exited) === 0, child.stderr);

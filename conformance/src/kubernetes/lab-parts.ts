@@ -1,3 +1,4 @@
+import { checkBackups } from './chart-backups.ts';
 import { checkInstalls } from './chart-installs.ts';
 import { checkManual } from './chart-manual.ts';
 import { checkAdoption, checkUpgrades } from './chart-upgrades.ts';
@@ -10,6 +11,7 @@ export const nodeName = 'quorate-lab-node';
 /** The parts of the suite that need a kubelet. Each gets a new Kubernetes. */
 export const labParts: Record<string, { network: Network; check: (namespace: Namespace) => Promise<void> }> = {
   'chart manual': { network: usualNetwork, check: checkManual },
+  'chart backups': { network: usualNetwork, check: checkBackups },
   'chart installs': { network: unusualNetwork, check: checkInstalls },
   'chart upgrades': { network: usualNetwork, check: checkUpgrades },
   'chart adoption': { network: usualNetwork, check: checkAdoption },

@@ -19,25 +19,27 @@ echo root:x:0:0::/root:/bin/sh >etc/passwd; echo root:x:0: >etc/group
 tar -c . -C / ./usr/local ./var/cache/npm | docker import --change 'ENV PATH=/usr/local/bin:/usr/bin:/bin' - node:24-alpine`;
 
 /** Boots the machine `docker`, which has the base image, and the sources in `/share/clone`. */
-export async function bootDocker(lab: Lab): Promise<Machine> {
-  const machine = await lab.boot('docker', 7, { node: 24, hasContainers: true });
-  await copySources(lab.share('clone'));
+export async function bootDocker(lab: Lab, commit?: string): Promise<Machine> {
+  const machine = await lab.boot('docker', 7, { node: 24, commit, hasContainers: true });
+  await copySources(lab.share('clone'), commit);
   await machine.run(`systemctl start docker\n${baseImageScript}`);
   return machine;
 }
 
 /**
  * Builds `quorate:latest` in a lab of its own, and `pause:1` for the sandbox of a pod. Returns the tar file of both.
+ * With a commit, the image has the sources of that commit, and the tag `former`.
  */
-export async function imageArchive(): Promise<string> {
-  const script = `cd /share/clone; docker build --file deploy/Dockerfile --tag quorate .
+export async function imageArchive(commit?: string): Promise<string> {
+  const tag = commit === undefined ? 'quorate:latest' : 'quorate:former';
+  const script = `cd /share/clone; docker build --file deploy/Dockerfile --tag ${tag} .
     printf '%s\\n' 'FROM node:24-alpine' 'ENTRYPOINT ["sleep", "9999999"]' | docker build --tag pause:1 -
-    docker save --output /share/image.tar quorate:latest pause:1`;
-  const sources = await sourceDigests('deploy/Dockerfile', ':(glob)deploy/*.sh', '.dockerignore');
+    docker save --output /share/image.tar ${tag} pause:1`;
+  const sources = commit ?? (await sourceDigests('deploy/Dockerfile', ':(glob)deploy/*.sh', '.dockerignore'));
   const folder = await cached('image', baseImageScript + script + sources, async (target) => {
     const lab = new Lab();
     try {
-      await (await bootDocker(lab)).run(script);
+      await (await bootDocker(lab, commit)).run(script);
       copyFileSync(lab.share('image.tar'), join(target, 'image.tar'));
     } finally {
       await lab.close();

@@ -57,7 +57,7 @@ export class Lab {
   async boot(name: string, number: number, options: MachineOptions = {}): Promise<Machine> {
     assert.ok(await this.hasNetwork, 'the lab cannot create its network namespace and its cgroups');
     const layers = [await debianLayer()];
-    if (options.node !== undefined) layers.unshift(await nodeLayer(options.node), await npmCacheLayer());
+    if (options.node !== undefined) layers.unshift(await nodeLayer(options.node), await npmCacheLayer(options.commit));
     const place = {
       name,
       number,

@@ -35,8 +35,8 @@ export const nodeLayer = (major: number) =>
   );
 
 /** Returns a cache with which npm installs the dependencies of the sources without a network. */
-export const npmCacheLayer = () =>
-  cached('npm', readFileSync(join(repositoryDir, 'package-lock.json'), 'utf8'), async (folder) => {
-    await copySources(join(folder, 'source'));
+export const npmCacheLayer = (commit?: string) =>
+  cached('npm', commit ?? readFileSync(join(repositoryDir, 'package-lock.json'), 'utf8'), async (folder) => {
+    await copySources(join(folder, 'source'), commit);
     await runOnHost(folder, '(cd source; npm ci --ignore-scripts --no-audit --cache=../var/cache/npm); rm -r source');
   });

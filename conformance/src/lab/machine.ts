@@ -8,6 +8,8 @@ import { commandTimeoutMs } from './host.ts';
 export interface MachineOptions {
   /** The machine has this major version of Node.js, and npm. By default it has neither. */
   readonly node?: number | undefined;
+  /** npm has the dependencies of this commit instead of the present ones. */
+  readonly commit?: string | undefined;
   /** The machine may run containers, after `systemctl start docker` or `systemctl start containerd`. */
   readonly hasContainers?: boolean;
   /** Further flags of `systemd-nspawn`, such as `--bind-ro=FROM:TO`. */

@@ -5,9 +5,10 @@ import { runOnHost } from './host.ts';
 const list =
   'list() { comm -z -23 <(git ls-files -zco --exclude-standard "$@" | sort -zu) <(git ls-files -zd | sort -z); }';
 
-/** Makes a folder like a fresh clone, but with the changes that are not committed. */
-export async function copySources(folder: string): Promise<void> {
-  await runOnHost(repositoryDir, `${list}; mkdir -p "$1"; list | tar --null -T - -c | tar -x -C "$1"`, folder);
+/** Makes a folder like a fresh clone of a commit. By default, it has the changes that are not committed. */
+export async function copySources(folder: string, commit?: string): Promise<void> {
+  const archive = commit === undefined ? 'list | tar --null -T - -c' : `git archive ${commit}`;
+  await runOnHost(repositoryDir, `${list}; mkdir -p "$1"; ${archive} | tar -x -C "$1"`, folder);
 }
 
 /** Returns a text that changes with the sources of the command, and with the files below `paths`. */
