@@ -222,7 +222,7 @@ export class GrpcServer {
 
   private checkDrained(): void {
     if (this.onDrained === null || this.localCalls.size > 0) return;
-    for (const connection of this.connections) if (connection.isOpen) return;
+    for (const connection of this.connections) if (!connection.isDrained) return;
     const drained = this.onDrained;
     this.onDrained = null;
     drained();
@@ -255,6 +255,7 @@ export class GrpcServer {
       if (connection.isClosed) this.connections.delete(connection);
     }
     this.housekeepingTimer = null;
+    this.checkDrained();
     if (this.connections.size > 0) this.scheduleHousekeeping();
   }
 }

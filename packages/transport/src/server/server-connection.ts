@@ -1,4 +1,4 @@
-import { type LimitName, type TurnQueue, utf8ToBytes } from '@quorate/base';
+import { type LimitName, type Reason, type TurnQueue, utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -119,6 +119,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   private headBytes = 0;
   private drainPhase: DrainPhase = 'none';
   private drainStartedMs = 0;
+  /** A stream has ended after the ping of the drain, so only the client's close shows that it has the response. */
+  private awaitsClose = false;
   /** After the final GOAWAY, the server ignores streams with higher ids. */
   private lastAcceptedId: number = streamIdMax;
   private pingSentMs = Number.POSITIVE_INFINITY;
@@ -528,6 +530,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (isStreaming(call.head)) this.allowance.streamingCalls--;
     if (this.isOpen) this.countCalls(-callBytesOf(call.head));
     this.lastStreamMs = this.lastReadMs;
+    if (this.drainPhase !== 'none' && this.isOpen) this.awaitsClose = true;
     if (this.drainPhase === 'final' && this.streams.size === 0) this.endGracefully('drained');
   }
 
@@ -559,6 +562,16 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     // ping shows that it has received it (RFC 9113 section 6.8).
     this.sendGoaway(streamIdMax, Http2Code.noError);
     sendPing(this.output, false, drainPing, 0);
+  }
+
+  /** True if closing the socket loses no response. */
+  get isDrained(): boolean {
+    return this.awaitsClose ? this.isClosed : !this.isOpen;
+  }
+
+  override onClose(reason: string, kind?: Reason): void {
+    super.onClose(reason, kind);
+    if (this.awaitsClose) this.onEnded(this);
   }
 
   private sendFinalGoaway(): void {

@@ -365,6 +365,19 @@ describe('draining', () => {
     assert.ok(harness.stream.ended);
   });
 
+  test('after a last response, the drain waits until the client has closed the connection', async () => {
+    const harness = ServerHarness.start();
+    harness.feed(unaryRequest(1, '/t.T/Hold'));
+    const drained = harness.server.drain(60_000).then(() => harness.server.close());
+    harness.feed(frame(FrameType.ping, FrameFlag.ack, 0, harness.frames()[1]?.payload));
+    for (const call of harness.pending) call.reply(noPayload, 0, 0);
+    assert.equal(harness.framesOf(FrameType.headers).length, 2);
+    await new Promise(setImmediate);
+    assert.deepEqual([harness.stream.ended, harness.stream.destroyed], [true, false]);
+    harness.clock.advance(3000);
+    await drained;
+  });
+
   test('calls that do not end are cancelled after the timeout', async () => {
     const harness = ServerHarness.start();
     harness.feed(unaryRequest(1, '/t.T/Hold'));
