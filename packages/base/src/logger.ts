@@ -3,7 +3,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 /** The values of a log line. The names are those of etcd (kebab-case, unit last). */
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** Writes structured log lines, one for each call. */
+/** Writes structured log lines, one for each call. A warning that needs a person has the field `advice` or `hint`. */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;

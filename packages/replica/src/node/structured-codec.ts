@@ -1,15 +1,7 @@
 import { types } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
+import { describeLoss, findHiddenState, type Loss, lossOf, typeOf, valueDepthMax, withinStep } from '@quorate/base';
 import type { Codec } from '../library/api.ts';
-import {
-  depthMax,
-  describeLoss,
-  findHiddenState,
-  type Loss,
-  lossOf,
-  typeOf,
-  within,
-} from '../library/format/value-checks.ts';
 
 /** A quick search ends at this level, so that a cycle costs little. */
 const quickDepthMax = 32;
@@ -72,7 +64,7 @@ class LossFinder {
       if (types.isProxy(value)) return lossOf('is a Proxy');
       visited.add(value);
     } else if (depth > quickDepthMax) return lossOf('may contain itself');
-    if (depth > depthMax) return lossOf(`has more than ${depthMax} levels`);
+    if (depth > valueDepthMax) return lossOf(`has more than ${valueDepthMax} levels`);
     if (Array.isArray(value)) return this.findInArray(value, depth + 1);
     if (Object.getPrototypeOf(value) === Object.prototype) return this.findInProperties(value, depth + 1);
     return this.findInInstance(value, depth + 1);
@@ -93,7 +85,7 @@ class LossFinder {
   private findInProperties(object: object, depth: number): Loss | undefined {
     for (const key of Object.keys(object)) {
       const loss = this.find((object as Record<string, unknown>)[key], depth);
-      if (loss !== undefined) return within(`.${key}`, loss);
+      if (loss !== undefined) return withinStep(`.${key}`, loss);
     }
     return undefined;
   }
@@ -103,7 +95,7 @@ class LossFinder {
     const parts = Object.values(array);
     for (let i = 0; i < parts.length; i++) {
       const loss = this.find(parts[i], depth);
-      if (loss !== undefined) return this.visited === undefined ? loss : within(`[${Object.keys(array)[i]}]`, loss);
+      if (loss !== undefined) return this.visited === undefined ? loss : withinStep(`[${Object.keys(array)[i]}]`, loss);
     }
     return undefined;
   }
@@ -112,10 +104,10 @@ class LossFinder {
     let i = 0;
     for (const [key, part] of Map.prototype.entries.call(map)) {
       const inKey = this.find(key, depth);
-      if (inKey !== undefined) return within(`.keys()[${i}]`, inKey);
+      if (inKey !== undefined) return withinStep(`.keys()[${i}]`, inKey);
       const loss = this.find(part, depth);
       if (loss !== undefined)
-        return within(typeof key === 'string' ? `.get(${JSON.stringify(key)})` : `.values()[${i}]`, loss);
+        return withinStep(typeof key === 'string' ? `.get(${JSON.stringify(key)})` : `.values()[${i}]`, loss);
       i++;
     }
     return undefined;
@@ -125,7 +117,7 @@ class LossFinder {
     let i = 0;
     for (const item of Set.prototype.values.call(set)) {
       const loss = this.find(item, depth);
-      if (loss !== undefined) return within(`.values()[${i}]`, loss);
+      if (loss !== undefined) return withinStep(`.values()[${i}]`, loss);
       i++;
     }
     return undefined;
@@ -136,7 +128,7 @@ class LossFinder {
     this.openErrors.push(error);
     const loss = this.find(Object.getOwnPropertyDescriptor(error, 'cause')?.value, depth);
     this.openErrors.pop();
-    return loss && within('.cause', loss);
+    return loss && withinStep('.cause', loss);
   }
 }
 

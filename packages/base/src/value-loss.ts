@@ -2,7 +2,7 @@
  * The number of levels of objects that the codecs accept. V8 decodes structured values recursively, and the default
  * stack ends at about 1,500 levels. The limit is fixed, so that all nodes decide in the same way.
  */
-export const depthMax = 1000;
+export const valueDepthMax = 1000;
 
 /** The number of steps of a path that a message shows. */
 const shownStepsMax = 12;
@@ -18,7 +18,7 @@ export interface Loss {
 export const lossOf = (cause: string): Loss => ({ steps: [], cause });
 
 /** Adds the step that leads to the part from the object around it. */
-export function within(step: string, loss: Loss): Loss {
+export function withinStep(step: string, loss: Loss): Loss {
   loss.steps.push(step);
   return loss;
 }
