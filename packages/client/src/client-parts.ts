@@ -1,6 +1,7 @@
 import type { Clock } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
 import type { Caller } from './connection/caller.ts';
+import type { UpdateTurns } from './keys/update-turns.ts';
 import type { Leases } from './leases/leases.ts';
 import type { Warnings } from './warnings.ts';
 import type { Beginnings } from './watch/beginnings.ts';
@@ -14,5 +15,6 @@ export interface ClientParts {
   readonly beginnings: Beginnings;
   readonly leases: Leases;
   readonly warnings: Warnings;
+  readonly updates: UpdateTurns;
   readonly closing: Cancellation;
 }

@@ -19,9 +19,11 @@ import { interruptible } from './interruptible.ts';
 import { text } from './keys/codecs.ts';
 import { KeySpace } from './keys/key-space.ts';
 import { rootNamespace } from './keys/namespace.ts';
+import { UpdateTurns } from './keys/update-turns.ts';
 import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
+import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { Warnings } from './warnings.ts';
 import { Beginnings } from './watch/beginnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
@@ -101,7 +103,8 @@ export class Client extends KeySpace implements AsyncDisposable {
     const caller = new Caller({ ...common, balancer, tokens });
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
-    super({ clock, caller, leases, watches, beginnings, warnings, closing: new Cancellation() }, rootNamespace, text);
+    const [updates, closing] = [new UpdateTurns(clock), new Cancellation()];
+    super({ clock, caller, leases, watches, beginnings, warnings, updates, closing }, rootNamespace, text);
     this.balancer = balancer;
     this.disconnecting = disconnecting;
     this.cluster = new ClusterCalls(caller);
@@ -120,6 +123,15 @@ export class Client extends KeySpace implements AsyncDisposable {
     if (options.findMembersMs === undefined) return;
     this.memberSearch = new PeriodicTask(clock, options.findMembersMs, () => this.findMembers().catch(() => {}));
     this.memberSearch.start();
+  }
+
+  /**
+   * Resolves when the cluster serves this client. Use it if the program may start before its cluster.
+   * @throws UnavailableError after `waitMs`
+   */
+  async waitUntilReady(options: ReadyOptions = {}): Promise<void> {
+    this.parts.warnings.checkOptions('waitUntilReady', options, knownOptions.ready);
+    await waitUntilReady(this.parts, (call) => this.count('health', call), options);
   }
 
   /** The addresses that the client uses. */

@@ -44,11 +44,13 @@ export {
 export type { Lease } from './leases/lease.ts';
 export type { LeaseInfo, Leases } from './leases/leases.ts';
 export type { RegisterOptions, Registration, RegistrationState } from './leases/registration.ts';
+export type { Candidate, LeaderTask, LeadOptions } from './locks/candidate.ts';
 export type { Election, Leadership } from './locks/election.ts';
 export type { Lock } from './locks/lock.ts';
 export type { LockOptions, QueueOptions } from './locks/owner-queue.ts';
 export type { RunCoordinator, RunCoordinatorOptions } from './locks/run-coordinator.ts';
 export type { ChangeListener, Mirror, MirrorOptions } from './mirror/mirror.ts';
 export { type ConnectOptions, connect, type Pem, type TlsOptions } from './node/connect.ts';
+export type { ReadyOptions } from './wait-until-ready.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';
 export type { ResetEvent, SnapshotWatchOptions, Watch, WatchBatch, WatchOptions } from './watch/watch.ts';

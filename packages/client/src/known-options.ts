@@ -63,6 +63,8 @@ export const knownOptions = {
   commit: { ...call, idempotent: flag, onRepeat: any },
   watch: { ...snapshotWatch, fromRevision: count },
   lock: { ...campaign, etcd3: flag },
+  lead: { ...signal, ttlSeconds: positive, value: any },
+  ready: { ...signal, waitMs: positive },
   register: { ...call, ttlSeconds: positive, onChange: any },
   runCoordinator: { retentionSeconds: any, timeoutMs: positive },
   compact: { ...call, physical: flag },

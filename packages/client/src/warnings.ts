@@ -32,9 +32,14 @@ export class Warnings {
     }
   }
 
+  /** Reports the error of a function of the program. */
+  reportFailure(name: string, error: unknown): void {
+    this.report(`${name} has failed: ${describeError(error)}`);
+  }
+
   /** Runs a callback of the program that has no caller to receive its error. Reports each error as a warning. */
   runCallback(name: string, callback: () => unknown): void {
-    const onError = (error: unknown) => this.report(`${name} has failed: ${describeError(error)}`);
+    const onError = (error: unknown) => this.reportFailure(name, error);
     try {
       const result = callback();
       if (isThenable(result)) result.then(undefined, onError);

@@ -1,8 +1,10 @@
 import { decodeUtf8 } from '@quorate/api';
-import { copyBytes, utf8ToBytes } from '@quorate/base';
+import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/base';
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
+import type { Warnings } from '../warnings.ts';
 import { SchemaUpdate } from './schema-update.ts';
+import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
 export interface ValueCodec<Value> {
@@ -11,11 +13,18 @@ export interface ValueCodec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
+const loneSurrogate = /\p{Surrogate}/u;
+
 /** Values are text in UTF-8. This is the default. */
 export const text: ValueCodec<string> = {
   encode(value) {
-    if (typeof value === 'string') return utf8ToBytes(value);
-    throw new InvalidValueError('the value is not a string; write other values with the codec `json()` or `bytes`');
+    if (typeof value !== 'string')
+      throw new InvalidValueError('the value is not a string; write other values with the codec `json()` or `bytes`');
+    if (loneSurrogate.test(value))
+      throw new InvalidValueError(
+        'the text has half of a surrogate pair, which UTF-8 cannot store; use toWellFormed()',
+      );
+    return utf8ToBytes(value);
   },
   decode(bytes) {
     const value = decodeUtf8(bytes, 0, bytes.length);
@@ -70,42 +79,63 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
     const value: unknown = JSON.parse(source);
     return schema === undefined ? (value as Value) : validate(schema, value);
   };
+  const read = (source: string): Value => {
+    try {
+      return parse(source);
+    } catch (error) {
+      if (!(error instanceof SyntaxError)) throw error;
+      throw new InvalidValueError(`the value is not JSON: ${error.message}`, { cause: error });
+    }
+  };
   const codec: ValueCodec<Value> = {
     encode(value) {
       const source = stringify(value);
       if (schema !== undefined) parse(source);
       return utf8ToBytes(source);
     },
-    decode(source) {
-      try {
-        return parse(text.decode(source));
-      } catch (error) {
-        if (error instanceof SyntaxError) {
-          throw new InvalidValueError(`the value is not JSON: ${error.message}`, { cause: error });
-        }
-        throw error;
-      }
-    },
+    decode: (source) => read(text.decode(source)),
   };
-  if (schema !== undefined) {
-    updateEncoders.set(codec, (stored, value) =>
-      utf8ToBytes(new SchemaUpdate(parse).apply(text.decode(stored), value, stringify)),
+  const update = (stored: string, value: unknown) =>
+    keepNumbers(
+      stored,
+      schema === undefined ? stringify(value) : new SchemaUpdate(parse).apply(stored, value, stringify),
     );
-  }
+  jsonCodecs.set(codec, { ...codec, read, update });
   return codec;
 }
 
+interface JsonCodec extends ValueCodec<unknown> {
+  readonly read: (source: string) => unknown;
+  readonly update: (stored: string, value: unknown) => string;
+}
+
 /**
- * The codecs with a schema. This is no method of the codec, because a program's `{ ...json(schema), encode }` would
- * inherit the method, and `update` would then bypass that `encode`.
+ * The codecs of `json`. These functions are no methods of a codec, because a program's `{ ...json(schema), encode }`
+ * would inherit them, and `update` would then bypass that `encode`.
  */
-const updateEncoders = new WeakMap<object, (stored: Uint8Array, value: unknown) => Uint8Array>();
+const jsonCodecs = new WeakMap<object, JsonCodec>();
 
 /** Returns the codec that writes a changed version of the stored value. */
 export function codecForUpdate<Value>(codec: ValueCodec<Value>, stored: Uint8Array | undefined): ValueCodec<Value> {
-  const encode = updateEncoders.get(codec);
-  if (encode === undefined || stored === undefined) return codec;
-  return { encode: (value) => encode(stored, value), decode: codec.decode };
+  const own = jsonCodecs.get(codec);
+  if (own === undefined || own.encode !== codec.encode || stored === undefined) return codec;
+  return { encode: (value) => utf8ToBytes(own.update(text.decode(stored), value)), decode: codec.decode };
+}
+
+/** Returns a codec that warns if it rounds an integer. An error would stop programs that do not use that field. */
+export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: Warnings): ValueCodec<Value> {
+  const own = jsonCodecs.get(codec);
+  if (own === undefined || own.decode !== codec.decode) return codec;
+  const decode = (stored: Uint8Array) => {
+    const source = text.decode(stored);
+    const value = own.read(source) as Value;
+    if (hasRoundedInteger(source))
+      warnings.once('json() has rounded an integer above 2^53; update keeps its stored digits, but put does not');
+    return value;
+  };
+  const warning = { encode: codec.encode, decode };
+  jsonCodecs.set(warning, own);
+  return warning;
 }
 
 function stringify(value: unknown): string {
@@ -113,6 +143,8 @@ function stringify(value: unknown): string {
   try {
     const source: string | undefined = JSON.stringify(value);
     if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
+    const loss = findJsonLoss(value, true);
+    if (loss !== undefined) throw new InvalidValueError(`${describeLoss(loss)}, which JSON cannot store`);
     return source;
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;

@@ -14,6 +14,7 @@ import {
 } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
 import { type RegisterOptions, Registration } from '../leases/registration.ts';
+import { Candidate, type LeaderTask, type LeadOptions } from '../locks/candidate.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
 import { type LockOptions, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
@@ -21,7 +22,7 @@ import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordin
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import { bytes, codecForUpdate, type ValueCodec } from './codecs.ts';
+import { bytes, codecForUpdate, codecWithWarnings, type ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
@@ -66,7 +67,7 @@ export class KeySpace<Value = string> {
     if (typeof (codec?.encode ?? codec?.decode) !== 'function')
       throw new InvalidRequestError('the codec must be `text`, `bytes`, `json()` or an object with encode and decode');
     this.parts = parts;
-    this.reader = new KeyValueReader(namespace, codec);
+    this.reader = new KeyValueReader(namespace, codecWithWarnings(codec, parts.warnings));
   }
 
   /** Returns a key space for the keys that begin with a prefix. Key names in the new key space omit the prefix. */
@@ -143,9 +144,9 @@ export class KeySpace<Value = string> {
 
   /**
    * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
-   * another client writes the key in between, `change` runs again. The key keeps its lease unless the options say
-   * otherwise. With `json(schema)`, the fields that `change` leaves alone keep their stored form, and so do the fields
-   * that the schema does not know.
+   * another client writes the key in between, `change` runs again. The updates of this client take turns. The key keeps
+   * its lease unless the options say otherwise. With `json(schema)`, the fields that `change` leaves alone keep their
+   * stored form, and so do the fields that the schema does not know.
    * @throws ConflictError if conflicts continue until the timeout
    * @throws InvalidValueError if the schema would read a changed field as another value
    */
@@ -154,10 +155,22 @@ export class KeySpace<Value = string> {
     change: (value: Value | undefined) => Value | PromiseLike<Value>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value> & { readonly value: Value }> {
-    const { clock, random, defaultTimeoutMs, warnings } = this.parts.caller.parts;
+    const { defaultTimeoutMs, warnings } = this.parts.caller.parts;
     requireFunction('the second argument of update', change);
     rejectIfRevision('update', options);
     warnings.checkOptions('update', options, knownOptions.update);
+    const wait = { timeoutMs: timeoutOr(defaultTimeoutMs, options.timeoutMs), signal: options.signal };
+    return await this.parts.updates.run(this.reader.namespace.keyOf(key), wait, (run) =>
+      this.updateNow(key, (value) => run(() => change(value)), options),
+    );
+  }
+
+  private async updateNow(
+    key: Key,
+    change: (value: Value | undefined) => Promise<Value>,
+    options: CallOptions & PutSettings,
+  ): Promise<PutResult<Value> & { readonly value: Value }> {
+    const { clock, random, defaultTimeoutMs } = this.parts.caller.parts;
     const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
     const call = { timeoutMs, signal };
     const { codec } = this.reader;
@@ -332,6 +345,21 @@ export class KeySpace<Value = string> {
    */
   elect(name: string, value: Value, options?: QueueOptions): Promise<Leadership<Value>> {
     return this.election(name).campaign(value, options);
+  }
+
+  /**
+   * Runs a task on exactly one of the clients that use the same name. The candidate campaigns until it is closed, also
+   * through outages, and calls the task each time that it becomes the leader. It aborts the task's signal before
+   * another client can lead. A task that returns keeps the leadership, and a task that fails gives it up.
+   *
+   * ```ts
+   * const candidate = client.lead('mailer', ({ signal }) => sendMails(signal));
+   * ```
+   */
+  lead(name: string, task: LeaderTask<Value>, options: LeadOptions<Value> = {}): Candidate<Value> {
+    requireFunction('the second argument of lead(name, task, options)', task);
+    this.parts.warnings.checkOptions('lead', options, knownOptions.lead);
+    return new Candidate(this.parts, this.reader, name, task, options);
   }
 
   /** Returns an election. This client can observe the leader of the election, or become the leader. */

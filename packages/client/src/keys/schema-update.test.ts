@@ -106,7 +106,7 @@ test('an update accepts a change that the schema only normalizes, or that has th
   const stored = { ...a, tags: 'x,y' };
   assert.deepEqual(update(tagged, stored, setting({ tags: 'z' })), { ...a, tags: 'z' });
   assert.throws(() => update(tagged, stored, setting({ tags: 'z', timeout: 5 })), refused('timeout'));
-  assert.throws(() => update(tagged, stored, setting({ tags: new Set('z') })), /does not fit the schema/);
+  assert.throws(() => update(tagged, stored, setting({ tags: new Set('z') })), /has the type Set/);
 });
 
 test('an update keeps the text of a date or a bigint, and stores a default that differs each time', () => {

@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { type Clock, nextUint64, type Random } from '@quorate/base';
+import { type Clock, nextUint64, type Random, withTimeout } from '@quorate/base';
 import { leaseIdOf, requireOptions } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
@@ -38,6 +38,8 @@ export class Leases implements LeaseOwner {
    */
   private readonly abandoned = new Map<bigint, 'revoking' | 'waiting'>();
   private readonly keptAfterLoss = new WeakSet<Lease>();
+  /** The ends of the tasks that depend on a lease. */
+  private readonly tasks = new WeakMap<Lease, Promise<void>>();
   private isClosed = false;
 
   constructor(clock: Clock, random: Random, caller: Caller) {
@@ -121,6 +123,12 @@ export class Leases implements LeaseOwner {
     this.keptAfterLoss.add(lease);
   }
 
+  /** @internal Neither a late renewal nor `close` revokes the lease before this task has ended. */
+  keepFor(lease: Lease, task: Promise<void>): void {
+    this.keepAfterLoss(lease);
+    this.tasks.set(lease, task);
+  }
+
   /** @internal Ends a lease at once, and revokes it in the background. */
   abandon(lease: Lease, reason: string): void {
     this.renewal.remove(lease);
@@ -177,9 +185,19 @@ export class Leases implements LeaseOwner {
   /** Revokes the leases that the client renews. The call gives up after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.isClosed = true;
-    await Promise.allSettled(
-      [...this.abandoned.keys(), ...this.renewal.leases].map((lease) => this.revoke(lease, { timeoutMs })),
-    );
+    await Promise.allSettled([
+      ...[...this.abandoned.keys()].map((id) => this.revoke(id, { timeoutMs })),
+      ...this.renewal.leases.map((lease) => this.closeLease(lease, timeoutMs)),
+    ]);
+  }
+
+  /** Lets the lease expire if its task does not end in time. */
+  private async closeLease(lease: Lease, timeoutMs: number): Promise<void> {
+    const ended = this.tasks.get(lease)?.then(() => true);
+    if (ended === undefined || (await withTimeout(this.clock, timeoutMs, ended, () => false)))
+      return await this.revoke(lease, { timeoutMs });
+    this.renewal.remove(lease);
+    lease.end('the client is closed');
   }
 }
 

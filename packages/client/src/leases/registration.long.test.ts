@@ -1,19 +1,11 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import { startTestCluster } from '@quorate/testing';
+import { test } from 'node:test';
 import { waitUntil } from '@quorate/testing/network';
 import { type Client, json, type RegisterOptions } from '../index.ts';
+import { startClients } from '../testing/start-clients.ts';
 
 const waitMs = 20_000;
 const limit = { timeout: 3 * waitMs };
-
-async function start(t: TestContext) {
-  const cluster = await startTestCluster();
-  t.after(() => cluster.stop());
-  const warnings: string[] = [];
-  const client = cluster.connect({ onWarning: (message) => warnings.push(message) });
-  return { cluster, member: await cluster.leader(), client, other: cluster.connect(), warnings };
-}
 
 /** Registers the key `k`. `reported` waits for the next changes of the state. */
 async function register(client: Client, value: string, options: RegisterOptions = {}) {
@@ -27,7 +19,7 @@ async function register(client: Client, value: string, options: RegisterOptions 
 }
 
 test('a registration writes its key again after a delete and a revoked lease, until it is closed', limit, async (t) => {
-  const { client, other } = await start(t);
+  const { client, other } = await startClients(t);
   const { registration, reported } = await register(client, 'v');
   await other.delete('k');
   await reported('deleted', 'registered');
@@ -40,7 +32,7 @@ test('a registration writes its key again after a delete and a revoked lease, un
 });
 
 test('a registration yields to its successor, and neither overwrites nor deletes that key', limit, async (t) => {
-  const { client, other } = await start(t);
+  const { client, other } = await startClients(t);
   const first = await register(client, 'first');
   const second = await register(other, 'second');
   await first.reported('replaced');
@@ -55,7 +47,7 @@ test('a registration yields to its successor, and neither overwrites nor deletes
 });
 
 test('a registration reports an outage while it lasts, and keeps its key without a delete', limit, async (t) => {
-  const { client, other, member } = await start(t);
+  const { client, other, member } = await startClients(t);
   const { registration, reported } = await register(client, 'v', { ttlSeconds: 3 });
   const before = await other.get('k');
   await member.kill();
@@ -71,7 +63,7 @@ test('a registration reports an outage while it lasts, and keeps its key without
 });
 
 test('a registration writes its key to a replaced cluster, and warns without a callback', limit, async (t) => {
-  const [{ client, warnings }, next] = [await start(t), await start(t)];
+  const [{ client, warnings }, next] = [await startClients(t), await startClients(t)];
   const value = { port: 25 };
   await client.namespace('s/', json()).register('k', value);
   value.port = 0;
@@ -81,7 +73,7 @@ test('a registration writes its key to a replaced cluster, and warns without a c
 });
 
 test('a registration warns of a missing permission, and continues when it is granted again', limit, async (t) => {
-  const { cluster, other } = await start(t);
+  const { cluster, other } = await startClients(t);
   const { auth } = other;
   for (const name of ['root', 'ann']) {
     await auth.addUser(name, 'password');
@@ -104,7 +96,7 @@ test('a registration warns of a missing permission, and continues when it is gra
 });
 
 test('an aborted signal closes a registration, also before it has begun', limit, async (t) => {
-  const { client, other } = await start(t);
+  const { client, other } = await startClients(t);
   await assert.rejects(client.register('k', 'v', { signal: AbortSignal.abort() }), { name: 'AbortError' });
   const controller = new AbortController();
   await client.register('k', 'v', { signal: controller.signal, ttlSeconds: 600 });

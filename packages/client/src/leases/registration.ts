@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { backoffMs, Deferred, nextBelow } from '@quorate/base';
+
+import { Deferred } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -12,6 +13,7 @@ import { KeyValueReader } from '../keys/key-value.ts';
 import type { Key, Namespace } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import { quoteKey } from '../locks/foreign-key.ts';
+import { retryPause } from '../retry-pause.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
 import type { Lease } from './lease.ts';
@@ -42,8 +44,6 @@ export interface RegisterOptions {
 }
 
 const defaultTtlSeconds = 10;
-const retryMsMin = 100;
-const retryMsMax = 2_000;
 /** A registration recognizes this number of its own leases, which a restore may bring back. */
 const leasesMax = 16;
 
@@ -133,20 +133,9 @@ export class Registration implements AsyncDisposable {
       } catch (error) {
         if (signal.aborted) return;
         this.warnOf(error);
-        await this.pause(backoffMs(retryMsMin, ++failures, retryMsMax));
+        await retryPause(this.parts, ++failures, signal);
       }
     }
-  }
-
-  /** The pause is random, because all instances of a service notice the end of an outage together. */
-  private async pause(msMax: number): Promise<void> {
-    const { clock, random } = this.parts.caller.parts;
-    const over = new Deferred();
-    const timer = clock.setTimer(msMax - nextBelow(random, msMax / 2), () => over.resolve());
-    const forget = whenAborted(this.ending.signal, () => over.resolve());
-    await over.promise;
-    timer.cancel();
-    forget();
   }
 
   /** The watch may lag behind this client's writes. So an event only tells that the key must be read. */

@@ -1,8 +1,9 @@
 import type { etcdserverpb } from '@quorate/api';
-import { emptyBytes } from '@quorate/base';
+import { emptyBytes, messageOf } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
+import { isOutage } from '../connection/failure.ts';
 import { LeaseLostError, LockTimeoutError } from '../errors.ts';
 import { bytes } from '../keys/codecs.ts';
 import { compare, compareRequests } from '../keys/compare.ts';
@@ -10,6 +11,7 @@ import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import type { Key, Namespace } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
+import { retryPause } from '../retry-pause.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
 import { describeForeignKey, isForeignKey, type QueueKey, quoteKey } from './foreign-key.ts';
@@ -22,7 +24,7 @@ export interface QueueOptions {
    * default is 10 seconds.
    */
   readonly ttlSeconds?: number | undefined;
-  /** The client leaves the queue after this time. By default it waits without a limit. */
+  /** The client leaves the queue after this time. By default it waits without a limit, also through outages. */
   readonly waitMs?: number | undefined;
   /** Cancels the waiting. */
   readonly signal?: CancelSignal | undefined;
@@ -44,6 +46,13 @@ export interface OwnedKey {
   readonly lease: Lease;
   /** They hold as long as the client is the owner. */
   readonly comparisons: readonly etcdserverpb.Compare[];
+}
+
+interface Attempt {
+  readonly value: Uint8Array;
+  readonly signal: CancelSignal;
+  readonly excludesEtcd3: boolean;
+  readonly isTry: boolean;
 }
 
 type Holder = Pick<KeyValue, 'createRevision' | 'lease'>;
@@ -68,27 +77,49 @@ export class OwnerQueue {
     if (typeof name !== 'string') parts.warnings.once('the name of a lock or an election should be a string');
   }
 
-  /** Adds a key to the queue, and waits until it is the first one. @throws LockTimeoutError, LeaseLostError */
+  /**
+   * Adds a key to the queue, and waits until it is the first one. A client that loses its place, as in a long outage,
+   * goes to the end of the queue. Only an outage at the first request fails the call.
+   * @throws LockTimeoutError
+   */
   async enter(value: Uint8Array, options: QueueOptions, excludesEtcd3 = false): Promise<OwnedKey> {
     const { signal, waitMs, ttlSeconds = defaultTtlSeconds } = options;
-    const startMs = this.parts.clock.nowMs();
-    const lease = await this.parts.leases.grant(ttlSeconds, { signal });
+    const { clock, leases, closing } = this.parts;
+    const startMs = clock.nowMs();
+    const first = await leases.grant(ttlSeconds, { signal });
     const end = new SignalSource();
-    const stops = [
-      whenAborted(signal, (reason) => end.abort(reason)),
-      whenAborted(lease.signal, (reason) => end.abort(reason)),
-    ];
+    const stops = [whenAborted(signal, (reason) => end.abort(reason))];
     // Without any waiting, the first look at the queue decides.
     if (waitMs !== undefined && waitMs > 0) {
-      const leftMs = Math.max(0, startMs + Number(waitMs) - this.parts.clock.nowMs());
-      const timer = this.parts.clock.setTimer(leftMs, () => end.abort(this.timeoutError()));
+      const leftMs = Math.max(0, startMs + Number(waitMs) - clock.nowMs());
+      const timer = clock.setTimer(leftMs, () => end.abort(this.timeoutError()));
       stops.push(() => timer.cancel());
     }
+    const attempt = { value, signal: end.signal, excludesEtcd3, isTry: typeof waitMs === 'number' && waitMs <= 0 };
+    try {
+      for (let failures = 0; ; await retryPause(this.parts, ++failures, end.signal)) {
+        try {
+          const lease = failures === 0 ? first : await leases.grant(ttlSeconds, { signal: end.signal });
+          return await this.enterWith(lease, attempt);
+        } catch (error) {
+          const isOver = attempt.isTry || end.signal.aborted || closing.cancelled;
+          if (isOver || !(isOutage(error) || error instanceof LeaseLostError)) throw withCallerStack(error);
+          this.obstacle = messageOf(error);
+        }
+      }
+    } finally {
+      for (const stop of stops) stop();
+    }
+  }
+
+  /** @throws LeaseLostError */
+  private async enterWith(lease: Lease, { value, signal, excludesEtcd3, isTry }: Attempt): Promise<OwnedKey> {
+    const end = new SignalSource();
+    const stops = [signal, lease.signal].map((one) => whenAborted(one, (reason) => end.abort(reason)));
     const key = `${this.name}/${lease.id.toString(16)}`;
     try {
       // No other client uses this lease. So if the key exists, it comes from an earlier attempt of this call.
       const { createRevision } = await this.create(key, value, lease, end.signal);
-      const isTry = typeof waitMs === 'number' && waitMs <= 0;
       await this.waitForTurn(key, createRevision, end.signal, isTry);
       const keys = [{ key, createRevision, lease }];
       if (excludesEtcd3)
@@ -104,7 +135,7 @@ export class OwnerQueue {
       // The key must leave the queue, or it would block the others until the lease expires. The caller does not wait
       // for that.
       this.parts.leases.abandon(lease, 'the client has left the queue');
-      throw withCallerStack(error);
+      throw error;
     } finally {
       for (const stop of stops) stop();
     }

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Warnings } from '../warnings.ts';
+import { codecForUpdate, codecWithWarnings, json, text } from './codecs.ts';
+
+// biome-ignore lint/suspicious/noExplicitAny: the values of these tests have many shapes.
+type Any = any;
+const anything = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
+const [first, second] = ['1152921504606846977', '1152921504606846978'];
+
+test('json refuses a value whose content it would lose, and names the place', () => {
+  const lost = [new Map([[1, 2]]), new Set([1]), NaN, -Infinity, undefined, /a/, new Error('a'), new Date(NaN)];
+  for (const value of [...lost, Uint8Array.of(1), new URLSearchParams('a=b'), Promise.resolve(), () => {}])
+    assert.throws(() => json().encode({ list: [value] }), { name: 'InvalidValueError', message: /^value.list\[0\] / });
+  const kept = { date: new Date(0), absent: undefined, method() {}, url: new URL('http://a'), buffer: Buffer.of(1) };
+  assert.equal(text.decode(json().encode(kept)), JSON.stringify(kept));
+});
+
+test('text keeps a byte order mark and a pair of surrogates, and refuses half of a pair', () => {
+  assert.equal(text.decode(text.encode('\ufeff😀')), '\ufeff😀');
+  assert.throws(() => text.encode('a😀'.slice(0, 2)), { name: 'InvalidValueError' });
+});
+
+for (const schema of [undefined, anything]) {
+  test(`an update ${schema ? 'with' : 'without'} a schema keeps the text of each number that it does not change`, () => {
+    const codec = codecWithWarnings(json<Any>(schema), new Warnings());
+    const update = (stored: string, change: (value: Any) => unknown) =>
+      text.decode(codecForUpdate(codec, text.encode(stored)).encode(change(JSON.parse(stored))));
+    const stored = `{"n":1.0,"a":${first},"ids":[${second},${first}],"f":[1.0,-0,1e3,0.12345678901234567890],"s":"\\"1.0"}`;
+    assert.equal(
+      update(stored, (value) => ({ ...value, n: 2 })),
+      stored.replace('1.0', '2'),
+    );
+    assert.equal(
+      update(`{"a":${first}}`, ({ a }) => ({ b: [a] })),
+      `{"b":[${first}]}`,
+    );
+    const users = `[{"name":"a","id":${first}},{"name":"b","id":${second}}]`;
+    assert.equal(
+      update(users, (list) => list.slice(1)),
+      `[{"name":"b","id":${second}}]`,
+    );
+    assert.equal(
+      update(`[${first},${second}]`, (ids) => [7, ...ids]),
+      `[7,${first},${second}]`,
+    );
+    assert.throws(() => update(`[${first},${second}]`, (ids) => ids.slice(1)), /cannot tell/);
+  });
+}
+
+test('a read warns once if it rounds an integer', () => {
+  const warnings: string[] = [];
+  const { decode } = codecWithWarnings(json(), new Warnings((message) => warnings.push(message)));
+  decode(text.encode(`["${first}",9007199254740991,0.30000000000000004]`));
+  assert.equal(warnings.length, 0);
+  for (const id of [first, second]) decode(text.encode(`{"id":${id}}`));
+  assert.equal(warnings.length, 1);
+});
