@@ -52,7 +52,7 @@ export async function exerciseQuorate(machine: Machine, fixture: Fixture, script
   const { disk } = machine;
   // An assertion in a timer of the member would end its process.
   process.on('uncaughtException', onFatal);
-  const member = await startQuorate({ disk, flags, onFatal, sharesProcess: true });
+  const member = await startQuorate({ disk, flags, onFatal, quiet: true });
   const url = member.clientUrls[0] as string;
   const scrubbedBytes = async () =>
     Number(/^quorate_scrub_read_bytes_total (.*)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1]);

@@ -241,6 +241,8 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
           signal,
           clientUrls: [`http://127.0.0.1:${client}`],
           peerUrls: [`http://127.0.0.1:${peer}`],
+          // A test causes its problems on purpose.
+          quiet: true,
           // After a kill, calls that were active may still fail.
           onFatal: () => {},
           flags: {

@@ -4,6 +4,7 @@ export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-n
 export { goEscapes, goQuote, shownName } from './go-quote.ts';
 export { counted, listed } from './listed.ts';
 export { printable } from './printable.ts';
+export { needsPerson, ProblemLog } from './problem-log.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
 export { shellWord } from './shell-word.ts';
 export { canonicalAddress, isBindable, isSecure, type MemberUrl, parseMemberUrl, parseMemberUrls } from './urls.ts';

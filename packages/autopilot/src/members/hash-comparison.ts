@@ -107,7 +107,12 @@ export class HashComparison {
         { damage: { kind: isAhead === true ? 'ahead' : 'different' } },
       );
     const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
-    if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { details, majority });
+    if (details !== '')
+      log.warn('finds members with other keys; run `quorate ctl doctor`', {
+        details,
+        majority,
+        advice: 'It names the member to replace.',
+      });
     return verdict;
   }
 

@@ -89,7 +89,8 @@ export class PlaceSearch {
         // The requests end when the others stop or remove this member, and its flags would then found a second cluster.
         if (peerUrls !== undefined) await files.remember({ peerUrls });
         const fields = { reason: decision.reason, ...(damage === undefined ? {} : { damage: damage.text }) };
-        if (hasListened) log.warn('waits, and changes nothing', fields);
+        const advice = clock.nowMs() - startMs >= 10 * options.electionMs && { advice: 'Check the other members.' };
+        if (hasListened) log.warn('waits, and changes nothing', { ...fields, ...advice });
         continue;
       }
       const isComplete = hasListened && waiting.contacts().every((url) => contacts.includes(url));

@@ -171,7 +171,10 @@ export class IncomingStream {
         error: text,
       });
     } else if (status === 412 && text === 'cluster ID mismatch') {
-      this.logRejection('request sent was ignored by remote peer due to cluster ID mismatch', { error: text });
+      this.logRejection('request sent was ignored by remote peer due to cluster ID mismatch', {
+        error: text,
+        advice: 'That member belongs to a second cluster. Check its data directory and --initial-cluster.',
+      });
     }
     const { local } = this.context;
     const reason =

@@ -10,6 +10,8 @@ const run = (keep?: string, who = 'this member'): string =>
 export const recoverAdvice = {
   /** The files are damaged or lost. */
   repair: `Check the flags and the mounts of the directories. If they are right, ${run()}.`,
+  /** The member repairs the damage by itself. */
+  checkDisk: 'Unless the machine has lost power, check its disk.',
   /** The member applies its log to an older database, of which this file is a copy. */
   olderDatabase: (path: string): string => `If you have put that database there to undo writes, ${run(path)}.`,
   lostMajority: `If a majority is lost for good, stop the member with the newest data, and run ${command()} with its usual flags`,

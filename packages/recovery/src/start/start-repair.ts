@@ -136,7 +136,11 @@ export class StartRepair {
   private heal(place: DamagedPlace, finding: string): Promise<string | undefined> {
     const { deps } = this;
     const { layout, config } = this.options;
-    deps.logger.warn('found damaged files; trying to heal them', { place, error: finding });
+    deps.logger.warn('found damaged files; trying to heal them', {
+      place,
+      error: finding,
+      advice: recoverAdvice.checkDisk,
+    });
     deps.onStartStep?.('healing damaged files');
     this.done.healings++;
     const heal = () => healDirectory(deps, config, layout, place);

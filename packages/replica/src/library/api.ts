@@ -155,6 +155,8 @@ export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = 
   readonly leaderPriority?: number | undefined;
   /** By default, problems that need an operator go to standard error. */
   readonly logger?: Logger | undefined;
+  /** Without a logger, the node then prints nothing. */
+  readonly quiet?: boolean | undefined;
   /**
    * The replica calls this function when the replica has failed and stopped. By default the error is an uncaught
    * exception.

@@ -35,7 +35,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
   checkCallOptions(options, [
     ...['id', 'peers', 'dataDir', 'machine', 'join', 'cluster', 'listen', 'tls', 'codec'],
     ...['commandBytesMax', 'snapshotEvery', 'electionMs', 'compareStates', 'logger', 'onFatal'],
-    ...['chooseLeader', 'leaderPriority'],
+    ...['chooseLeader', 'leaderPriority', 'quiet'],
   ]);
   const {
     dataDir,

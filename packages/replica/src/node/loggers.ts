@@ -1,16 +1,23 @@
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '@quorate/base';
-import { printable } from '@quorate/text-formats';
+import { ProblemLog } from '@quorate/text-formats';
 import type { NodeDeps } from '../library/node-context.ts';
 
-/** Without the user's logger, problems go to standard error and details are dropped. */
-export function loggersOf(id: string, user: Logger | undefined): Pick<NodeDeps, 'logger' | 'detailLogger'> {
-  const write = (message: string, fields?: LogFields) =>
-    process.stderr.write(
-      `replica ${id}: ${printable(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`)}\n`,
-    );
-  const standard = { ...silentLogger, warn: write, error: write };
-  const logger = guarded(user ?? standard, user === undefined ? silentLogger : guarded(standard, silentLogger));
-  return { logger, detailLogger: user === undefined ? silentLogger : logger };
+/** Without the user's logger, problems go to standard error. All warnings of the library itself are problems. */
+export function loggersOf(
+  id: string,
+  given: Logger | undefined,
+  isQuiet = false,
+): Pick<NodeDeps, 'logger' | 'detailLogger'> {
+  const problems = new ProblemLog(
+    (line) => process.stderr.write(`replica ${id}: ${line}\n`),
+    () => performance.now(),
+  );
+  const write = problems.error.bind(problems);
+  const standard = guarded({ ...silentLogger, warn: write, error: write }, silentLogger);
+  const user = given ?? (isQuiet ? silentLogger : undefined);
+  if (user === undefined) return { logger: standard, detailLogger: guarded(problems, silentLogger) };
+  const logger = guarded(user, standard);
+  return { logger, detailLogger: logger };
 }
 
 /**

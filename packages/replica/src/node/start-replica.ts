@@ -25,7 +25,7 @@ export async function startReplica<Command, Result, Snapshot>(
 ): Promise<Replica<Command, Result>> {
   const settings = settingsOf(options as ReplicaOptions);
   const { machine, onFatal = throwUncaught } = options;
-  const { logger, detailLogger } = loggersOf(settings.id, options.logger);
+  const { logger, detailLogger } = loggersOf(settings.id, options.logger, options.quiet);
   takeMachine(machine);
   const sockets = await openSockets(settings, options.tls, detailLogger).catch((error: unknown) => {
     runningMachines.delete(machine);
@@ -60,7 +60,7 @@ export async function recoverReplica<Command, Result, Snapshot>(
     clock: new NodeClock(),
     disk: new NodeDisk(),
     random: new NodeRandom(),
-    ...loggersOf(settings.id, options.logger),
+    ...loggersOf(settings.id, options.logger, options.quiet),
   };
   takeMachine(settings.machine);
   try {

@@ -11,7 +11,7 @@ import {
   messageOf,
 } from '@quorate/base';
 import type { ScrubStep } from '@quorate/bbolt';
-import { incompleteLogGauge, listHealings, listSalvages } from '@quorate/recovery';
+import { incompleteLogGauge, listHealings, listSalvages, recoverAdvice } from '@quorate/recovery';
 import { type Backend, type DataDirectoryLayout, type ScanEvent, scanWal, type Wal } from '@quorate/storage';
 import type { MemberPart } from '../member/member-part.ts';
 
@@ -166,6 +166,7 @@ export class Scrubber implements MemberPart {
     if (news.length === 0) return gaps.length;
     logger.warn('found damage in the log; saving a snapshot, so that a start does not need that part', {
       errors: news.map(({ error }) => error),
+      advice: recoverAdvice.checkDisk,
     });
     this.findings.log.set(gaps.length);
     await this.untilStopped(leaveLogBehind());

@@ -2,7 +2,7 @@ import { CleanupStack, type Clock, findDamage, hasCode, type Logger, Refusals, S
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
 import { recoverAdvice, withAdvice } from '@quorate/recovery';
-import type { Cluster, MvccStore } from '@quorate/state-machine';
+import type { Cluster, MvccStore, Quota } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
@@ -279,6 +279,18 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     }
     await spaceStopped;
     await closeFiles(this.storage, this.state.backend).catch(unlessFull);
+  }
+
+  /** The quota for new requests. */
+  get quota(): Quota {
+    return this.parts.services.quota;
+  }
+
+  /** Replaces the peer URLs of this member in the cluster. @internal */
+  async publishPeerUrls(urls: readonly string[]): Promise<void> {
+    const result = await this.parts.services.changes.update(this.memberId, urls, () => {});
+    const advice = 'Choose a peer port other than 0.';
+    if (result.kind === 'failed') this.logger.warn('failed to publish the peer port', { error: result.symbol, advice });
   }
 
   /** Proposes writes. */

@@ -275,7 +275,8 @@ export class DiskSpace {
     volume.gauges.wanted.set(wantedBytes);
     const isLow = availableBytes < wantedBytes;
     const fields = { path: volume.directory, 'available-bytes': availableBytes, 'wanted-bytes': wantedBytes };
-    if (isLow && !volume.isLow) this.deps.logger.warn('the disk is nearly full', fields);
+    if (isLow && !volume.isLow)
+      this.deps.logger.warn('the disk is nearly full', { ...fields, advice: 'Free some space.' });
     volume.isLow = isLow;
   }
 

@@ -32,6 +32,7 @@ const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   peerTls: readTls,
   flags: readFlags,
   logger: ofType('object', 'an object with the methods debug, info, warn and error'),
+  quiet: ofType('boolean', 'true or false'),
   onFatal: ofType('function', 'a function'),
   worker: ofType('boolean', 'true or false'),
   signal: (name, value) =>

@@ -15,11 +15,14 @@ import type { MemberConfig } from '../config/config.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
 import { etcdVersion } from '../version.ts';
+import { withBoundPorts } from './bound-ports.ts';
 import { openPeerTls } from './open-tls.ts';
 
 /** Manages the listeners and connections between members. */
 export interface PeerServer {
   readonly client: PeerClient;
+  /** The URLs with the ports that were bound. */
+  readonly urls: readonly string[];
   readonly tls?: TlsMaterial;
   /** Creates the transport to the other members. `source` is the local member. */
   connect(source: PeerSource): PeerNetwork;
@@ -36,6 +39,7 @@ const dialExtraMs = 1_000;
 
 const withoutPeers: PeerServer = {
   client: noPeerClient,
+  urls: [],
   connect: () => noPeers,
   serveWaiting() {},
   serve() {},
@@ -71,10 +75,11 @@ export async function openPeerServer(
   };
   return {
     ...secure,
+    urls: listener.urls,
     client: makePeerClient({ clock, dialer }),
     connect: (source) => {
       member = source;
-      const peerUrls = config.advertisePeerUrls.map(({ href }) => href);
+      const peerUrls = withBoundPorts(config.advertisePeerUrls, listener.urls).map(({ href }) => href);
       const limits = { stallMs: config.raftReadTimeoutMs, writeStallMs: config.raftWriteTimeoutMs };
       const options = { serverVersion: etcdVersion, peerUrls, limits };
       const transport = makePeerTransport({ clock, logger, metrics, dialer }, options, source, source);

@@ -40,8 +40,13 @@ export interface QuorateOptions {
   readonly memoryLimit?: number | string;
   /** Sets any flag of the server by its name without the leading dashes, for example `{ 'snapshot-count': '5000' }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
-  /** By default the member logs nothing. Warnings about these options then go to `process.emitWarning`. */
+  /**
+   * Receives the whole log. Without a logger, the member prints each problem that needs a person to standard error, and
+   * warnings about these options go to `process.emitWarning`.
+   */
   readonly logger?: Logger;
+  /** Without a logger, the member then prints no problems. */
+  readonly quiet?: boolean;
   /**
    * The member calls this function when the member has failed, for example after a failed write. By default the error
    * is an uncaught exception.

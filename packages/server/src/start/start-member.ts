@@ -21,6 +21,7 @@ import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
 import { openAuditFile } from './audit-file.ts';
+import { hasAnyPort, withBoundPorts } from './bound-ports.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { CertificateMonitor } from './certificate-monitor.ts';
 import { ClientListeners } from './client-listeners.ts';
@@ -35,6 +36,7 @@ import { readJoinToken } from './join-token.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
 import { openClientTls } from './open-tls.ts';
 import { openPeerServer, type PeerServer } from './peer-server.ts';
+import { ProblemMonitor } from './problem-monitor.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
 import { readRootPassword } from './root-password.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
@@ -113,7 +115,10 @@ async function openAndServe(
   if (tracing !== undefined) recorders.add(tracing);
   logConfiguration(logger, resolvedConfig, isInitialized);
   // A member registers for discovery only after it has bound its ports.
-  const config = await findByRegistry(platform, sha1, resolvedConfig);
+  const config = await findByRegistry(platform, sha1, {
+    ...resolvedConfig,
+    advertiseClientUrls: withBoundPorts(resolvedConfig.advertiseClientUrls, clients.urls),
+  });
   const fatal = new FatalErrorReporter(onFatal);
   const progress = cleanup.add(new StartProgress({ ...platform, onProgress }));
   const onStartStep = progress.observe.bind(progress);
@@ -143,7 +148,8 @@ async function openAndServe(
   onStartStep('comparing the data with other members');
   await fatal.race(member.checkInitially(), signal);
   onStartStep('waiting for the cluster');
-  const started = member.start();
+  const started = startWithPeerPorts(member, peers);
+  cleanup.add(new ProblemMonitor(member));
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);
@@ -170,6 +176,14 @@ async function openAndServe(
   onReady?.(running);
   clients.serve(grpc, httpServices.handler);
   return running;
+}
+
+/** The ids of a new member and its cluster come from the configured peer URLs. So a bound port follows as an update. */
+async function startWithPeerPorts(member: Member, { urls }: PeerServer): Promise<void> {
+  await member.start();
+  const { advertisePeerUrls } = member.config;
+  if (advertisePeerUrls.some(hasAnyPort))
+    await member.publishPeerUrls(withBoundPorts(advertisePeerUrls, urls).map(({ href }) => href));
 }
 
 function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: CleanupStack): void {

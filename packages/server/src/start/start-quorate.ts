@@ -1,5 +1,5 @@
 import { CodedError, silentLogger } from '@quorate/base';
-import { isSecure } from '@quorate/text-formats';
+import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
 import { type MemberConfig, makeConfig } from '../config/config.ts';
 import { flags } from '../config/flag-table.ts';
@@ -33,12 +33,13 @@ export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember &
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {
   const checked = checkOptions(options);
   const settings = settingsOf(checked);
-  const { disk, inMemory = disk !== undefined, sharesProcess = false, logger = silentLogger } = checked;
+  const { disk, inMemory = disk !== undefined, sharesProcess = false } = checked;
   const { clientTls = {}, peerTls = {} } = checked;
   const withoutPeers = !settings.values.has('listen-peer-urls');
   const embedding = { inMemory, sharesProcess, withoutPeers, clientTls, peerTls };
   const config = makeConfig(settings, embedding);
   refuseUnusedTls(config, checked);
+  const logger = checked.logger ?? (checked.quiet ? silentLogger : problemLogOf(config));
   for (const warning of checked.warnings) {
     if (checked.logger === undefined) process.emitWarning(warning, 'QuorateWarning');
     else logger.warn(warning);
@@ -51,6 +52,11 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
   const start = { logger, onFatal, signal: checked.signal, ...(disk === undefined ? {} : { disk }) };
   const running = await (checked.worker ? startInWorker([settings, embedding], start) : startMember(config, start));
   return withClients(running, config.clientTls);
+}
+
+function problemLogOf({ name }: MemberConfig): ProblemLog {
+  const write = (line: string) => process.stderr.write(`quorate member ${printable(name)}: ${line}\n`);
+  return new ProblemLog(write, () => performance.now());
 }
 
 function settingsOf(options: CheckedOptions): RawSettings {

@@ -61,6 +61,10 @@ export class Quota {
     this.costMax = costShareMax * this.bytes;
   }
 
+  get usedShare(): number {
+    return this.size() / this.bytes;
+  }
+
   allows(cost: number): boolean {
     return (
       cost === 0 || this.bytes === Number.POSITIVE_INFINITY || this.size() + Math.min(cost, this.costMax) < this.bytes

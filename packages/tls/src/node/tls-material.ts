@@ -185,7 +185,8 @@ function warnOfProblems(logger: Logger, { certificates, ignoredLines }: TlsConte
   for (const [path, lines] of ignoredLines) logger.warn('ignored PEM blocks of a TLS file', { path, lines });
   for (const file of certificates) {
     const problem = expiryProblem(file, Date.now());
-    if (problem !== undefined) logger.warn('others will refuse a TLS certificate', { error: problem });
+    if (problem !== undefined)
+      logger.warn('others will refuse a TLS certificate', { error: problem, advice: 'Replace it.' });
   }
 }
 

@@ -1,5 +1,6 @@
 import { type Counter, hasCode, type Metrics } from '@quorate/base';
 import { findCommits } from '@quorate/bbolt';
+import { recoverAdvice } from '@quorate/recovery';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.ts';
@@ -97,7 +98,11 @@ export async function openDatabase(
     ...(deps.onDamage && { onDamage: deps.onDamage }),
     onMended: (page) => {
       mendedPagesCounter(deps.metrics).add(1);
-      deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', { path, page });
+      deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', {
+        path,
+        page,
+        advice: recoverAdvice.checkDisk,
+      });
     },
     shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,

@@ -6,7 +6,7 @@ import type { RunningMember } from '../start-member.ts';
 /** The worker thread starts with this data. Each later message to it is a `StopOptions`. */
 export interface WorkerData {
   readonly configArguments: Parameters<typeof makeConfig>;
-  readonly hasLogger: boolean;
+  readonly log: 'nothing' | 'problems' | 'all';
   /** The memory of `LogCounts`. */
   readonly logCounts: SharedArrayBuffer;
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { CodedError, silentLogger } from '@quorate/base';
+import { ProblemLog } from '@quorate/text-formats';
 import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
 import { LogCounts } from './log-counts.ts';
 import { decodeError, type MemberIdentity, type WorkerData, type WorkerMessage } from './messages.ts';
@@ -12,7 +13,8 @@ export async function startInWorker(
 ): Promise<Omit<RunningMember, 'member'>> {
   signal?.throwIfAborted();
   const counts = new LogCounts();
-  const workerData: WorkerData = { configArguments, hasLogger: logger !== silentLogger, logCounts: counts.memory };
+  const log = logger === silentLogger ? 'nothing' : logger instanceof ProblemLog ? 'problems' : 'all';
+  const workerData: WorkerData = { configArguments, log, logCounts: counts.memory };
   // Node.js refuses to start a thread from a file under `--input-type`.
   const worker = new Worker(`import(${JSON.stringify(workerModule())})`, { eval: true, workerData });
   let failure: unknown;

@@ -1,0 +1,54 @@
+import { humanBytes, type LogFields, PeriodicTask } from '@quorate/base';
+import { recoverAdvice } from '@quorate/recovery';
+import type { Member } from '../member/member.ts';
+
+/** The checks are two election timeouts apart. They are counted, so that a pause of the process is no long wait. */
+const checksWithoutLeaderMax = 5;
+const quotaShareMax = 0.8;
+const freeSpace = 'Run `quorate ctl free-space`, delete keys, or raise --quota-backend-bytes.';
+
+/** Warns of the lasting states of a member that need a person, once each time that such a state begins. */
+export class ProblemMonitor {
+  private readonly member: Member;
+  private readonly task: PeriodicTask;
+  private readonly reported = new Set<string>();
+  private checksWithoutLeader = 0;
+
+  constructor(member: Member) {
+    this.member = member;
+    this.task = new PeriodicTask(member.clock, 2 * member.config.electionMs, () => this.check(), 'approximate');
+    this.task.start();
+  }
+
+  close(): void {
+    this.task.stop();
+  }
+
+  private check(): void {
+    const { member } = this;
+    const { config, cluster, quota } = member;
+    const alarms = member.alarms();
+    this.checksWithoutLeader = member.leader() === 0n ? this.checksWithoutLeader + 1 : 0;
+    // The autopilot reports this wait itself.
+    const waits = this.checksWithoutLeader >= checksWithoutLeaderMax && config.autopilot === undefined;
+    this.report(waits, 'this member waits for a majority', () => ({
+      'unreachable-members': cluster.members.flatMap(({ id, peerUrls }) => (member.isConnectedTo(id) ? [] : peerUrls)),
+      advice: `Start the other members, and check their peer URLs. ${recoverAdvice.lostMajority}.`,
+    }));
+    const compacts = config.autopilot !== undefined || config.autoCompaction !== undefined;
+    this.report(quota.usedShare > quotaShareMax, 'the database nears its quota', () => ({
+      'quota-size': humanBytes(quota.bytes),
+      advice: compacts ? freeSpace : `It keeps all old values; the autopilot would compact them. ${freeSpace}`,
+    }));
+    this.report(alarms.includes('NOSPACE'), 'the alarm NOSPACE stops all puts', () => ({ advice: freeSpace }));
+    this.report(alarms.includes('CORRUPT'), 'the alarm CORRUPT stops all writes', () => ({
+      advice: 'Run `quorate ctl doctor`.',
+    }));
+  }
+
+  private report(isPresent: boolean, message: string, fields: () => LogFields): void {
+    if (isPresent && !this.reported.has(message)) this.member.logger.warn(message, fields());
+    if (isPresent) this.reported.add(message);
+    else this.reported.delete(message);
+  }
+}
