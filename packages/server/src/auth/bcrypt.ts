@@ -2,8 +2,9 @@ import { decodeBase64, encodeBase64 } from '@quorate/api';
 import { assert, concatBytes, latin1ToBytes, writeUint32BE } from '@quorate/base';
 
 /*
- * Implements bcrypt (Provos and Mazières, A Future-Adaptable Password Scheme, 1999). The libraries for JavaScript take
- * only strings, but a password of etcd can be any bytes.
+ * Implements bcrypt (Provos and Mazières, A Future-Adaptable Password Scheme, 1999). A password of etcd can be empty
+ * or any bytes, and a member must hash it synchronously to apply an entry of etcd 3.4. `bcryptjs` takes only strings,
+ * `hash-wasm` is asynchronous and rejects an empty password, and `bcrypt` is native code.
  *
  *     $2a$10$ 22 characters of salt | 31 characters of hash        10 is the cost: 2^10 rounds
  */
