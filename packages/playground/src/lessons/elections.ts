@@ -4,7 +4,7 @@ export const firstStart: Lesson = {
   id: 'first-start',
   title: 'First start and restart',
   introduction:
-    'Three nodes with empty disks form a new cluster. Each node writes its first entries itself, without a leader. A restart must never write these entries again.',
+    'Three nodes with empty disks form a cluster, and each writes its first entries without a leader. In memory, `unstable` holds the entries that are not synced yet, and `MemoryStorage` holds the log that Raft reads. On disk, the log is the write-ahead log (WAL).',
   setup: [],
   scenes: [
     {

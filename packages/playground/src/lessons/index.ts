@@ -1,3 +1,4 @@
+import { basics } from './basics.ts';
 import { election, firstStart, preVote } from './elections.ts';
 import type { Lesson } from './lesson.ts';
 import { members } from './members.ts';
@@ -6,6 +7,7 @@ import { conflict, oldTerm, snapshot } from './repairs.ts';
 import { put, slowDisk, unstable } from './writes.ts';
 
 export const lessons: readonly Lesson[] = [
+  basics,
   firstStart,
   election,
   preVote,

@@ -3,9 +3,11 @@ import { test } from 'node:test';
 import { runSteps } from '@quorate/simulated-io/node';
 import { traceOf } from '../cluster/run.ts';
 import type { Frame } from '../model/views.ts';
-import { panelOf, partsOf } from './caption.ts';
+import { panelOf, panelsOf, partsOf, phrasesOf } from './caption.ts';
 import { type Claim, factsOf, holds } from './claims.ts';
+import { firstStart } from './elections.ts';
 import { lessons } from './index.ts';
+import type { Lesson } from './lesson.ts';
 import { paceOf } from './pace.ts';
 import { framesOfScene, perform } from './perform.ts';
 
@@ -64,15 +66,27 @@ test('a scene shows each change of a role or a log for a third of a second, and 
   }
 });
 
+test('the first lesson shows only nodes, logs and clients, and its captions name no code', () => {
+  const lesson = lessons[0] as Lesson;
+  assert.deepEqual(new Set(panelsOf(lesson)), new Set(['diagram', 'logs', 'clients']));
+  for (const { text } of [lesson.introduction, ...lesson.scenes.map(({ text }) => text)].flatMap(phrasesOf))
+    assert.doesNotMatch(text, /`|unstable|MemoryStorage|WAL|Ready|Msg/);
+});
+
+test('the first lesson that shows the stores of a node introduces them', () => {
+  const lesson = lessons.find((one) => panelsOf(one).includes('stores')) as Lesson;
+  assert.match(lesson.introduction, /`unstable`.*`MemoryStorage`.*WAL/);
+});
+
 test('the lessons keep the names and the scenes that shared links refer to', () => {
   assert.equal(
     lessons.map(({ id, scenes }) => `${id}/${scenes.length}`).join(' '),
-    'first-start/5 election/7 pre-vote/6 put/7 unstable/9 slow-disk/6 conflict/9 old-term/7 snapshot/6 read-index/8 members/7',
+    'basics/7 first-start/5 election/7 pre-vote/6 put/7 unstable/9 slow-disk/6 conflict/9 old-term/7 snapshot/6 read-index/8 members/7',
   );
 });
 
 test('a claim about another state does not hold, and a scene that never ends fails', async () => {
-  const lesson = lessons[0] as (typeof lessons)[number];
+  const lesson = firstStart;
   const last = (await perform(runSteps, lesson)).run.frames.at(-1) as Frame;
   const wrong: Claim[] = [
     { node: 1, role: 'follower' },

@@ -269,8 +269,8 @@ test('a damaged or oversized link gets a message, and the page still works', opt
     await playground.withPage(`#${hash}`, async (page) => {
       assert.match(await textOf(page, '[role=alert]'), expected);
       await press(page, 'Next');
-      assert.match(await textOf(page, '.source'), /Quorate: bootstrap/);
-      await page.waitForURL(/#lesson=first-start\/1$/);
+      assert.match(await textOf(page, '.source'), /Quorate: Raft\.becomeLeader/);
+      await page.waitForURL(/#lesson=basics\/1$/);
     });
   }
 });

@@ -135,7 +135,8 @@ export function Legend({ kinds }: { readonly kinds: Readonly<Record<string, stri
   );
 }
 
-export function Logs() {
+/** The legend uses the word `unstable` only beside the panel that shows that store. */
+export function Logs({ showsStores }: { readonly showsStores: boolean }) {
   const player = usePlayer();
   // Most steps change no log, and then the table is not drawn again.
   void useComputed(() =>
@@ -154,7 +155,7 @@ export function Logs() {
     <div class="card logs-card">
       <div class="toolbar">
         <h2 class="grow">Logs</h2>
-        <Legend kinds={logKinds} />
+        <Legend kinds={showsStores ? logKinds : { ...logKinds, unstable: 'just synced' }} />
       </div>
       <Scroller label="Logs" end={`[data-index="${Math.max(1, highest)}"]`}>
         <table>

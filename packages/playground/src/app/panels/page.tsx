@@ -126,7 +126,7 @@ function Content() {
           {showsAll && <MessageDetails />}
         </div>
         <div class="column">
-          <Logs />
+          <Logs showsStores={shows('stores')} />
           {shows('stores') && <Stores />}
           {shows('voters') && <Voters />}
           {showsAll && <History />}
