@@ -25,7 +25,7 @@ export interface MemberStatus {
   readonly leader: bigint;
   readonly appliedIndex: number;
   readonly revision: number;
-  /** A digest of the member's `--initial-cluster-token`. Earlier releases send neither this field nor the next ones. */
+  /** A digest of the member's `--initial-cluster-token`. Preview builds send neither this field nor the next ones. */
   readonly clusterToken?: string | undefined;
   /** The member has a join token, and the request was not signed with it. */
   readonly refusesJoinToken?: boolean;

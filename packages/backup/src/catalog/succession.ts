@@ -46,7 +46,7 @@ export class Succession {
   }
 }
 
-/** Earlier releases wrote no manifests. Only the wall clock orders their timelines, whose histories may differ. */
+/** Preview builds wrote no manifests. Only the wall clock orders their timelines, whose histories may differ. */
 function orderByTime(timelines: readonly Timeline[]): (readonly [string, Predecessor[]])[] {
   const spans = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) })).sort((a, b) => a.fromMs - b.fromMs);
   const entries = spans.map(({ timeline, untilMs }) => ({

@@ -36,11 +36,11 @@ export interface Timeline {
   readonly lostSnapshots: readonly (Snapshot & { readonly reason: string })[];
   /** All that the target holds, usable or not. */
   readonly stored: { readonly snapshots: readonly Snapshot[]; readonly segments: readonly SegmentFile[] };
-  /** The latest run time in its names. It is 0 if only earlier releases have written the timeline. */
+  /** The latest run time in its names. It is 0 if only preview builds have written the timeline. */
   readonly runMs: number;
 }
 
-/** Orders segments by their ends. The wall clock decides only between those of earlier releases. */
+/** Orders segments by their ends. The wall clock decides only between those of preview builds. */
 export const compareEnds = (a: SegmentFile, b: SegmentFile): number =>
   a.last - b.last || a.runMs - b.runMs || a.untilMs - b.untilMs;
 

@@ -21,7 +21,7 @@ export async function isTrustedHash(store: BackupStore, manifest: Manifest, hash
   return !hasDiverged && !isSuspect(manifest, members, runMs);
 }
 
-/** Returns an unknown origin for a hash of an earlier release, and for a file that cannot be read. */
+/** Returns an unknown origin for a hash of a preview build, and for a file that cannot be read. */
 async function loadHashOrigin(store: BackupStore, { name }: HashFile): Promise<HashOrigin> {
   const unknown: HashOrigin = { members: [], job: '', runMs: 0 };
   try {

@@ -60,7 +60,7 @@ export interface RestoreFields {
 }
 
 export type SnapshotFile = StoredFile & SnapshotFields;
-/** The run time is 0 in the segments of earlier releases, which only count them. */
+/** The run time is 0 in the segments of preview builds, which only count them. */
 export type SegmentFile = StoredFile & SegmentFields & { readonly runMs: number };
 export type ManifestFile = StoredFile & { readonly runMs: number };
 export type HashFile = StoredFile & HashFields;

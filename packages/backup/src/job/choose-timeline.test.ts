@@ -10,7 +10,7 @@ import { type TimelineEnd, timelineEnd } from './timeline-end.ts';
 const cluster = { clusterId: 'a', instance: undefined };
 const [first, second] = [timelineName(0, 'a', 1), timelineName(9_000, 'a', 2)];
 
-/** Returns a segment as earlier releases name it. */
+/** Returns a segment as preview builds name it. */
 const segment = (id: string, after: number) => {
   const revisions = [after, after + 2].map((revision) => String(revision).padStart(16, '0')).join('-');
   return { name: `${id}/changes/${revisions}-${after * 1_000}-${after * 1_000 + 500}-0000000a-1-1.seg`, bytes: 1 };

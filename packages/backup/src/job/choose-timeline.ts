@@ -89,7 +89,7 @@ export function predecessorsFor(findings: Findings, successor: Successor): Prede
   });
   const empty = succession.timelines.filter((timeline) => !hasData(timeline) && timeline.id !== successor.id);
   const emptyEntries = empty.map((timeline) => ({ ...endOf(timeline), sinceRunMs: successor.runMs, pausedMs: 0 }));
-  // The predecessors of a timeline of an earlier release are in no manifest yet.
+  // The predecessors of a timeline of a preview build are in no manifest yet.
   const own = succession.timelines
     .filter(({ id }) => id === successor.id)
     .flatMap((one) => succession.predecessorsOf(one));

@@ -45,7 +45,7 @@ export interface NodeFiles {
   readonly isEmpty: boolean;
 }
 
-/** Earlier releases remove a file with this name at their start, and their machines store no position. */
+/** Preview builds remove a file with this name at their start, and their machines store no position. */
 const positionMark = 'tmp-stored-position';
 
 /**

@@ -62,7 +62,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
   checkProperties('machine', machine, ['apply', 'snapshot', 'restore'], 'function');
   if (Object.prototype.toString.call(machine.apply) !== '[object Function]')
     throw invalid('machine.apply must be synchronous');
-  // A machine that was written for an earlier release may use this name for something else.
+  // A machine that was written for a preview build may use this name for something else.
   const version = Number.isSafeInteger(machine.version) ? Math.max(1, machine.version as number) : 1;
   checkType('compareStates', compareStates, 'boolean');
   checkType('chooseLeader', chooseLeader, 'boolean');

@@ -5,7 +5,7 @@ const origins = ['founded', 'restored', 'forced', 'upgraded', 'joined', 'unknown
  * hash of flags.
  *
  * Until a member knows the id, `origin` tells how its own directory began: `founded`, `restored`, `joined`, or
- * `unknown` for a directory without the file, as that of etcd or of an earlier release.
+ * `unknown` for a directory without the file, as that of etcd or of a preview build.
  */
 export interface Instance {
   readonly origin: (typeof origins)[number];

@@ -7,7 +7,7 @@ import { survey, surveyContacts } from './survey.ts';
 
 /** The metadata of the log, as JSON. */
 export interface Identity extends Address {
-  /** It is 2 for a recovered node, whose initial state an earlier release would replace with that of the machine. */
+  /** It is 2 for a recovered node, whose initial state a preview build would replace with that of the machine. */
   readonly format: 1 | 2;
   readonly cluster: string;
   readonly clusterId: string;

@@ -12,7 +12,7 @@ import { ItemTag, itemHeaderBytes, readItem } from './items.ts';
  *     openSession   JSON
  *     commands      | 8: session | 8: sequence | 8: acknowledged | items |
  *     flush         nothing, or one byte if the nodes compare their states after it
- *     version       JSON: the version of the machine from here on. Earlier releases of the library stop at it
+ *     version       JSON: the version of the machine from here on. Preview builds of the library stop at it
  *
  * A JSON item `[clientId, sequence]` belongs to the command after it.
  */

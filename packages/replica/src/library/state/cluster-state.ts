@@ -4,7 +4,7 @@ import { ClientSessions } from './client-sessions.ts';
 import { type Member, Membership } from './membership.ts';
 import { type NodeSession, NodeSessions } from './node-sessions.ts';
 
-/** How a cluster began. Earlier releases have not recorded it. */
+/** How a cluster began. Preview builds have not recorded it. */
 export interface Founding {
   /** The digest of the initial state. */
   readonly initial: number;

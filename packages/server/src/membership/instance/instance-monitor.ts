@@ -212,7 +212,7 @@ export class InstanceMonitor {
     return [...new Set(urls)];
   }
 
-  /** Returns the reports of the members with this cluster id. etcd, earlier releases and silent members have none. */
+  /** Returns the reports of the members with this cluster id. etcd, preview builds and silent members have none. */
   private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
     const { peerClient, clusterId, memberId, instance } = this.deps;
     const samples = catchesUp ? [...this.firstSamples, ...sampleEntries(this.deps)] : [];
