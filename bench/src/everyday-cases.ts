@@ -2,7 +2,6 @@ import { setTimeout } from 'node:timers/promises';
 import type { Case, Figure } from './cases.ts';
 import { type EtcdLoad, runEtcdLoad } from './etcd-load.ts';
 import type { LoadResult } from './h2load.ts';
-import { runKubernetesLoad } from './kubernetes-load.ts';
 import type { Server } from './servers.ts';
 
 /** A load that is spread over all three members, with the factors by which Quorate must be better than etcd. */
@@ -12,7 +11,7 @@ interface EverydayLoad {
   readonly requests: number;
   /** The load has a fixed rate, so that the goal is for the processor time. */
   readonly isPaced?: true;
-  readonly goals?: { readonly fresh: number; readonly warm: number };
+  readonly goals: { readonly fresh: number; readonly warm: number };
   readonly run: (members: readonly Server[], requests: number) => Promise<LoadResult>;
 }
 
@@ -61,13 +60,6 @@ const loads: readonly EverydayLoad[] = [
     run: etcdLoad({ connections: 20, clients: 20, command: ['stm', '--stm-locker=lock-client', valueFlag] }),
   },
   burst,
-  {
-    name: 'kubernetes',
-    meaning: 'updates as Kubernetes makes them',
-    requests: 3_000,
-    isPaced: true,
-    run: runKubernetesLoad,
-  },
 ];
 
 const cpuMsOf = (members: readonly Server[]): number => members.reduce((sum, member) => sum + member.usage().cpuMs, 0);
@@ -76,7 +68,7 @@ const largestMiB = (members: readonly Server[], bytesOf: (member: Server) => num
 
 async function measure(load: EverydayLoad, members: readonly Server[], phase: 'fresh' | 'warm'): Promise<Figure[]> {
   const name = `everyday-${load.name} ${phase}`;
-  const goal = load.goals === undefined ? {} : { goal: load.goals[phase] };
+  const goal = { goal: load.goals[phase] };
   const beforeMs = cpuMsOf(members);
   const { perSecond, p99 } = await load.run(members, load.requests);
   const cpu = ((cpuMsOf(members) - beforeMs) * 1000) / load.requests;
@@ -91,7 +83,7 @@ async function measure(load: EverydayLoad, members: readonly Server[], phase: 'f
 const loadCase = (load: EverydayLoad): Case => ({
   name: `everyday-${load.name}`,
   meaning: `three members, fresh and warm: ${load.requests} ${load.meaning}`,
-  hasFloor: load.goals !== undefined,
+  hasFloor: true,
   runCluster: async ({ members }) => {
     const fresh = await measure(load, members, 'fresh');
     for (let run = 1; run < warmUpRuns; run++) await load.run(members, load.requests);

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { measureBackup } from './backup.ts';
@@ -10,6 +10,7 @@ import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
 import { greedyCases } from './greedy-cases.ts';
+import { kubeload, kubernetesCases } from './kubernetes-cases.ts';
 import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { manyKeysCases } from './many-keys.ts';
 import { compareQuietMembers, quietCases } from './quiet-member.ts';
@@ -23,6 +24,7 @@ import { measureTransfer } from './transfer.ts';
 const { values: options } = parseArgs({
   options: {
     case: { type: 'string', multiple: true },
+    load: { type: 'string', multiple: true, default: [] },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
     floor: { type: 'boolean', default: false },
@@ -149,13 +151,17 @@ async function main(): Promise<void> {
 
 /** Returns the chosen cases whose load generator is installed. */
 function chooseLoads(): Case[] {
-  const withEtcdLoad = [...everydayCases, ...clientCases];
-  let chosen = choose([...withEtcdLoad, ...cases, ...greedyCases]);
-  if (!hasEtcdLoad() && chosen.some((testCase) => withEtcdLoad.includes(testCase))) {
+  const generators = [
+    { name: 'kubeload', isBuilt: existsSync(kubeload), users: kubernetesCases(options.load) },
+    { name: 'benchmark', isBuilt: hasEtcdLoad(), users: [...everydayCases, ...clientCases] },
+  ];
+  let chosen = choose([...generators.flatMap(({ users }) => users), ...cases, ...greedyCases]);
+  for (const { name, isBuilt, users } of generators) {
+    if (isBuilt || !chosen.some((testCase) => users.includes(testCase))) continue;
     console.log(
-      "bench: without etcd's load generator its cases are left out: npm run build-go -w @quorate/conformance -- benchmark",
+      `bench: some cases are left out, because they need: npm run build-go -w @quorate/conformance -- ${name}`,
     );
-    chosen = chosen.filter((testCase) => !withEtcdLoad.includes(testCase));
+    chosen = chosen.filter((testCase) => !users.includes(testCase));
   }
   return chosen;
 }

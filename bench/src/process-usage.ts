@@ -3,22 +3,31 @@ import { readFileSync } from 'node:fs';
 /** The resources that a process has used since its start. */
 export interface Usage {
   readonly cpuMs: number;
+  readonly mainThreadMs: number;
   /** Bytes that the kernel wrote, or will write, to a disk for the process. */
   readonly writtenBytes: number;
   readonly peakBytes: number;
+  /** The present memory without mapped files. */
+  readonly anonymousBytes: number;
 }
 
 const clockTicksPerSecond = 100;
 
+function cpuMsOf(stat: string): number {
+  // The name of the program, in parentheses, may contain spaces. The numbers after it begin with field 3.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return ((Number(fields[11]) + Number(fields[12])) * 1000) / clockTicksPerSecond;
+}
+
 export function readUsage(pid: number): Usage {
   const read = (name: string) => readFileSync(`/proc/${pid}/${name}`, 'utf8');
-  // The name of the program, in parentheses, may contain spaces. The numbers after it begin with field 3.
-  const stat = read('stat');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const ticks = Number(fields[11]) + Number(fields[12]);
+  const fields = read('io') + read('status');
+  const field = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fields)?.[1] ?? 0);
   return {
-    cpuMs: (ticks * 1000) / clockTicksPerSecond,
-    writtenBytes: Number(/^write_bytes: (\d+)$/m.exec(read('io'))?.[1] ?? 0),
-    peakBytes: Number(/^VmHWM:\s+(\d+) kB$/m.exec(read('status'))?.[1] ?? 0) * 1024,
+    cpuMs: cpuMsOf(read('stat')),
+    mainThreadMs: cpuMsOf(read(`task/${pid}/stat`)),
+    writtenBytes: field('write_bytes'),
+    peakBytes: field('VmHWM') * 1024,
+    anonymousBytes: field('RssAnon') * 1024,
   };
 }

@@ -32,6 +32,7 @@ const optionalPrograms = [
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },
+  { name: 'kubeload', package: './kubeload' },
   { name: 'faultload', package: './faultload' },
   { name: 'honestclient', package: './honestclient' },
   { name: 'twinload', package: './twinload' },

@@ -1,4 +1,4 @@
-import { constants, fdatasync, fsyncSync, mkdirSync, openSync, write, writeSync, writev } from 'node:fs';
+import { constants, fdatasync, fsyncSync, mkdirSync, openSync, readSync, write, writeSync, writev } from 'node:fs';
 
 const segmentBytes = 64_000_000;
 const page = Buffer.alloc(4096);
@@ -17,6 +17,9 @@ export class Files {
   private logPosition = 0;
   private databasePosition = page.length;
   private applied: Buffer[] = [];
+  private endPosition = page.length;
+  /** The entries that may not be in the file yet, by their positions. */
+  private readonly unwritten = new Map<number, Buffer>();
   private readonly commitIntervalMs: number;
   private isCommitPlanned = false;
 
@@ -29,7 +32,7 @@ export class Files {
     for (let size = 0; size < segmentBytes; size += zeros.length) writeSync(filled, zeros);
     fsyncSync(filled);
     this.log = openSync(`${directory}/log`, constants.O_WRONLY | constants.O_DSYNC);
-    this.database = openSync(`${directory}/db`, 'w');
+    this.database = openSync(`${directory}/db`, 'w+');
   }
 
   /** The log begins again when it is full, so that no second file must be prepared. */
@@ -40,9 +43,21 @@ export class Files {
     this.logPosition += bytes.length;
   }
 
-  store(entry: Buffer): void {
+  /** Returns the position of the entry in the database. */
+  store(entry: Buffer): number {
     this.applied.push(entry);
+    this.unwritten.set(this.endPosition, entry);
     if (!this.isCommitPlanned) this.planCommit();
+    this.endPosition += entry.length;
+    return this.endPosition - entry.length;
+  }
+
+  /** Reads a part of the entry at this position. */
+  read(position: number, start: number, target: Uint8Array): Uint8Array {
+    const entry = this.unwritten.get(position);
+    if (entry !== undefined) return entry.subarray(start, start + target.length);
+    readSync(this.database, target, 0, target.length, position + start);
+    return target;
   }
 
   private planCommit(): void {
@@ -52,7 +67,11 @@ export class Files {
 
   private commit(): void {
     const { applied, database } = this;
-    const next = () => this.planCommit();
+    const next = () => {
+      for (const position of this.unwritten.keys())
+        if (position < this.databasePosition) this.unwritten.delete(position);
+      this.planCommit();
+    };
     const sync = (then: () => void) => orThrow(() => fdatasync(database, orThrow(then)));
     const writeMeta = () => write(database, page, 0, page.length, 0, sync(next));
     writev(database, applied, this.databasePosition, sync(writeMeta));

@@ -14,17 +14,31 @@ const messageHeaderBytes = 5;
 /** The loads send only bandwidth pings, which Quorate also holds this long. */
 const pingDelayMs = 1000;
 const windowBytes = 2 ** 30;
+const firstWindowBytes = 65_535;
+const windowSetting = 4;
+const frameBytesMax = 16_384;
 const responseHeaders = Buffer.from('\x88\x0f\x10\x10application/grpc', 'latin1');
 const trailers = Buffer.from('\x00\x0bgrpc-status\x010', 'latin1');
 const empty = Buffer.alloc(0);
 
 const uint32 = (value: number): Buffer => Buffer.from(Uint32Array.of(value).buffer).swap32();
 
-/** Serves gRPC to a client that sends each message in one frame and never limits the responses. Nothing is checked. */
+interface Call {
+  readonly path: string;
+  readonly respond: Respond;
+  readonly unsent: Buffer[];
+  received: Buffer;
+  window: number;
+  isLast: boolean;
+}
+
+/** Serves gRPC to a client that begins each message in a new frame. Nothing is checked. */
 export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void {
   const decoder = new HpackDecoder(4096, Infinity);
   const fields: HeaderField[] = [];
-  const calls = new Map<number, { path: string; respond: Respond }>();
+  const calls = new Map<number, Call>();
+  const windows = { connection: firstWindowBytes, stream: firstWindowBytes };
+  let receivedBytes = 0;
   let output: Uint8Array[] = [];
   let rest: Buffer = empty;
   const flush = () => {
@@ -38,6 +52,18 @@ export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void 
     header.writeUInt32BE(stream, 5);
     if (output.push(header, payload) === 2) process.nextTick(flush);
   };
+  const sendData = (call: Call, stream: number) => {
+    for (let data = call.unsent[0]; data !== undefined; data = call.unsent[0]) {
+      const length = Math.min(data.length, frameBytesMax, windows.connection, windows.stream + call.window);
+      if (length <= 0) return;
+      send(Frame.data, 0, stream, data.subarray(0, length));
+      windows.connection -= length;
+      call.window -= length;
+      if (length === data.length) call.unsent.shift();
+      else call.unsent[0] = data.subarray(length);
+    }
+    if (call.isLast && calls.delete(stream)) send(Frame.headers, endHeaders | endStream, stream, trailers);
+  };
   const open = (stream: number, path: string) => {
     let hasHeaders = false;
     const respond: Respond = (message, isLast) => {
@@ -47,23 +73,38 @@ export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void 
       data[0] = 0;
       data.writeUInt32BE(message.length, 1);
       data.set(message, messageHeaderBytes);
-      send(Frame.data, 0, stream, data);
-      if (!isLast) return;
-      send(Frame.headers, endHeaders | endStream, stream, trailers);
-      calls.delete(stream);
+      call.unsent.push(data);
+      call.isLast = isLast;
+      sendData(call, stream);
     };
-    calls.set(stream, { path, respond });
+    const call: Call = { path, respond, unsent: [], received: empty, window: 0, isLast: false };
+    calls.set(stream, call);
+  };
+  const receive = (call: Call, payload: Buffer) => {
+    const bytes = call.received === empty ? payload : Buffer.concat([call.received, payload]);
+    call.received = bytes.length < messageHeaderBytes + bytes.readUInt32BE(1) ? bytes : empty;
+    if (call.received === empty) handle(call.path, bytes.subarray(messageHeaderBytes), call.respond);
+    receivedBytes += payload.length;
+    if (receivedBytes < windowBytes / 2) return;
+    send(Frame.windowUpdate, 0, 0, uint32(receivedBytes));
+    receivedBytes = 0;
   };
   const onFrame = (type: number, flags: number, stream: number, payload: Buffer) => {
+    const call = calls.get(stream);
     if (type === Frame.headers) {
       decoder.decode(payload, 0, payload.length, fields);
       open(stream, fields.find(({ name }) => name === ':path')?.value ?? '');
-    } else if (type === Frame.data && payload.length > 0) {
-      const call = calls.get(stream);
-      if (call !== undefined) handle(call.path, payload.subarray(messageHeaderBytes), call.respond);
-    } else if (type === Frame.reset) calls.delete(stream);
+    } else if (type === Frame.data && payload.length > 0 && call !== undefined) receive(call, payload);
+    else if (type === Frame.reset) calls.delete(stream);
     else if (type === Frame.ping && flags !== ack) setTimeout(() => send(type, ack, 0, payload), pingDelayMs);
-    else if (type === Frame.settings && flags !== ack) send(type, ack, 0, empty);
+    else if (type === Frame.settings && flags !== ack) {
+      if (payload[1] === windowSetting) windows.stream = payload.readUInt32BE(2);
+      send(type, ack, 0, empty);
+    } else if (type === Frame.windowUpdate) {
+      if (stream === 0) windows.connection += payload.readUInt32BE();
+      else if (call !== undefined) call.window += payload.readUInt32BE();
+      calls.forEach(sendData);
+    }
   };
   const onData = (chunk: Buffer) => {
     const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
@@ -77,7 +118,7 @@ export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void 
     }
     rest = at === bytes.length ? empty : bytes.subarray(at);
   };
-  send(Frame.settings, 0, 0, empty);
+  send(Frame.settings, 0, 0, Buffer.concat([Uint8Array.of(0, windowSetting), uint32(windowBytes)]));
   send(Frame.windowUpdate, 0, 0, uint32(windowBytes));
   socket.on('data', onData);
   onData(first.subarray(clientPrefaceText.length));

@@ -1,10 +1,12 @@
-// The least that a member on Node.js must do for the everyday loads: the same messages, writes and syncs, and nothing
+// The least that a member on Node.js must do for the main loads: the same messages, writes and syncs, and nothing
 // else.
+
 import { createServer, type Socket } from 'node:net';
 import { parseArgs } from 'node:util';
 import { etcdserverpb as pb } from '@quorate/api';
 import { Files } from './files.ts';
 import { type Handler, type Respond, serveGrpc } from './grpc-server.ts';
+import { isObjectKey, Objects } from './objects.ts';
 import { receiveFrom } from './peer.ts';
 import { entryLengthBytes, Replication } from './replication.ts';
 import { Store } from './store.ts';
@@ -16,11 +18,16 @@ const own = peerPorts.indexOf(portOf(flags['listen-peer-urls']));
 
 const store = new Store();
 const files = new Files(flags['data-dir'] as string, Number(flags['commit-interval-ms'] ?? 100));
+const objects = new Objects(files, store);
 
 /** The calls that go through the log. */
-const writes: Record<string, (request: Buffer) => Uint8Array> = {
+const writes: Record<string, (request: Buffer, entry: Buffer, position: number) => Uint8Array> = {
   '/etcdserverpb.KV/Put': () => pb.PutResponse.encode(store.plainPut()),
-  '/etcdserverpb.KV/Txn': (request) => pb.TxnResponse.encode(store.txn(pb.TxnRequest.decode(request))),
+  '/etcdserverpb.KV/Txn': (request, entry, position) => {
+    const txn = pb.TxnRequest.decode(request);
+    const isObject = isObjectKey(txn.success[0]?.requestPut?.key);
+    return pb.TxnResponse.encode(isObject ? objects.txn(txn, entry, position) : store.txn(txn));
+  },
   '/etcdserverpb.KV/DeleteRange': (request) =>
     pb.DeleteRangeResponse.encode(store.delete(pb.DeleteRangeRequest.decode(request))),
   '/etcdserverpb.Lease/LeaseGrant': () => {
@@ -36,8 +43,12 @@ const appliers = Object.values(writes);
 const requestStart = entryLengthBytes + 2;
 const waiting: Respond[] = [];
 const replication = new Replication(own, files, (entry) => {
-  files.store(entry);
-  const response = appliers[entry.readUInt8(entryLengthBytes + 1)]?.(entry.subarray(requestStart)) as Uint8Array;
+  const position = files.store(entry);
+  const response = appliers[entry.readUInt8(entryLengthBytes + 1)]?.(
+    entry.subarray(requestStart),
+    entry,
+    position,
+  ) as Uint8Array;
   if (entry[entryLengthBytes] === own) waiting.shift()?.(response, true);
 });
 
@@ -47,11 +58,17 @@ const handle: Handler = (path, request, respond) => {
     entry.writeUInt32BE(entry.length);
     waiting.push(respond);
     replication.propose(entry);
-  } else if (path === '/etcdserverpb.KV/Range')
-    replication.read(() => respond(pb.RangeResponse.encode(store.range(pb.RangeRequest.decode(request))), true));
-  else if (path === '/etcdserverpb.Watch/Watch')
-    store.watch(pb.WatchRequest.decode(request), (response) => respond(pb.WatchResponse.encode(response), false));
-  else if (path === '/etcdserverpb.Lease/LeaseKeepAlive') {
+  } else if (path === '/etcdserverpb.KV/Range') {
+    const range = pb.RangeRequest.decode(request);
+    replication.read(() =>
+      respond(pb.RangeResponse.encode((isObjectKey(range.key) ? objects : store).range(range)), true),
+    );
+  } else if (path === '/etcdserverpb.Watch/Watch') {
+    const watch = pb.WatchRequest.decode(request);
+    const { createRequest: create } = watch;
+    if (create !== undefined && isObjectKey(create.key)) objects.watch(create, (response) => respond(response, false));
+    else store.watch(watch, (response) => respond(pb.WatchResponse.encode(response), false));
+  } else if (path === '/etcdserverpb.Lease/LeaseKeepAlive') {
     const { id } = pb.LeaseKeepAliveRequest.decode(request);
     respond(pb.LeaseKeepAliveResponse.encode(pb.LeaseKeepAliveResponse.create({ id, ttl: 60 })), false);
   } else respond(new Uint8Array(0), true);

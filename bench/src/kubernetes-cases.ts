@@ -1,0 +1,88 @@
+// The main benchmark. conformance/go/kubeload makes the load.
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import type { Case, Figure } from './cases.ts';
+import type { LoadResult } from './h2load.ts';
+import type { Usage } from './process-usage.ts';
+import type { Server } from './servers.ts';
+
+export const kubeload = fileURLToPath(new URL('../../conformance/.bin/kubeload', import.meta.url));
+
+type Phase = 'full' | 'paced' | 'compact';
+type Load = ReturnType<typeof startLoad>;
+
+const sampleMs = 500;
+/** The followers get this time to finish the compaction of the warm-up. */
+const settleMs = 2000;
+
+function startLoad(members: readonly Server[], flags: readonly string[]) {
+  const args = [`--endpoints=${members.map(({ url }) => url)}`, ...flags];
+  const child = spawn(kubeload, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return {
+    /** Without a phase, it waits until the objects are stored. */
+    async run(phase?: Phase): Promise<LoadResult & { readonly writes: number; readonly listMs: number }> {
+      if (phase !== undefined) child.stdin.write(`"${phase}"\n`);
+      const { done, value } = await lines.next();
+      if (done) throw new Error('the load has failed');
+      return JSON.parse(value);
+    },
+    stop: () => child.kill(),
+  };
+}
+
+async function measure(load: Load, phase: Phase, members: readonly Server[]) {
+  const before = members.map((member) => member.usage());
+  let memoryBytes = 0;
+  const sampler = setInterval(() => {
+    memoryBytes = Math.max(memoryBytes, ...members.map((member) => member.usage().anonymousBytes));
+  }, sampleMs);
+  const result = await load.run(phase).finally(() => clearInterval(sampler));
+  const used = (key: keyof Usage) => members.map((member, i) => member.usage()[key] - (before[i]?.[key] ?? 0));
+  const cpuMs = used('cpuMs').reduce((sum, ms) => sum + ms);
+  return { ...result, cpuMs, mainThreadMs: Math.max(...used('mainThreadMs')), memoryMiB: memoryBytes / 2 ** 20 };
+}
+
+async function runPhases(load: Load, members: readonly Server[]): Promise<Figure[]> {
+  for (const warmUp of [undefined, 'full', 'compact'] as const) await load.run(warmUp);
+  await setTimeout(settleMs);
+  const paced = await measure(load, 'paced', members);
+  const full = await measure(load, 'full', members);
+  const thread: Figure = { name: 'full main thread', value: (full.mainThreadMs * 1000) / full.writes, unit: 'µs' };
+  return [
+    { name: 'full rate', value: full.perSecond, unit: 'per second', goal: 2 },
+    { name: 'full p99', value: full.p99, unit: 'ms' },
+    { name: 'full list', value: full.listMs, unit: 'ms' },
+    { name: 'full cpu', value: (full.cpuMs * 1000) / full.writes, unit: 'µs' },
+    ...(members[0]?.kind === 'etcd' ? [] : [thread]),
+    { name: 'full memory', value: full.memoryMiB, unit: 'MiB' },
+    { name: 'paced cpu', value: paced.cpuMs, unit: 'ms', goal: 1.5 },
+    { name: 'paced p50', value: paced.p50, unit: 'ms', goal: 1.2 },
+    { name: 'paced p99', value: paced.p99, unit: 'ms', goal: 2 },
+    { name: 'paced list', value: paced.listMs, unit: 'ms', goal: 1.5 },
+    { name: 'paced memory', value: paced.memoryMiB, unit: 'MiB' },
+  ];
+}
+
+/** @param settings flags of kubeload, such as `pod-bytes=20000` */
+export function kubernetesCases(settings: readonly string[]): Case[] {
+  const caseOf = (name: string, meaning: string, ...own: string[]): Case => ({
+    name,
+    meaning: `three members under the load of Kubernetes${meaning}`,
+    async runCluster({ members }) {
+      const load = startLoad(
+        members,
+        [...own, ...settings].map((setting) => `--${setting}`),
+      );
+      const figures = await runPhases(load, members).finally(load.stop);
+      return figures.map((figure) => ({ ...figure, name: `${name} ${figure.name}` }));
+    },
+  });
+  return [
+    { ...caseOf('kubernetes', ''), hasFloor: true },
+    { ...caseOf('kubernetes-tls', ', with TLS'), isSecure: true },
+    caseOf('kubernetes-large', ', with 150,000 pods', 'pods=150000'),
+  ];
+}

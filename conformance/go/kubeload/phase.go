@@ -1,0 +1,148 @@
+package main
+
+import (
+	"log"
+	"math"
+	"math/rand"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+type result struct {
+	Writes    int     `json:"writes"`
+	PerSecond float64 `json:"perSecond"`
+	P50       float64 `json:"p50"`
+	P99       float64 `json:"p99"`
+	ListMs    float64 `json:"listMs"`
+}
+
+type cluster struct {
+	clients              []*clientv3.Client
+	pods, leases, events *resource
+	watchers             []*watcher
+	eventLease           clientv3.LeaseID
+	lastEvent            atomic.Int64
+	compacted            int64
+}
+
+func newCluster(clients []*clientv3.Client) *cluster {
+	c := &cluster{
+		clients:    clients,
+		pods:       newResource("pods", *podCount, *podBytes),
+		leases:     newResource("leases", *leaseCount, *leaseBytes),
+		events:     newResource("events", 0, *eventBytes),
+		eventLease: must(clients[0].Grant(ctx, 24*3600)).ID,
+	}
+	revision := max(c.pods.fill(clients[0]), c.leases.fill(clients[0]))
+	for _, client := range clients {
+		// After a write of its own, the member has applied all objects.
+		must(client.Grant(ctx, 24*3600))
+		for _, r := range []*resource{c.pods, c.leases, c.events} {
+			w := &watcher{resource: r}
+			c.watchers = append(c.watchers, w)
+			go w.run(client.Watch(ctx, r.prefix, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(revision+1)))
+		}
+	}
+	return c
+}
+
+func (c *cluster) write(number int) {
+	client := c.clients[number%len(c.clients)]
+	switch choice := rand.Intn(100); {
+	case choice < *podPercent:
+		c.pods.update(client)
+	case choice < *podPercent+*leasePercent:
+		c.leases.update(client)
+	default:
+		c.events.write(client, int(c.lastEvent.Add(1)), 0, clientv3.WithLease(c.eventLease))
+	}
+}
+
+// compact removes the history that all watchers have received.
+func (c *cluster) compact() {
+	revision := int64(math.MaxInt64)
+	for _, w := range c.watchers {
+		if w.resource.writes.Load() > 0 {
+			revision = min(revision, w.revision.Load())
+		}
+	}
+	if revision > c.compacted && revision < math.MaxInt64 {
+		must(c.clients[0].Compact(ctx, revision, clientv3.WithCompactPhysical()))
+		c.compacted = revision
+	}
+}
+
+func (c *cluster) awaitEvents() {
+	for _, w := range c.watchers {
+		for start := time.Now(); w.events.Load() != w.resource.writes.Load(); time.Sleep(time.Millisecond) {
+			if time.Since(start) > time.Minute {
+				log.Fatalf("%s has %d events for %d writes", w.resource.prefix, w.events.Load(), w.resource.writes.Load())
+			}
+		}
+	}
+}
+
+func millisecondsSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }
+
+// run runs the phase "full" or "paced". The phase "compact" only removes the history of the earlier phases.
+func (c *cluster) run(name string) (r result) {
+	if name == "compact" {
+		c.compact()
+		return r
+	}
+	duration := time.Duration(*seconds) * time.Second
+	var background sync.WaitGroup
+	background.Go(func() {
+		time.Sleep(duration / 4)
+		c.compact()
+	})
+	background.Go(func() {
+		time.Sleep(duration / 2)
+		start := time.Now()
+		c.pods.list(c.clients[0])
+		r.ListMs = millisecondsSince(start)
+	})
+	start := time.Now()
+	latencies := c.writeFor(duration, name == "paced")
+	c.awaitEvents()
+	r.Writes = len(latencies)
+	r.PerSecond = float64(r.Writes) / time.Since(start).Seconds()
+	background.Wait()
+	slices.Sort(latencies)
+	r.P50, r.P99 = latencies[r.Writes/2], latencies[r.Writes*99/100]
+	return r
+}
+
+// writeFor returns the latencies. A paced write does not wait for the earlier ones.
+func (c *cluster) writeFor(duration time.Duration, isPaced bool) (latencies []float64) {
+	var lock sync.Mutex
+	var writes sync.WaitGroup
+	measure := func(number int) {
+		start := time.Now()
+		c.write(number)
+		lock.Lock()
+		defer lock.Unlock()
+		latencies = append(latencies, millisecondsSince(start))
+	}
+	start := time.Now()
+	if isPaced {
+		for number := range *rate * *seconds {
+			time.Sleep(time.Duration(number)*time.Second/time.Duration(*rate) - time.Since(start))
+			writes.Go(func() { measure(number) })
+		}
+	} else {
+		for number := range *writers {
+			writes.Go(func() {
+				for time.Since(start) < duration {
+					measure(number)
+				}
+			})
+		}
+	}
+	writes.Wait()
+	return latencies
+}
