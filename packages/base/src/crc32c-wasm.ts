@@ -1,10 +1,19 @@
-import { compileFunction, Op, ValueType, varint } from './wasm-function.ts';
+import { compileFunction, Op, ValueType, Vector, varint } from './wasm-function.ts';
 
 /** The function reads this many bytes in each step, with one table for each of them. */
 export const blockBytes = 16;
 const tableBytes = 1024;
-const inputStart = blockBytes * tableBytes;
-const inputBytesMax = 64 * 1024;
+/*
+ * The polynomial of CRC-32C divides x^209 + x^144 + x^54 + x^39 + x^14 + 1, and so also its 16th power. So the checksum
+ * stays the same if a byte is cleared, and is added to the five bytes at these distances after it. That folds a long
+ * input into its tail with vector instructions, and only the tail needs the tables.
+ *
+ *     | tables | zeros | head | zeros | tail |
+ */
+const distances = [144, 54, 39, 14, 0].map((exponent) => 2 * (209 - exponent));
+const tailBytes = 432;
+const inputStart = blockBytes * tableBytes + tailBytes;
+const inputBytesMax = 16 * 1024;
 
 /** The numbers of the parameters and local variables. Four variables contain the 16 bytes of a step. */
 const Local = { crc: 0, position: 1, end: 2, word: 3 } as const;
@@ -18,6 +27,37 @@ function lookUp(index: number): number[] {
   return [...address, Op.load, 2, ...varint((blockBytes - 1 - index) * tableBytes)];
 }
 
+const plus = (local: number, bytes: number) => [
+  Op.localGet,
+  local,
+  Op.constant,
+  ...varint(Math.abs(bytes)),
+  bytes < 0 ? Op.subtract : Op.add,
+];
+
+/** Repeats the code for each block, while the local variable is below the limit. */
+const forBlocks = (local: number, limit: readonly number[], code: readonly number[]) => [
+  ...[Op.loop, ValueType.none, ...code, ...plus(local, blockBytes), Op.localTee, local],
+  ...[...limit, Op.lessThan, Op.branchIf, 0, Op.end],
+];
+
+/** Returns the code that folds the input, and makes its tail the new input. */
+function assembleFold(): number[] {
+  const { crc, position, end, word: at } = Local;
+  const load = (offset: number) => [Op.localGet, at, ...Vector.load, ...varint(offset)];
+  const store = (offset: number, value: number[]) => [Op.localGet, at, ...value, ...Vector.store, ...varint(offset)];
+  // Offsets cannot be negative, so `at` lags behind by the length of the tail.
+  const sum = [...load(tailBytes), ...distances.flatMap((distance) => [...load(tailBytes - distance), ...Vector.xor])];
+  const zero = [...Vector.constant, ...new Array(blockBytes).fill(0)];
+  return [
+    ...[Op.localGet, position, Op.localGet, position, Op.load, 2, 0, Op.localGet, crc, Op.xor, Op.store, 2, 0],
+    ...[Op.constant, 0, Op.localSet, crc, ...plus(position, -tailBytes), Op.localSet, at],
+    ...forBlocks(at, plus(end, -2 * tailBytes), store(tailBytes, sum)),
+    ...forBlocks(at, plus(end, -tailBytes), [...store(2 * tailBytes, sum), ...store(tailBytes, zero)]),
+    ...[Op.localGet, end, Op.localSet, position, ...plus(end, tailBytes), Op.localSet, end],
+  ];
+}
+
 /** Returns the code that continues the inverted checksum with the memory from `position` to `end`. */
 function assemble(): number[] {
   const step: number[] = [];
@@ -28,16 +68,16 @@ function assemble(): number[] {
   }
   for (let i = 0; i < blockBytes; i++) step.push(...lookUp(i), ...(i === 0 ? [] : [Op.xor]));
   step.push(Op.localSet, Local.crc);
-  step.push(Op.localGet, Local.position, Op.constant, blockBytes, Op.add, Op.localTee, Local.position);
-  step.push(Op.localGet, Local.end, Op.lessThan, Op.branchIf, 0);
-  return [Op.loop, ValueType.none, ...step, Op.end, Op.localGet, Local.crc];
+  const isLong = [...plus(Local.position, 2 * tailBytes), Op.localGet, Local.end, Op.lessThan];
+  const fold = [...isLong, Op.if, ValueType.none, ...assembleFold(), Op.end];
+  return [...fold, ...forBlocks(Local.position, [Op.localGet, Local.end], step), Op.localGet, Local.crc];
 }
 
 /** Continues the inverted checksum `crc` with `bytes[start, end)`, whose length is a multiple of 16. */
 export type BlockUpdate = (crc: number, bytes: Uint8Array, start: number, end: number) => number;
 
 /**
- * Returns a function that is twice as fast as one in JavaScript, or undefined where WebAssembly is not available.
+ * Returns a function that is faster than one in JavaScript, or undefined where WebAssembly is not available.
  * @param tables the 16 tables, one after the other.
  */
 export function makeBlockUpdate(tables: Int32Array): BlockUpdate | undefined {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { crc32c } from './crc32c.ts';
+import { joinCrc32c } from './crc32c-join.ts';
 import { SeededRandom } from './random.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -41,7 +42,9 @@ function simpleCrc32c(data: Uint8Array): number {
   return ~crc >>> 0;
 }
 
-const lengths = [0, 1, 15, 16, 17, 255, 256, 257, 271, 4096, 65_535, 65_536, 65_537, 65_552, 200_003];
+const lengths = [
+  0, 1, 15, 16, 17, 255, 256, 257, 271, 864, 880, 1300, 4096, 16_400, 17_300, 65_535, 65_536, 65_537, 65_552, 200_003,
+];
 
 test('crc32c() returns the same value for every length as a computation bit by bit', () => {
   const random = new SeededRandom(8);
@@ -63,4 +66,14 @@ test('crc32c() works without WebAssembly', () => {
     process.stdout.write(String(crc32c(0, new Uint8Array(100_000).fill(7))));`;
   const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8' });
   assert.equal(stdout, String(simpleCrc32c(new Uint8Array(100_000).fill(7))), stderr);
+});
+
+test('joinCrc32c() returns the checksum of both parts', () => {
+  const random = new SeededRandom(9);
+  const data = Uint8Array.from({ length: 200_010 }, () => random.nextUint32());
+  for (const length of lengths)
+    assert.equal(
+      joinCrc32c(crc32c(0, data, 0, 7), crc32c(0, data, 7, 7 + length), length),
+      crc32c(0, data, 0, 7 + length),
+    );
 });

@@ -10,6 +10,7 @@ export { expiryWarningMs, type Validity } from './certificate-expiry.ts';
 export { CleanupStack } from './cleanup-stack.ts';
 export * from './clock.ts';
 export * from './crc32c.ts';
+export * from './crc32c-join.ts';
 export { Deferred } from './deferred.ts';
 export * from './disk.ts';
 export * from './errors.ts';

@@ -1,5 +1,5 @@
 import { readUint32LE } from './little-endian.ts';
-import { compileFunction, Op, ValueType, varint } from './wasm-function.ts';
+import { compileFunction, Op, ValueType, Vector, varint } from './wasm-function.ts';
 
 /*
  * The checksum of a database page. CRC-32C would take five times as long, because JavaScript and WebAssembly cannot use
@@ -24,16 +24,6 @@ export function mixWord(sum: number, word: number): number {
 
 /** Returns `sum ^ word` for the result of {@link mixWord}. */
 const unmix = (mixed: number): number => Math.imul(mixed ^ (mixed >>> shift) ^ (mixed >>> (2 * shift)), inverseFactor);
-
-/** The instructions for vectors of four words. */
-const Vector = {
-  load: [0xfd, 0x00, 4],
-  store: [0xfd, 0x0b, 4],
-  constant: [0xfd, 0x0c],
-  xor: [0xfd, 0x51],
-  shiftRight: [0xfd, 0xad, 0x01],
-  multiply: [0xfd, 0xb5, 0x01],
-} as const;
 
 const Local = { position: 0, end: 1, factor: 3, sums: 4 } as const;
 const vectors = columns / 4;

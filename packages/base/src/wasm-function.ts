@@ -13,19 +13,32 @@ export interface WasmFunction {
 /** The instructions that the checksums use. */
 export const Op = {
   loop: 0x03,
+  if: 0x04,
   end: 0x0b,
   branchIf: 0x0d,
   localGet: 0x20,
   localSet: 0x21,
   localTee: 0x22,
   load: 0x28,
+  store: 0x36,
   constant: 0x41,
   lessThan: 0x49,
   add: 0x6a,
+  subtract: 0x6b,
   and: 0x71,
   xor: 0x73,
   shiftLeft: 0x74,
   shiftRight: 0x76,
+} as const;
+
+/** The instructions for vectors of four words. */
+export const Vector = {
+  load: [0xfd, 0x00, 4],
+  store: [0xfd, 0x0b, 4],
+  constant: [0xfd, 0x0c],
+  xor: [0xfd, 0x51],
+  shiftRight: [0xfd, 0xad, 0x01],
+  multiply: [0xfd, 0xb5, 0x01],
 } as const;
 
 export const ValueType = { i32: 0x7f, vector: 0x7b, none: 0x40 } as const;
