@@ -29,6 +29,8 @@ const soleMemberCatchUpEntries = 100;
 const catchUpBytesMin = 64 * 1024 * 1024;
 /** A leader keeps up to this size of entries for a follower that is connected, so that a pause costs no snapshot. */
 const pausedFollowerBytesMax = 256 * 1024 * 1024;
+/** This size of entries stays while no member is missing. A new leader needs it for a follower that lags. */
+const healthyLogBytes = 16 * 1024 * 1024;
 /** A user who asks for fewer entries than this default wants early snapshots. */
 const catchUpEntriesDefault = 5000;
 /** The entries in a file may have twice the size of the database, but at least this size. */
@@ -117,8 +119,21 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     // A new member gets a snapshot faster than a longer log, whose history would also swell its file.
     if (this.options.autopilot !== undefined)
       index = Math.max(index, this.marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
+    if (count === catchUpEntriesDefault) index = Math.max(index, this.unneededThrough([...voters, ...learners]));
     if (count >= catchUpEntriesDefault) index = this.keepForConnected(index);
     return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
+  }
+
+  /** Returns the index up to which all members have the entries. A follower assumes that of connected members. */
+  private unneededThrough(ids: readonly bigint[]): number {
+    const { node, isConnected } = this.deps;
+    // A member has no connection to itself.
+    if (ids.filter((id) => !isConnected(id)).length > 1) return 0;
+    let index = this.marks.indexBefore(healthyLogBytes);
+    node.withProgress((id, { match }) => {
+      if (match > 0 && isConnected(id)) index = Math.min(index, match);
+    });
+    return index;
   }
 
   private keepForConnected(index: number): number {

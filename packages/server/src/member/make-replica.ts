@@ -2,7 +2,6 @@ import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '
 import { entryBytesMax } from '@quorate/rafthttp';
 import { checkClusterVersion } from '@quorate/recovery';
 import {
-  compactEveryBytesDefault,
   defaultLimits,
   makeRaftNode,
   Proposer,
@@ -32,6 +31,7 @@ export interface ReplicaParts {
   readonly replica: MemberReplica;
 }
 
+const compactEveryBytesMax = 8 * 1024 * 1024;
 const purgeEveryMs = 30_000;
 
 /** Creates the replica, and the parts that it drives. */
@@ -75,7 +75,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       walsMax: config.walsMax,
       snapshotsMax: config.snapshotsMax,
       compactEveryEntries,
-      compactEveryBytes: Math.min(compactEveryBytesDefault, memory.logBytes / 4),
+      compactEveryBytes: Math.min(compactEveryBytesMax, memory.logBytes / 4),
       purgeEveryMs: deps.purgeEveryMs ?? purgeEveryMs,
     },
     storage.snapshot.index,
