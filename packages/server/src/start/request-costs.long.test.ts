@@ -1,0 +1,76 @@
+// Counts what a request costs, in units that do not depend on the machine. After an intended change, copy the printed
+// counts into the table.
+import assert from 'node:assert/strict';
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { connect, op } from '@quorate/client';
+import { scratchDir } from '@quorate/harness';
+
+type Counts = Readonly<Record<string, number>>;
+
+const known: Readonly<Record<string, Counts>> = {
+  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 305, heapBytes: 2500 },
+  put: { systemCalls: 5.04, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 29200 },
+  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 36200, heapBytes: 60100 },
+  'compacted update': { systemCalls: 2.51, readBytes: 19000, writtenBytes: 46.4, bufferBytes: 498, heapBytes: 17500 },
+};
+const growthMax = 1.1;
+/** The objects of V8 differ between its versions. */
+const isHeapKnown = process.version.startsWith('v20.');
+const [pods, requests] = [4000, 1000];
+const pod = 'x'.repeat(8000);
+const podKey = (i: number) => `/registry/pods/${pods + ((i * 1237) % pods)}`;
+
+test('no count of a put, an update or a listed key has grown by more than a tenth', {
+  skip: process.platform !== 'linux',
+  timeout: 300_000,
+}, async (t) => {
+  // Optimized code allocates less, and when it is ready depends on the machine.
+  const execArgv = ['--no-opt', '--no-maglev'];
+  const child = fork(new URL('../testing/counted-member.js', import.meta.url), [scratchDir('costs')], { execArgv });
+  t.after(() => child.kill('SIGKILL'));
+  await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 300_000 });
+  const totals = async (): Promise<Counts> => child.send('count') && (await once(child, 'message'))[0];
+  const grown: string[] = [];
+  async function measure(name: string, count: number, work: () => Promise<unknown>): Promise<void> {
+    const before = await totals();
+    await work();
+    const counts = Object.entries(await totals()).map(
+      ([unit, total]) => [unit, Number(((total - Number(before[unit])) / count).toPrecision(3))] as const,
+    );
+    console.log(`'${name}': ${JSON.stringify(Object.fromEntries(counts))},`);
+    for (const [unit, value] of counts) {
+      const old = known[name]?.[unit] ?? 0;
+      if (value > old * growthMax && (isHeapKnown || unit !== 'heapBytes'))
+        grown.push(`${name}: ${unit} ${old} → ${value}`);
+    }
+  }
+  const repeat = (call: (i: number) => Promise<unknown>) => async () => {
+    for (let i = 0; i < requests; i++) await call(i);
+  };
+
+  const revisions: number[] = [];
+  while (revisions.length < pods) {
+    const puts = Array.from({ length: 100 }, (_, i) => op.put(podKey(revisions.length + i), pod));
+    const { revision } = await client
+      .transaction()
+      .do(...puts)
+      .commit();
+    revisions.push(...puts.map(() => revision));
+  }
+  await client.compact(Number(revisions.at(-1)), { physical: true });
+  await measure('listed key', pods, () => client.range({ prefix: '/registry/' }, { pageSize: 500 }).toArray());
+  const put = repeat((i) => client.put(`key${i}`, pod.slice(0, 256)));
+  await put();
+  await measure('put', requests, put);
+  void client.watch({ prefix: '/registry/' }, { previous: true }).forEach(() => {});
+  await measure(
+    'update',
+    requests,
+    repeat((i) => client.put(podKey(i), pod, { ifRevision: revisions[i] })),
+  );
+  const { revision } = await client.put('last', '');
+  await measure('compacted update', requests, () => client.compact(revision, { physical: true }));
+  assert.deepEqual(grown, []);
+});
