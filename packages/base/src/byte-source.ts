@@ -9,6 +9,8 @@ export interface ByteSource {
    * a millisecond at most, and may return no bytes. A read of 0 bytes only says that the reader still needs the rest.
    */
   read(bytesMax: number): Uint8Array;
+  /** After a read without bytes, it may return a promise. An earlier read would block the event loop. */
+  whenLoaded?(): Promise<unknown> | undefined;
   /** The reader calls it once, after the last byte or when it gives up. */
   close?(): void;
 }

@@ -89,6 +89,7 @@ export class Database {
     this.owner = {
       pageSize: pager.pageSize,
       page: (id) => pager.page(id),
+      transient: pager.transient,
       pageToChange: (id) => pager.pageInto(id, this.allocateLeaf),
       allocate: (count, txid) => free.allocate(count, txid) || undefined,
       noteAllocation: (id, txid) => free.recordAllocation(id, txid),
@@ -373,9 +374,7 @@ export class Database {
     if (this.committing !== undefined) await this.committing.catch(() => undefined);
     if (this.pager.isClosed) return;
     if (this.writer !== undefined) throw bboltError('bbolt/transaction-open', 'a write transaction is open');
-    this.pager.isClosed = true;
-    this.pager.cache.clear();
-    this.pager.onDamage = undefined;
+    this.pager.close();
     await this.checked?.stopSaving();
     // A replaced file is not truncated, because a backup program may still read it.
     await this.pager.file.close();
@@ -463,6 +462,7 @@ export class Database {
     this.meta = meta;
     this.freelistSlots = freelistSlots;
     this.pagesWritten(spill, meta.highWaterMark);
+    for (let i = 0; i < transaction.freed.length; i += 2) this.pager.cache.remove(transaction.freed[i] as number);
     this.freePages.addPending(transaction.txid, transaction.freed);
   }
 
@@ -470,7 +470,7 @@ export class Database {
     const { cache, damagedSlots } = this.pager;
     this.pager.highWaterMark = highWaterMark;
     for (const { id, bytes, value } of spill.pages) {
-      cache.remove(id);
+      this.pager.pageWritten(id, bytes);
       for (let at = 0; damagedSlots.size > 0 && at < bytes.length + (value?.length ?? 0); at += this.pageSize)
         damagedSlots.delete(id + at / this.pageSize);
       // Every search reads the branches, so they are cached now. Leaves are cached when they are read: a bulk load

@@ -1,17 +1,14 @@
 import { readUint16LE, readUint32LE, readUint64LE } from '@quorate/base';
 import type { Bucket } from './bucket.ts';
 import { childIndexOf, compareSpans, corruptPage, elementBytes, Page, PageFlag, pageHeaderBytes } from './page.ts';
-import type { Pager } from './pager.ts';
-import { depthMax } from './tree.ts';
+import { longLeafBytes, type Pager } from './pager.ts';
+import { depthMax, valueAt } from './tree.ts';
 
 /** A value that may be read in parts. A part is valid until the next call of its database. */
 export interface StoredValue {
   readonly length: number;
   subarray(start: number, end: number): Uint8Array;
 }
-
-/** A shorter leaf is read whole, through the cache. So is any leaf for which the cache has room. */
-const longLeafBytes = 64 * 1024;
 
 /**
  * Finds a value without reading the other values of a long leaf, which may have several megabytes. Each slot has its
@@ -21,11 +18,16 @@ export function locateValue(pager: Pager, bucket: Bucket, key: Uint8Array): Stor
   let tree = bucket.root();
   for (let depth = 0; !tree.isLeaf && depth < depthMax; depth++) {
     const id = tree.childId(childIndexOf(tree.search(key, 0, key.length)));
-    const head = pager.cache.get(id) === undefined ? readLongLeafHead(pager, id) : undefined;
-    if (head !== undefined) return searchLeaf(pager, head, key);
-    tree = pager.page(id);
+    const mayBeLong = (pager.knownBytes(id) || longLeafBytes) >= longLeafBytes && pager.cache.get(id) === undefined;
+    const head = mayBeLong ? readLongLeafHead(pager, id) : undefined;
+    // A long leaf is read whole if the cache has room for it.
+    if (head !== undefined && !pager.cache.hasRoomFor((head.overflow + 1) * pager.pageSize))
+      return searchLeaf(pager, head, key);
+    tree = head === undefined ? pager.peek(id) : pager.page(id);
   }
-  return bucket.get(key);
+  if (!tree.isLeaf) return bucket.get(key);
+  const index = tree.search(key, 0, key.length);
+  return index < 0 || tree.isBucket(index) ? undefined : valueAt(tree, index);
 }
 
 /** Returns a page that has only the header and the elements, if it is a long leaf whose first slot has all of them. */
@@ -34,7 +36,7 @@ function readLongLeafHead(pager: Pager, id: number): Page | undefined {
   const [slots, headBytes] = [readUint32LE(slot, 12) + 1, pageHeaderBytes + readUint16LE(slot, 10) * elementBytes];
   const isLeaf = readUint64LE(slot, 0) === id && readUint16LE(slot, 8) === PageFlag.leaf;
   const isLong = slots * pager.pageSize >= longLeafBytes && id + slots <= pager.highWaterMark;
-  return isLeaf && isLong && headBytes <= slot.length && !pager.cache.hasRoomFor(slots * pager.pageSize)
+  return isLeaf && isLong && headBytes <= slot.length
     ? new Page(id, Uint8Array.from(slot.subarray(0, headBytes)))
     : undefined;
 }

@@ -252,9 +252,9 @@ export class Node {
       const element = this.elementSize(i);
       const partCount = i - begin;
       const full = size + element > threshold || partCount >= elementsMax;
-      // A part that is slightly larger than a page would need an overflow page. A second element in it wastes less
-      // space.
-      const wasteful = this.isLeaf && partCount === 1 && size > pageSize && size < 8 * pageSize;
+      // A long element that is alone in its leaf is read and deleted without others. It gets a second element only if
+      // it would leave more than an eighth of its size unused.
+      const wasteful = this.isLeaf && partCount === 1 && size > pageSize && 8 * (-size & (pageSize - 1)) > size;
       if (partCount >= countMin && full && !wasteful && count - i >= countMin) {
         ends.push(i);
         begin = i;

@@ -28,7 +28,7 @@ export async function openPages(deps: DatabaseDeps, path: string, options: Datab
   const file = await openFile(deps, path, options);
   try {
     const meta = await findLastCommit(deps, file, options);
-    const pager = new Pager(file, meta.pageSize, meta.highWaterMark, options.cacheBytesMax ?? defaultCacheBytes);
+    const pager = new Pager(deps.clock, file, meta, options.cacheBytesMax ?? defaultCacheBytes);
     const free = new FreePages();
     const slice = new Slice(clock);
     const hasChecksums = options.checksums ?? meta.stamp !== undefined;

@@ -2,8 +2,8 @@ import { allocateUnsafe } from '@quorate/base';
 import { viewOf } from './bytes.ts';
 
 const slabBytes = 256 * 1024;
-/** The slabs kept between commits. A commit of 10,000 records of 300 bytes needs about this many. */
-const keptSlabsMax = 256;
+/** The slabs kept between commits. A commit of 8 MiB needs about this many. */
+const keptSlabsMax = 40;
 
 /**
  * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for

@@ -1,5 +1,6 @@
 import type { Page } from './page.ts';
 
+const missBits = 10;
 const chunkShift = 10;
 const chunkMask = (1 << chunkShift) - 1;
 /** A page larger than this part of the cache is not cached, because it would evict too many others. */
@@ -15,6 +16,8 @@ export class PageCache {
   private readonly chunks: ((Page | undefined)[] | undefined)[] = [];
   private readonly clock: Page[] = [];
   private hand = 0;
+  /** Recent misses, each at the place that a hash of its id selects. */
+  private readonly missedIds = new Uint32Array(2 ** missBits);
   bytes = 0;
   misses = 0;
 
@@ -31,6 +34,14 @@ export class PageCache {
   /** Tells whether a page of this size would be cached without evicting another one. */
   hasRoomFor(size: number): boolean {
     return size * largestPageDivisor <= this.bytesMax && this.bytes + size <= this.bytesMax;
+  }
+
+  /** Remembers a miss, and tells whether about the last thousand misses include this page. */
+  hasMissedBefore(id: number): boolean {
+    const place = Math.imul(id, 0x9e37_79b1) >>> (32 - missBits);
+    const hasMissed = this.missedIds[place] === id;
+    this.missedIds[place] = id;
+    return hasMissed;
   }
 
   /** Adds the page and replaces the one with the same id, if any. */

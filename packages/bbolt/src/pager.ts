@@ -1,10 +1,16 @@
-import { type DiskFile, emptyBytes, isUnreadable, readUint16LE, readUint32LE } from '@quorate/base';
+import { type Clock, type DiskFile, emptyBytes, isUnreadable, readUint32LE } from '@quorate/base';
 import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
-import { corruptPage, type Page, PageFlag, parsePage } from './page.ts';
+import type { Meta } from './meta.ts';
+import { corruptPage, type Page, parsePage } from './page.ts';
 import { PageCache } from './page-cache.ts';
 import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
+import { Prefetcher } from './prefetcher.ts';
 import type { Pages } from './tree.ts';
+
+/** A shorter leaf is always read whole. */
+export const longLeafBytes = 64 * 1024;
+const scratchBytesMax = 2 * 1024 * 1024;
 
 /** Reads pages from the file through the cache. */
 export class Pager implements Pages {
@@ -24,8 +30,23 @@ export class Pager implements Pages {
   /** The slots in which a read has found damage that it could not mend. */
   readonly damagedSlots = new Set<number>();
   private partBuffer: Uint8Array = emptyBytes;
+  readonly prefetcher: Prefetcher;
+  /** The number of slots of each page, so that one call can read it. It is 0 if it is unknown or above 255. */
+  private slotCounts = new Uint8Array(0);
+  private scratch: Uint8Array = emptyBytes;
+  private scratchPage: Page | undefined;
+  private readonly takeScratch = (size: number): Uint8Array => {
+    this.scratchPage = undefined;
+    if (size > scratchBytesMax) return pageBytes(size);
+    if (size > this.scratch.length) this.scratch = pageBytes(size);
+    return this.scratch.subarray(0, size);
+  };
+  /** Provides leaves that do not enter the cache. Each is valid until the next one is read. */
+  readonly transient: Pages;
 
-  constructor(file: DiskFile, pageSize: number, highWaterMark: number, cacheBytesMax: number) {
+  constructor(clock: Clock, file: DiskFile, { pageSize, highWaterMark }: Meta, cacheBytesMax: number) {
+    this.prefetcher = new Prefetcher(clock, file, pageSize);
+    this.transient = { pageSize, page: (id) => this.cache.get(id) ?? this.intoScratch(id) };
     this.file = file;
     this.pageSize = pageSize;
     this.highWaterMark = highWaterMark;
@@ -43,17 +64,37 @@ export class Pager implements Pages {
   pageInto(id: number, allocate: (size: number) => Uint8Array): Page {
     const cached = this.cache.get(id);
     if (cached !== undefined) return cached;
-    if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
-    let bytes = allocate(this.pageSize);
-    this.fill(id, bytes);
-    if (readUint16LE(bytes, 8) !== PageFlag.leaf) return this.load(id);
-    const overflow = readUint32LE(bytes, 12);
-    if (overflow > 0) {
-      this.checkOverflow(id, overflow);
-      bytes = allocate(this.pageSize * (overflow + 1));
-      this.fill(id, bytes);
-    }
-    return parsePage(id, bytes, this.highWaterMark);
+    if (this.scratchPage?.id === id) return this.copyOf(this.scratchPage, allocate);
+    const page = this.readPage(id, allocate);
+    return page.isLeaf ? page : this.cacheCopy(page);
+  }
+
+  /** Does the same as {@link transient}, but caches a leaf that is read again soon. */
+  peek(id: number): Page {
+    const known = this.scratchPage?.id === id ? this.scratchPage : this.cache.get(id);
+    if (known !== undefined) return known;
+    const page = this.intoScratch(id);
+    return page.isLeaf && this.cache.hasMissedBefore(id) ? this.cacheCopy(page) : page;
+  }
+
+  /** Returns the size of a page, or 0 if only a read can tell it. */
+  knownBytes(id: number): number {
+    return (this.slotCounts[id] ?? 0) * this.pageSize;
+  }
+
+  /** Forgets the former content of a page that has been written. */
+  pageWritten(id: number, bytes: Uint8Array): void {
+    this.cache.remove(id);
+    this.scratchPage = undefined;
+    this.countSlots(id, bytes);
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cache.clear();
+    this.prefetcher.isCold = false;
+    this.scratchPage = undefined;
+    this.onDamage = undefined;
   }
 
   /** Reads and checks only the slots that have these bytes of a page. The result is valid until the next call. */
@@ -100,27 +141,64 @@ export class Pager implements Pages {
     if (id + overflow >= this.highWaterMark) throw corruptPage(id, `overflows by ${overflow} pages behind the end`);
   }
 
+  /** A leaf with overflow slots has only one or two values, so one read of it does not predict another. */
   private load(id: number): Page {
-    if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
-    const { pageSize } = this;
     this.cache.misses += 1;
-    let bytes = pageBytes(pageSize);
+    const page = this.readPage(id, pageBytes);
+    const isMedium = page.isLeaf && page.overflow > 0 && page.bytes.length < longLeafBytes;
+    if (!isMedium || this.cache.hasMissedBefore(id)) this.cache.put(page);
+    return page;
+  }
+
+  private intoScratch(id: number): Page {
+    if (this.scratchPage?.id === id) return this.scratchPage;
+    const page = this.pageInto(id, this.takeScratch);
+    if (page.isLeaf) this.scratchPage = page;
+    return page;
+  }
+
+  private copyOf({ id, bytes }: Page, allocate: (size: number) => Uint8Array): Page {
+    const copy = allocate(bytes.length);
+    copy.set(bytes);
+    return parsePage(id, copy, this.highWaterMark);
+  }
+
+  private cacheCopy(page: Page): Page {
+    const copy = this.copyOf(page, pageBytes);
+    this.cache.misses += 1;
+    this.cache.put(copy);
+    return copy;
+  }
+
+  private readPage(id: number, allocate: (size: number) => Uint8Array): Page {
+    if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
+    let bytes = allocate(this.knownBytes(id) || this.pageSize);
     this.fill(id, bytes);
     const overflow = readUint32LE(bytes, 12);
-    if (overflow > 0) {
+    if (bytes.length !== this.pageSize * (overflow + 1)) {
       this.checkOverflow(id, overflow);
-      bytes = pageBytes(pageSize * (overflow + 1));
+      bytes = allocate(this.pageSize * (overflow + 1));
       this.fill(id, bytes);
     }
     const page = parsePage(id, bytes, this.highWaterMark);
-    this.cache.put(page);
+    this.countSlots(id, bytes);
     return page;
+  }
+
+  private countSlots(id: number, header: Uint8Array): void {
+    if (id >= this.slotCounts.length) {
+      const longer = new Uint8Array(id + (id >>> 2) + 64);
+      longer.set(this.slotCounts);
+      this.slotCounts = longer;
+    }
+    const slots = readUint32LE(header, 12) + 1;
+    this.slotCounts[id] = slots > 0xff ? 0 : slots;
   }
 
   /** @returns undefined if the device cannot read the bytes */
   private read(target: Uint8Array, position: number): number | undefined {
     try {
-      return this.file.readSync(target, position);
+      return this.prefetcher.timedRead(target, position);
     } catch (error) {
       if (!isUnreadable(error)) throw error;
       return undefined;

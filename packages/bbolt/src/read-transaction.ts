@@ -4,8 +4,10 @@ import { locateValue, type StoredValue } from './locate-value.ts';
 import type { Meta } from './meta.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
+import { prefetchLeaves } from './prefetch-leaves.ts';
 import { ReadAheadPages } from './read-ahead-pages.ts';
 import { ScanPages } from './scan-pages.ts';
+import { findLeaf } from './tree.ts';
 
 /**
  * Reads the content of one commit. Close the transaction after use. While it is open, the database cannot reuse the
@@ -80,6 +82,28 @@ export class ReadTransaction implements BucketPages {
   locate(bucket: Bucket, key: Uint8Array): StoredValue | undefined {
     this.checkOpen();
     return locateValue(this.pager, bucket, key);
+  }
+
+  /** Reads the leaf of a key without caching it. @throws CodedError bbolt/corrupt */
+  checkLeaf(bucket: Bucket, key: Uint8Array): void {
+    this.checkOpen();
+    findLeaf(this.pager.transient, bucket.root(), key, 0, key.length);
+  }
+
+  /** True if the last reads have waited for the device. A long read should then call {@link prefetch}. */
+  get isCold(): boolean {
+    return this.pager.prefetcher.isCold;
+  }
+
+  /**
+   * Loads the leaves of these keys into the system's cache. The transaction may be closed before this resolves.
+   * @param isScan also loads the next leaves
+   * @returns for a scan, the first key that is not loaded
+   */
+  prefetch(bucket: Bucket, keys: readonly Uint8Array[], isScan = false): Promise<Uint8Array | undefined> {
+    this.checkOpen();
+    // The read itself reports damage.
+    return prefetchLeaves(this.pager, bucket.root(), keys, isScan).catch(() => undefined);
   }
 
   /** Closes the transaction. A second call does nothing. */

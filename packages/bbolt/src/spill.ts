@@ -97,7 +97,7 @@ export class Spill {
         branch.remove(i);
       } else if ((child.bytes > bytesMin && (child.isLeaf || child.count > 1)) || branch.count === 1) {
         i += 1;
-      } else if (child.isLeaf && !this.isReadable(branch, i > 0 ? i - 1 : 1)) {
+      } else if (child.isLeaf && !this.isWorthMerging(branch, i > 0 ? i - 1 : 1)) {
         i += 1;
       } else {
         const left = i > 0 ? i - 1 : 0;
@@ -110,6 +110,13 @@ export class Spill {
   /** A merge only saves space, so a damaged neighbour must not fail the commit. */
   private isReadable(branch: Node, index: number): boolean {
     return unlessDamaged(() => childNode(this.owner, branch, index)) !== undefined;
+  }
+
+  /** An unchanged leaf with overflow slots would only be split off again, and written to another place. */
+  private isWorthMerging(branch: Node, index: number): boolean {
+    if (branch.children[index] !== undefined) return true;
+    const page = unlessDamaged(() => this.owner.transient.page(branch.childId(index)));
+    return page?.overflow === 0 && this.isReadable(branch, index);
   }
 
   /** Appends the elements of child `left + 1` to child `left`. */

@@ -15,10 +15,12 @@ import {
   parseInlinePage,
   valueBytesMax,
 } from './page.ts';
-import { childOf, findLeaf, keyAt, type Tree, valueAt } from './tree.ts';
+import { childOf, findLeaf, keyAt, type Pages, type Tree, valueAt } from './tree.ts';
 
 /** The part of a write transaction that its buckets use. */
 export interface BucketOwner extends BucketPages {
+  /** Provides leaves for a short look. Each is valid until the next one is read. */
+  readonly transient: Pages;
   /**
    * Reads a page that the transaction will change as an in-memory node. The content is valid until the end of the
    * transaction.
@@ -143,11 +145,13 @@ export class WriteBucket implements ReadableBucket, CursorSource {
 
   deleteSpan(source: Uint8Array, start: number, length: number): boolean {
     this.pages.checkOpen();
-    const leaf = findLeaf(this.pages, this.root(), source, start, length);
+    const leaf = findLeaf(this.pages.transient, this.root(), source, start, length);
     const index = leaf.search(source, start, length);
     if (index < 0) return false;
     if (leaf.isBucket(index)) throw bboltError('bbolt/incompatible', 'incompatible value');
-    const node = leaf instanceof Node ? leaf : this.leafNode(source, start, length);
+    // A leaf that becomes empty needs no copy.
+    const node =
+      leaf instanceof Node ? leaf : this.leafNode(source, start, length, leaf.count === 1 ? leaf : undefined);
     node.remove(index);
     this.changes += 1;
     return true;
@@ -307,12 +311,13 @@ export class WriteBucket implements ReadableBucket, CursorSource {
   }
 
   /** Returns the leaf for the key, and converts all pages from the root to this leaf into nodes. */
-  private leafNode(source: Uint8Array, start: number, length: number): Node {
+  private leafNode(source: Uint8Array, start: number, length: number, leaf?: Page): Node {
     let node = this.rootNode();
     let isLast = true;
     while (!node.isLeaf) {
       const index = childIndexOf(node.search(source, start, length));
       if (index !== node.count - 1) isLast = false;
+      if (node.childId(index) === leaf?.id) node.children[index] ??= nodeOf(this.pages, leaf);
       node = childNode(this.pages, node, index);
     }
     if (isLast) this.lastLeaf = node;

@@ -184,7 +184,7 @@ async function loadStoreOver(
     {
       compactionBatch: config.compactionBatchLimit,
       // A commit may delete more than it can write, so that the compaction keeps up with the writes.
-      compactionCommitBytes: 2 * pendingBytes,
+      compactionCommitBytes: pendingBytes / 8,
       compactionPauseMs: config.compactionSleepMs,
       recordCacheSlots,
       copiesKeptBytes,

@@ -157,10 +157,15 @@ export class LongResponse<C extends Call> {
         throw this.statusOf(error);
       }
     };
+    const whenLoaded = () => {
+      const { loading } = this.size;
+      this.size.loading = undefined;
+      return loading;
+    };
     const { length } = source;
     this.readMs = member.clock.nowMs();
     const isSent = await new Promise<boolean>((resolve) => {
-      if (sendSource({ length, read, close: () => resolve(true) }) !== true) resolve(false);
+      if (sendSource({ length, read, whenLoaded, close: () => resolve(true) }) !== true) resolve(false);
     });
     try {
       if (!isSent && !this.call.cancelled) sendWhole(await member.slices.finishSteps(collectBytes({ length, read })));

@@ -1,3 +1,5 @@
+import type { RecordDigests } from './record-digests.ts';
+
 /** Describes the hash that a finished compaction stores. The current revision is added when the hash is requested. */
 export type CompactionHash = Omit<KeyHashResult, 'currentRevision'>;
 
@@ -11,6 +13,8 @@ const hashesMax = 10;
 export class CompactionHashes {
   /** The hashes are sorted by ascending revision. */
   private readonly hashes: CompactionHash[] = [];
+  /** The checksums of the records that the last compaction has kept. */
+  digests: RecordDigests | undefined;
 
   add(hash: CompactionHash): void {
     this.hashes.push(hash);

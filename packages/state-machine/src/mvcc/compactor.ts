@@ -48,8 +48,8 @@ const blocksPerClockCheck = 64;
  * 5. deletes them from the backend in ascending order, `batch` at a time, with a pause between batches;
  * 6. writes `finishedCompactRev` together with the last batch and commits.
  *
- * Apart from the hash it does not read the remaining records. Its cost depends on the deleted revisions and the number
- * of keys.
+ * Apart from the hash (see `RecordDigests`) it does not read the remaining records. Its cost depends on the deleted
+ * revisions and the number of keys.
  *
  * If the hash meets a damaged page, {@link deleteAroundHoles} comes before step 5.
  */

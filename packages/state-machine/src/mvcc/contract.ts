@@ -60,8 +60,9 @@ export interface History {
   /**
    * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
    * compacted.
+   * @param isTransient the caller needs the bytes only until its next call
    */
-  keyValueAt(key: string, revision: number): Uint8Array | undefined;
+  keyValueAt(key: string, revision: number, isTransient?: boolean): Uint8Array | undefined;
 }
 
 /** Records which keys are attached to which lease. The store calls it while it applies entries. */

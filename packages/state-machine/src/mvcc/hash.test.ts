@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nextBelow, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { deleteOp, putOp, TestMachine } from '../apply/testing/test-machine.ts';
 import { hashKeys } from './hash.ts';
@@ -113,4 +114,32 @@ test('the store keeps the ten newest hashes', async () => {
     const { compactRevision } = (await hashKeys(store, revision)) as { compactRevision: number };
     assert.equal(compactRevision, revision - 1);
   }
+});
+
+test('the hash of a compaction with digests equals the hash of all records, and needs no old record', async (t) => {
+  const seed = Number(process.env.QUORATE_SEED ?? 1);
+  const random = new SeededRandom(seed);
+  const machine = await TestMachine.open(new NodeClock());
+  const { store } = machine;
+  const value = () => String(store.currentRevision).repeat(1000 + nextBelow(random, 500));
+  const scans = t.mock.method(store.backend, 'scanRevisions');
+  let shortScans = 0;
+  for (let round = 0; round < 60; round++) {
+    const key = (name: string) => `${name}${nextBelow(random, round < 40 ? 3 : 300)}`;
+    for (let writes = 3 + nextBelow(random, 100); writes > 0; writes--) {
+      const success = ['a', 'b'].map((name) =>
+        nextBelow(random, 3) ? putOp(key(name), value()) : deleteOp(key(name)),
+      );
+      machine.txn({ success });
+    }
+    const previous = store.compactRevision;
+    const revision = Math.max(store.currentRevision - nextBelow(random, 3), previous + 1);
+    const whole = await hashKeys(store, revision);
+    scans.mock.resetCalls();
+    await compact(machine, revision);
+    if (scans.mock.calls[0]?.arguments[0] === previous) shortScans++;
+    assert.ok(typeof whole === 'object');
+    assert.equal(store.compactionHashes.find(revision)?.hash, whole.otherHash ?? whole.hash, `seed ${seed}`);
+  }
+  assert.ok(shortScans > 50, `${shortScans} short scans with seed ${seed}`);
 });

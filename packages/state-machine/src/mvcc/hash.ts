@@ -1,14 +1,19 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { crc32c, latin1ToBytes } from '@quorate/base';
+import { crc32c, joinCrc32c, latin1ToBytes } from '@quorate/base';
 import { writeRevisionKey } from '@quorate/storage';
 import type { KeyHashResult } from './compaction-hashes.ts';
 import { firstKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
+import { RecordDigests } from './record-digests.ts';
+import { scanRecords } from './scan-records.ts';
 import type { StoreState } from './store-state.ts';
+import { hasDamage } from './stored-record.ts';
 
 type Hashes = Pick<KeyHashResult, 'hash' | 'otherHash'>;
 
 const recordsPerClockCheck = 64;
+/** A digest takes 40 bytes, which is too much for records of a smaller mean size. */
+const digestedBytesMin = 1024;
 
 /**
  * Computes the response to HashKV. If a compaction has hashed the revision, it returns that hash with the compacted
@@ -31,7 +36,17 @@ export async function hashForCompaction(
   compactRevision: number,
   isStopped: () => boolean,
 ): Promise<Hashes | undefined> {
-  return hashInBothModes(store, revision, compactRevision, true, isStopped);
+  const { compactionHashes, index, superseded } = store;
+  const { digests } = compactionHashes;
+  compactionHashes.digests = undefined;
+  const isWorthIt = index.keyCount <= store.digestsMax && superseded.allLiveBytes >= index.liveCount * digestedBytesMin;
+  if (!isWorthIt || hasDamage(store) || !(await hasKeyAt(store, revision)))
+    return hashInBothModes(store, revision, compactRevision, true, isStopped);
+  const [known, next] = [digests?.revision === compactRevision ? digests : undefined, new RecordDigests(revision)];
+  const hash = await hashRecords(store, revision, compactRevision, false, isStopped, { known, next });
+  if (hash === undefined) return undefined;
+  compactionHashes.digests = next;
+  return { hash };
 }
 
 /**
@@ -86,34 +101,30 @@ async function hashRecords(
   compactRevision: number,
   keepsAll: boolean,
   isCancelled: () => boolean,
+  digests?: { readonly known: RecordDigests | undefined; readonly next: RecordDigests },
 ): Promise<number | undefined> {
-  const { backend, slices, index, fields } = store;
+  const { index, fields } = store;
   const recordKey = new Uint8Array(18);
   let crc = crc32c(0, latin1ToBytes('key'));
-  let fromMain = 0;
-  let fromSub = 0;
-  await slices.finish((slice) => {
-    if (isCancelled()) return true;
-    let isDone = true;
-    let visited = 0;
-    backend.scanRevisions(fromMain, fromSub, hashRevision + 1, (main, sub, tombstone, record) => {
-      if (++visited % recordsPerClockCheck === 0 && slice.isOver()) {
-        [fromMain, fromSub, isDone] = [main, sub, false];
-        return false;
-      }
-      if (main <= compactRevision) {
-        if (tombstone && main === compactRevision) return true;
-        fields.read(record);
-        const id = index.find(record, fields.keyStart, fields.keyEnd);
-        // Even when all records count, those that a running compaction is about to delete do not.
-        const isState = id !== 0 && index.findAt(id, keepsAll ? compactRevision : hashRevision);
-        if (!isState || tombstone || index.foundMain !== main || index.foundSub !== sub) return true;
-      }
-      const length = writeRevisionKey(recordKey, 0, main, sub, tombstone);
-      crc = crc32c(crc32c(crc, recordKey, 0, length), record);
-      return true;
-    });
-    return isDone;
+  if (digests?.known !== undefined) crc = await digests.known.moveTo(digests.next, store, crc, isCancelled);
+  /** Returns the id of the key if the record is its state, and otherwise 0. */
+  const idIfState = (main: number, sub: number, record: Uint8Array): number => {
+    fields.read(record);
+    const id = index.find(record, fields.keyStart, fields.keyEnd);
+    // Even when all records count, those that a running compaction is about to delete do not.
+    const exists = id !== 0 && index.findAt(id, keepsAll ? compactRevision : hashRevision);
+    return exists && index.foundMain === main && index.foundSub === sub ? id : 0;
+  };
+  const span = { from: digests?.known?.revision ?? 0, to: hashRevision + 1, isCancelled };
+  await scanRecords(store, span, (main, sub, tombstone, record) => {
+    const isOld = main <= compactRevision;
+    const id = !tombstone && (isOld || digests !== undefined) ? idIfState(main, sub, record) : 0;
+    if (isOld && id === 0) return;
+    const length = writeRevisionKey(recordKey, 0, main, sub, tombstone);
+    const isKept = digests !== undefined && id !== 0 && main < hashRevision;
+    const sum = crc32c(crc32c(isKept ? 0 : crc, recordKey, 0, length), record);
+    if (isKept) digests.next.add(main, sub, id, sum, length + record.length);
+    crc = isKept ? joinCrc32c(crc, sum, length + record.length) : sum;
   });
   return isCancelled() ? undefined : crc;
 }

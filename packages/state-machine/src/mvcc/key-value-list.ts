@@ -5,7 +5,7 @@ import { Pins } from './pins.ts';
 import { isInIndexOrder, type KeyReceiver, keyValueOf, RangeReader } from './range-reader.ts';
 import { fieldHead, type ResponseSize } from './response-size.ts';
 import type { StoreState } from './store-state.ts';
-import { hasDamage, knownLengthOfFound, locateRecord, StoredRecord } from './stored-record.ts';
+import { hasDamage, knownLengthOfFound, locateRecord, peekRecord, StoredRecord } from './stored-record.ts';
 
 const idsPerBatch = 256;
 /** For more keys, a second scan of the index is better than their ids, although it is slower. */
@@ -15,6 +15,9 @@ const listBytes = 1024;
 const batchBytes = 4 * idsPerBatch + 200;
 /** Finding the length of an old record takes about as long as reading this many bytes. */
 const lookupBytes = 8 * 1024;
+/** Longer records do not share a slot of the database. */
+const sharedLeafBytesMax = 2048;
+const prefetchBytesMax = 16 * 1024 * 1024;
 
 const fieldBytes = (length: number): number => 1 + varintLength(length) + length;
 
@@ -115,6 +118,7 @@ export class KeyValueList implements KeyReceiver {
       const scansAgain = this.mayScanAgain && this.count > keptIdsMax;
       return new StoredKeyValues(
         content,
+        this.size,
         this.bytes,
         scansAgain ? scanAgain(content) : [...this.batches, new Int32Array(this.ids)].values(),
       );
@@ -162,9 +166,13 @@ class StoredKeyValues extends ItemSource {
   private readonly batches: Iterator<ArrayLike<number>>;
   private ids: ArrayLike<number> = [];
   private next = 0;
+  private readonly size: ResponseSize;
+  /** The ids before this position need no prefetch. */
+  private loaded = 0;
 
-  constructor(content: Content, length: number, batches: Iterator<ArrayLike<number>>) {
+  constructor(content: Content, size: ResponseSize, length: number, batches: Iterator<ArrayLike<number>>) {
     super(length);
+    this.size = size;
     this.content = content;
     this.batches = batches;
   }
@@ -172,8 +180,14 @@ class StoredKeyValues extends ItemSource {
   protected writeItems(target: Uint8Array, end: number): number {
     const { store, field, request } = this.content;
     if (this.next === this.ids.length) this.nextBatch();
+    if (this.mustPrefetch) {
+      this.prefetch();
+      return 0;
+    }
     let position = request?.keysOnly === true ? 0 : this.writeShortRecords(target, end);
-    while (this.next < this.ids.length && position < end) {
+    // The next chunk has room for a whole record.
+    if (position > 0 && end === target.length) return position;
+    while (this.next < this.ids.length && position < end && !this.mustPrefetch) {
       const id = this.ids[this.next++] as number;
       this.find(id);
       const { foundMain: main, foundSub: sub } = store.index;
@@ -184,7 +198,7 @@ class StoredKeyValues extends ItemSource {
         this.continueWith([fieldHead(field, length), body]);
         break;
       }
-      position = writeField((field << 3) | 2, keyValue ?? store.record(main, sub), target, position);
+      position = writeField((field << 3) | 2, keyValue ?? this.record(length), target, position);
       // A key without its value may have needed the whole record.
       if (keyValue !== undefined && store.superseded.liveBytes(id) > shortItemBytes && this.next % 8 === 0) break;
     }
@@ -194,19 +208,51 @@ class StoredKeyValues extends ItemSource {
   /** Saves the search for the length of each record, as long as even the longest one fits. */
   private writeShortRecords(target: Uint8Array, end: number): number {
     const { store, field, longestBytes } = this.content;
-    const { index } = store;
+    const isSmall = longestBytes <= sharedLeafBytesMax;
     let position = 0;
     while (longestBytes <= shortItemBytes && this.next < this.ids.length && position + longestBytes <= end) {
-      this.find(this.ids[this.next++] as number);
-      position = writeField((field << 3) | 2, store.record(index.foundMain, index.foundSub), target, position);
+      const id = this.ids[this.next++] as number;
+      this.find(id);
+      position = writeField(
+        (field << 3) | 2,
+        this.record(isSmall ? 0 : store.superseded.liveBytes(id)),
+        target,
+        position,
+      );
+      if (this.next % 8 === 0 && this.mustPrefetch) break;
     }
     return position;
+  }
+
+  /** Reads the record that the index has found. Only a leaf with many records is worth a place in the cache. */
+  private record(likelyLength: number): Uint8Array {
+    const { store } = this.content;
+    const { foundMain, foundSub } = store.index;
+    return likelyLength > sharedLeafBytesMax
+      ? peekRecord(store, foundMain, foundSub)
+      : store.record(foundMain, foundSub);
+  }
+
+  private get mustPrefetch(): boolean {
+    const { store, request } = this.content;
+    return store.backend.isCold === true && this.next >= this.loaded && request?.keysOnly !== true;
+  }
+
+  private prefetch(): void {
+    const { store, longestBytes } = this.content;
+    const revisions: [number, number][] = [];
+    this.loaded = Math.min(this.ids.length, this.next + Math.ceil(prefetchBytesMax / longestBytes));
+    for (let at = this.next; at < this.loaded; at++) {
+      this.find(this.ids[at] as number);
+      revisions.push([store.index.foundMain, store.index.foundSub]);
+    }
+    this.size.loading = store.backend.prefetch?.(revisions);
   }
 
   private nextBatch(): void {
     const batch = this.batches.next();
     assert(batch.done !== true, 'a list has the keys that it has counted');
-    [this.ids, this.next] = [batch.value, 0];
+    [this.ids, this.next, this.loaded] = [batch.value, 0, 0];
   }
 
   private find(id: number): void {

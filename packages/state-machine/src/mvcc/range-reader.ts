@@ -1,4 +1,5 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { concatBytes, copyBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
@@ -38,6 +39,8 @@ const collectedKeyBytes = 32;
 
 /** A sort keeps the values that it reads, and its caller can wait for memory only between two steps. */
 const valuesPerStepMax = 16;
+
+const rememberedBytesMax = 4096;
 
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
@@ -84,6 +87,7 @@ export class RangeReader {
   private fetched = 0;
   private readonly receiver: KeyReceiver | undefined;
   private appended = 0;
+  private lastId = 0;
   /** The work of the current step, in keys. */
   private work = 0;
   private fetchEnd = 0;
@@ -115,8 +119,12 @@ export class RangeReader {
     const limit = isCutEarly && request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.collectMax = limit + (this.appendsDirectly ? 0 : 1);
     // The index also counts the changes of the open transaction. Other readers must not see them while it is suspended.
-    this.isCountKnown = this.end !== undefined && this.atRevision === revision && !store.isSuspended;
-    if (this.isCountKnown) this.result.count = store.index.countLive(request.key, this.end as KeyEnd);
+    const isCurrent = this.atRevision === revision && !store.isSuspended;
+    let count: number | undefined;
+    if (this.end !== undefined)
+      count = isCurrent ? store.index.countLive(request.key, this.end) : store.pageCounts.find(request);
+    this.isCountKnown = count !== undefined;
+    this.result.count = count ?? 0;
   }
 
   /** Returns true when {@link result} is complete or {@link error} is set. */
@@ -272,6 +280,7 @@ export class RangeReader {
     }
     if (this.appendsDirectly) {
       result.more = request.limit > 0 && result.count > request.limit;
+      if (result.more && !this.isBackward && request.revision > 0) this.rememberRest();
       this.phase = 'done';
       return;
     }
@@ -297,6 +306,14 @@ export class RangeReader {
       });
     }
     this.phase = 'sort';
+  }
+
+  /** The next page begins directly after the last key of this one. */
+  private rememberRest(): void {
+    const { revision, rangeEnd, limit } = this.request;
+    const key = concatBytes([this.store.index.keyBytes(this.lastId), Uint8Array.of(0)]);
+    if (key.length + rangeEnd.length <= rememberedBytesMax)
+      this.store.pageCounts.add({ revision, key, rangeEnd: copyBytes(rangeEnd) }, this.result.count - limit);
   }
 
   private sort(budget: number): number {
@@ -334,6 +351,7 @@ export class RangeReader {
   private append(id: number): void {
     const { store, request, receiver } = this;
     this.appended += 1;
+    this.lastId = id;
     // Such a key-value is short, but comes from the whole record.
     if (request.keysOnly && this.sortValues !== undefined) this.work += keysWorth(store.superseded.liveBytes(id));
     if (receiver !== undefined) {

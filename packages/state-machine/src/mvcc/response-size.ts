@@ -14,6 +14,8 @@ export class ResponseSize {
   bytes = 0;
   /** The memory of the lists of keys, and of the key-values that were read. */
   heldBytes = 0;
+  /** Resolves when the system has loaded the records that the response reads next. */
+  loading: Promise<unknown> | undefined;
   private readonly heldBytesMax: number;
   private pinned: { readonly pins: Pins; readonly pin: Pin } | undefined;
 

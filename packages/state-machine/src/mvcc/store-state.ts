@@ -3,6 +3,7 @@ import type { Backend } from '@quorate/storage';
 import type { CompactionHashes } from './compaction-hashes.ts';
 import type { KeyIndex } from './key-index/index.ts';
 import type { KeyValueEncoder, KeyValueFields } from './key-value.ts';
+import type { PageCounts } from './page-counts.ts';
 import type { Pins } from './pins.ts';
 import type { StoreMetrics } from './store-metrics.ts';
 import type { SupersededRecords } from './superseded-records.ts';
@@ -16,6 +17,9 @@ export interface StoreState {
   readonly index: KeyIndex;
   readonly metrics: StoreMetrics;
   readonly compactionHashes: CompactionHashes;
+  /** With more keys, a compaction keeps no digests. */
+  readonly digestsMax: number;
+  readonly pageCounts: PageCounts;
   readonly encoder: KeyValueEncoder;
   readonly fields: KeyValueFields;
   readonly pins: Pins;

@@ -28,6 +28,7 @@ import {
 import { intervalEnd } from './interval.ts';
 import { KeyIndex } from './key-index/index.ts';
 import { KeyValueEncoder, KeyValueFields } from './key-value.ts';
+import { PageCounts } from './page-counts.ts';
 import { type Pins, readerIdleMsMax } from './pins.ts';
 import { PutCall } from './put-call.ts';
 import { bytesPerKey, isPlainGet, type KeyReceiver, RangeReader, type RangeResult } from './range-reader.ts';
@@ -35,6 +36,7 @@ import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
 import type { KeyMetadata, StoreState } from './store-state.ts';
+import { peekRecord } from './stored-record.ts';
 import { SupersededRecords } from './superseded-records.ts';
 
 export interface StoreDeps {
@@ -104,6 +106,8 @@ export class MvccStore implements History, StoreState {
   private readonly compactor: Compactor;
   /** Holds the hashes of finished compactions, for the comparison between members. */
   readonly compactionHashes = new CompactionHashes();
+  readonly digestsMax: number;
+  readonly pageCounts = new PageCounts();
   readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
   private readonly copiesKeptBytes: boolean;
@@ -148,7 +152,10 @@ export class MvccStore implements History, StoreState {
     this.leases = deps.leases;
     this.metrics = new StoreMetrics(deps.metrics ?? noMetrics);
     this.index = new KeyIndex(deps.random.nextUint32());
-    this.recordCache = new RecordCache(options.recordCacheSlots ?? 16_384);
+    const { recordCacheSlots = 16_384 } = options;
+    this.recordCache = new RecordCache(recordCacheSlots);
+    // Long records leave the memory of the record cache unused.
+    this.digestsMax = 50 * recordCacheSlots;
     this.copiesKeptBytes = options.copiesKeptBytes === true;
     this.sortedBytesMax = options.sortedBytesMax ?? Number.POSITIVE_INFINITY;
     this.compactor = new Compactor(this, {
@@ -570,11 +577,12 @@ export class MvccStore implements History, StoreState {
     });
   }
 
-  keyValueAt(key: string, revision: number): Uint8Array | undefined {
+  keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {
     if (revision < this.compactRevision) return undefined;
     const id = this.index.find(latin1ToBytes(key));
     if (id === 0 || !this.index.findAt(id, revision)) return undefined;
-    return this.record(this.index.foundMain, this.index.foundSub);
+    const { foundMain, foundSub } = this.index;
+    return isTransient ? peekRecord(this, foundMain, foundSub) : this.record(foundMain, foundSub);
   }
 
   /** Sets the revisions that the restore has found. Only the restore calls it. */

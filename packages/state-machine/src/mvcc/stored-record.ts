@@ -14,6 +14,12 @@ export function locateRecord(
   return store.backend.locateRevision?.(main, sub) ?? store.record(main, sub);
 }
 
+/** Reads a record without new memory. The result is valid until the next call of the store. */
+export function peekRecord(store: StoreState, main: number, sub: number): Uint8Array {
+  const record = locateRecord(store, main, sub);
+  return record instanceof Uint8Array ? record : record.subarray(0, record.length);
+}
+
 /**
  * Tells whether a response must read its records before it begins. Within a message, most clients do not get the reason
  * of a failure.

@@ -19,6 +19,8 @@ export class SupersededRecords {
   totalBytes = 0;
   /** Counts the part of {@link totalBytes} that is compacted. The pages become free later. */
   compactedBytes = 0;
+  /** The sum of {@link liveBytes} over all keys. */
+  allLiveBytes = 0;
   /** Receives each change of a key, with its {@link liveBytes} before and after the change. */
   onResize: ((id: number, previousBytes: number, bytes: number) => void) | undefined = undefined;
   /** Holds the size of the current record of each key by its id, or 0 for a deleted key. */
@@ -55,6 +57,7 @@ export class SupersededRecords {
     if (previousBytes > 0) this.add(main, previousBytes);
     const bytes = recordOverheadBytes + recordLength;
     this.onResize?.(id, previousBytes, isTombstone ? 0 : bytes);
+    this.allLiveBytes += (isTombstone ? 0 : bytes) - previousBytes;
     sizes[id & chunkMask] = isTombstone ? 0 : bytes;
     if (!isTombstone) return;
     this.tombstoneBytes += bytes;

@@ -180,7 +180,9 @@ export class EventBatch {
     revisions: readonly number[] | undefined,
   ): (Uint8Array | undefined)[] {
     return events.map((event, i) =>
-      event.isCreate ? undefined : this.history?.keyValueAt(event.key, (revisions?.[i] ?? this.headerRevision) - 1),
+      event.isCreate
+        ? undefined
+        : this.history?.keyValueAt(event.key, (revisions?.[i] ?? this.headerRevision) - 1, i === events.length - 1),
     );
   }
 }

@@ -85,6 +85,8 @@ export type BackendErrorCode =
   | 'backend/not-a-store'
   | 'backend/bad-copy';
 
+export type RevisionPair = readonly [main: number, sub: number];
+
 /**
  * The file of the store. Writes are collected in memory and committed together, so that requests do not wait for the
  * disk; reads see them at once. After a failed commit the backend is unusable: it calls `onFatal`, all pending promises
@@ -93,6 +95,19 @@ export type BackendErrorCode =
 export interface Backend extends BackendReader {
   /** Finds the record of a put without reading all of it. The result is valid until the next call of the backend. */
   locateRevision?(main: number, sub: number): StoredValue | undefined;
+
+  /** Reads the page of a put without caching it. @throws CodedError bbolt/corrupt */
+  checkRevision?(main: number, sub: number): void;
+
+  /** True if reads wait for the device. Long work should then call {@link prefetch}. */
+  readonly isCold?: boolean;
+
+  /**
+   * Loads the pages of these records into the system's cache, without blocking the event loop.
+   * @param isScan also loads the next pages
+   * @returns for a scan, the first record that is not loaded
+   */
+  prefetch?(revisions: readonly RevisionPair[], isScan?: boolean): Promise<RevisionPair | undefined>;
 
   /**
    * Does the same as {@link scanRevisions} up to the last record, and is faster because it creates no view of a value.

@@ -21,6 +21,7 @@ import type {
   BackendView,
   BatchOptions,
   PairVisitor,
+  RevisionPair,
   RevisionSpanVisitor,
   RevisionVisitor,
   ShrinkResult,
@@ -282,6 +283,20 @@ class BboltBackend implements Backend {
     if (this.batches.some((batch) => batch.getRevision(main, code) !== undefined)) return this.getRevision(main, sub);
     this.checkReadable();
     return this.committed.locateRevision(main, sub);
+  }
+
+  checkRevision(main: number, sub: number): void {
+    this.checkReadable();
+    this.committed.checkRevision(main, sub);
+  }
+
+  get isCold(): boolean {
+    return this.committed.isCold;
+  }
+
+  prefetch(revisions: readonly RevisionPair[], isScan?: boolean): Promise<RevisionPair | undefined> {
+    this.checkReadable();
+    return this.committed.prefetch(revisions, isScan);
   }
 
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {

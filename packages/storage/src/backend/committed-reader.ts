@@ -1,6 +1,13 @@
 import { CodedError, latin1ToBytes, readUint64BE } from '@quorate/base';
 import type { Bucket, Cursor, Database, ReadTransaction, StoredValue } from '@quorate/bbolt';
-import type { BackendErrorCode, BackendView, PairVisitor, RevisionSpanVisitor, RevisionVisitor } from './backend.ts';
+import type {
+  BackendErrorCode,
+  BackendView,
+  PairVisitor,
+  RevisionPair,
+  RevisionSpanVisitor,
+  RevisionVisitor,
+} from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import {
   encodeRevisionKey,
@@ -23,6 +30,7 @@ export class CommittedReader implements BackendView {
   /** One scan after the other uses this bucket, so that the pages that it has read ahead are not lost. */
   private scannedBucket: Pick<Bucket, 'cursor'> | undefined;
   private readonly scratch = new Uint8Array(tombstoneKeyBytes);
+  private readonly scratchPutKey = this.scratch.subarray(0, tombstoneKeyBytes - 1);
   /** A reader needs several parts of one record in a row. */
   private located: { readonly main: number; readonly sub: number; readonly value: StoredValue | undefined } | undefined;
 
@@ -69,10 +77,30 @@ export class CommittedReader implements BackendView {
   /** See {@link Backend.locateRevision}. */
   locateRevision(main: number, sub: number): StoredValue | undefined {
     if (this.located?.main === main && this.located.sub === sub) return this.located.value;
-    const key = this.scratch.subarray(0, writeRevisionKey(this.scratch, 0, main, sub, false));
-    const value = this.keyBucket && this.transaction.locate(this.keyBucket, key);
-    this.located = { main, sub, value };
+    const value = this.keyBucket && this.transaction.locate(this.keyBucket, this.putKey(main, sub));
+    // The next read may overwrite bytes.
+    if (!(value instanceof Uint8Array)) this.located = { main, sub, value };
     return value;
+  }
+
+  checkRevision(main: number, sub: number): void {
+    if (this.keyBucket !== undefined) this.transaction.checkLeaf(this.keyBucket, this.putKey(main, sub));
+  }
+
+  get isCold(): boolean {
+    return this.transaction.isCold;
+  }
+
+  /** See {@link Backend.prefetch}. */
+  async prefetch(revisions: readonly RevisionPair[], isScan?: boolean): Promise<RevisionPair | undefined> {
+    const keys = revisions.map(([main, sub]) => encodeRevisionKey(main, sub, false));
+    const next = this.keyBucket && (await this.transaction.prefetch(this.keyBucket, keys, isScan));
+    return next && [readUint64BE(next, 0), readUint64BE(next, 9)];
+  }
+
+  private putKey(main: number, sub: number): Uint8Array {
+    writeRevisionKey(this.scratch, 0, main, sub, false);
+    return this.scratchPutKey;
   }
 
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {

@@ -45,6 +45,8 @@ export class LongMessages<C extends SendingCall> {
   private readonly messages = new Map<C, Message>();
   /** The calls that may have a window, in the order of their turns. */
   private readonly ready = new Set<C>();
+  /** The calls whose sources wait for the disk. */
+  private readonly loading = new Set<C>();
   private queuedCall: C | undefined;
   private writingBytes = 0;
   private hasProgress = false;
@@ -67,18 +69,19 @@ export class LongMessages<C extends SendingCall> {
     const message = this.messages.get(call);
     this.messages.delete(call);
     this.ready.delete(call);
+    this.loading.delete(call);
     message?.source.close?.();
   }
 
   /** The call has got a window, or has sent queued data. */
   resume(call: C): void {
-    if (this.messages.has(call)) this.ready.add(call);
+    if (this.messages.has(call) && !this.loading.has(call)) this.ready.add(call);
     this.schedule();
   }
 
   /** A call that only waits for its turn on a slow connection must not look like one whose client has stopped. */
   housekeep(): void {
-    for (const call of this.hasProgress ? this.ready : [])
+    for (const call of [...(this.hasProgress ? this.ready : []), ...this.loading])
       this.read(call, (this.messages.get(call) as Message).source, 0);
     this.hasProgress = false;
     this.schedule();
@@ -131,10 +134,16 @@ export class LongMessages<C extends SendingCall> {
   /** @returns the number of bytes that it has sent or queued */
   private sendPart(call: C, bytesMax: number): number {
     const { sender } = this.connection;
-    const { bytes } = this.messages.get(call) as Message;
+    const { source, bytes } = this.messages.get(call) as Message;
     const room = Math.min(bytesMax, sender.window, turnBytesMax);
     const part = this.read(call, bytes, Math.min(room > 0 ? room : queuedBytesMax, call.sendWindow));
     if (part === undefined) return 0;
+    const loaded = part.length === 0 ? source.whenLoaded?.() : undefined;
+    if (loaded !== undefined) {
+      this.loading.add(call);
+      void loaded.then(() => this.loading.delete(call) && this.resume(call));
+      return 0;
+    }
     if (room > 0) sender.sendCopy(call, part);
     else {
       this.queuedCall = call;
