@@ -3,7 +3,7 @@ import { utf8ToBytes } from '@quorate/base';
 import { type LoadResult, type LoadShape, runH2load } from './h2load.ts';
 import { fill, keepAlive, measureWatchers, putVaried } from './loads.ts';
 import { measureLoopDelays } from './loop-delay.ts';
-import type { Server, ServerCluster } from './servers.ts';
+import type { Server, ServerCluster, ServerKind } from './servers.ts';
 
 const { Compare, LeaseGrantRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } = etcdserverpb;
 
@@ -29,10 +29,11 @@ interface CaseCommon {
   readonly isSecure?: boolean;
 }
 
-/** A case for a single member, or for a cluster of three members on this machine. */
+/** A case for a single member, for servers that it starts itself, or for a cluster of three members. */
 export type Case = CaseCommon &
   (
     | { readonly run: (server: Server) => Promise<readonly Figure[]> }
+    | { readonly runKind: (kind: ServerKind) => Promise<readonly Figure[]> }
     | { readonly runCluster: (cluster: ServerCluster) => Promise<readonly Figure[]> }
   );
 

@@ -10,14 +10,14 @@ import type { Server } from './servers.ts';
 
 export const kubeload = fileURLToPath(new URL('../../conformance/.bin/kubeload', import.meta.url));
 
-type Phase = 'full' | 'paced' | 'compact';
+type Phase = 'full' | 'paced' | 'compact' | 'list' | 'hash';
 type Load = ReturnType<typeof startLoad>;
 
 const sampleMs = 500;
 /** The followers get this time to finish the compaction of the warm-up. */
 const settleMs = 2000;
 
-function startLoad(members: readonly Server[], flags: readonly string[]) {
+export function startLoad(members: readonly Server[], flags: readonly string[]) {
   const args = [`--endpoints=${members.map(({ url }) => url)}`, ...flags];
   const child = spawn(kubeload, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();

@@ -5,6 +5,7 @@ import { measureBackup } from './backup.ts';
 import { type Case, cases, type Figure } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
+import { coldDiskCase } from './cold-disk.ts';
 import { measureCounting } from './counting.ts';
 import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
@@ -38,6 +39,7 @@ const { values: options } = parseArgs({
     directory: { type: 'string' },
     'leader-faults': { type: 'boolean', default: false },
     'mix-with': { type: 'string' },
+    cold: { type: 'boolean', default: false },
     transfer: { type: 'boolean', default: false },
     counting: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
@@ -62,6 +64,7 @@ function choose<Named extends { readonly name: string }>(all: readonly Named[]):
 }
 
 async function runOnce(testCase: Case, kind: ServerKind): Promise<readonly Figure[]> {
+  if ('runKind' in testCase) return testCase.runKind(kind);
   const serverOptions = { isSecure: testCase.isSecure === true };
   if ('run' in testCase) {
     const server = await startServer(kind, serverOptions);
@@ -137,6 +140,7 @@ async function main(): Promise<void> {
     await compareClients(Number(options.rounds), kinds);
     return;
   }
+  if (options.cold) return compareServers([coldDiskCase], kinds, etcd);
   if (options.keys !== undefined) {
     await compareServers(choose(manyKeysCases(Number(options.keys), Number(options['value-bytes']))), kinds, etcd);
     return;

@@ -29,6 +29,7 @@ const optionalPrograms = [
   { name: 'common.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/common', test: true, tags: 'e2e' },
   { name: 'robustness.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/robustness', test: true },
   { name: 'hashicorp', module: 'hashicorp', package: './' },
+  { name: 'slowdisk', module: 'slowdisk', package: './' },
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },

@@ -88,26 +88,34 @@ func (c *cluster) awaitEvents() {
 
 func millisecondsSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }
 
-// run runs the phase "full" or "paced". The phase "compact" only removes the history of the earlier phases.
+// run runs a phase. "full" and "paced" have a compaction and a list. "list" and "hash" write at the rate while that
+// call runs. "compact" only removes the history of the earlier phases.
 func (c *cluster) run(name string) (r result) {
-	if name == "compact" {
+	duration := time.Duration(*seconds) * time.Second
+	read := func() {
+		start := time.Now()
+		if name == "hash" {
+			must(c.clients[0].HashKV(ctx, c.clients[0].Endpoints()[0], 0))
+		} else {
+			c.pods.list(c.clients[0])
+		}
+		r.ListMs = millisecondsSince(start)
+	}
+	var background sync.WaitGroup
+	var isOver atomic.Bool
+	switch name {
+	case "compact":
 		c.compact()
 		return r
+	case "list", "hash":
+		background.Go(func() { read(); isOver.Store(true) })
+	default:
+		background.Go(func() { time.Sleep(duration / 4); c.compact() })
+		background.Go(func() { time.Sleep(duration / 2); read() })
+		background.Go(func() { time.Sleep(duration); isOver.Store(true) })
 	}
-	duration := time.Duration(*seconds) * time.Second
-	var background sync.WaitGroup
-	background.Go(func() {
-		time.Sleep(duration / 4)
-		c.compact()
-	})
-	background.Go(func() {
-		time.Sleep(duration / 2)
-		start := time.Now()
-		c.pods.list(c.clients[0])
-		r.ListMs = millisecondsSince(start)
-	})
 	start := time.Now()
-	latencies := c.writeFor(duration, name == "paced")
+	latencies := c.writeUntil(&isOver, name != "full")
 	c.awaitEvents()
 	r.Writes = len(latencies)
 	r.PerSecond = float64(r.Writes) / time.Since(start).Seconds()
@@ -117,8 +125,8 @@ func (c *cluster) run(name string) (r result) {
 	return r
 }
 
-// writeFor returns the latencies. A paced write does not wait for the earlier ones.
-func (c *cluster) writeFor(duration time.Duration, isPaced bool) (latencies []float64) {
+// writeUntil returns the latencies. A paced write does not wait for the earlier ones.
+func (c *cluster) writeUntil(isOver *atomic.Bool, isPaced bool) (latencies []float64) {
 	var lock sync.Mutex
 	var writes sync.WaitGroup
 	measure := func(number int) {
@@ -130,14 +138,14 @@ func (c *cluster) writeFor(duration time.Duration, isPaced bool) (latencies []fl
 	}
 	start := time.Now()
 	if isPaced {
-		for number := range *rate * *seconds {
+		for number := 0; number == 0 || !isOver.Load(); number++ {
 			time.Sleep(time.Duration(number)*time.Second/time.Duration(*rate) - time.Since(start))
 			writes.Go(func() { measure(number) })
 		}
 	} else {
 		for number := range *writers {
 			writes.Go(func() {
-				for time.Since(start) < duration {
+				for !isOver.Load() {
 					measure(number)
 				}
 			})

@@ -11,6 +11,7 @@ import { labParts } from './lab-parts.ts';
 import { checkLargeSecrets } from './large-secrets.ts';
 import { checkLeaderKills } from './leader-kills.ts';
 import { checkRestore } from './restore.ts';
+import { measureSpeed } from './speed.ts';
 import { checkWriteLimit } from './write-limit.ts';
 
 /** Runs Quorate under a real kube-apiserver, and the manifests and the Helm chart of `deploy` under a real kubelet. */
@@ -20,6 +21,7 @@ export async function runKubernetesSuite(options: Options, report: Report): Prom
     { name: 'load', run: checkGreedyTenant },
     { name: 'limit', run: checkWriteLimit },
     { name: 'leader', run: checkLeaderKills },
+    { name: 'speed', run: measureSpeed },
     { name: 'memory', isQuick: true, run: checkLargeSecrets },
   ];
   await runOnSites(parts, options, report);
