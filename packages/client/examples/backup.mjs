@@ -2,7 +2,7 @@
 import { createWriteStream } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
-import { connect } from '@quorate/client';
+import { connect } from 'quorate/client';
 
 const [endpoint = 'http://127.0.0.1:2379', file = 'backup.db'] = process.argv.slice(2);
 const client = connect(endpoint);

@@ -1,5 +1,5 @@
 // Keeps the configuration of a program up to date. Reads are synchronous, because the keys are in memory.
-import { connect } from '@quorate/client';
+import { connect } from 'quorate/client';
 
 const client = connect(process.argv[2] ?? 'http://127.0.0.1:2379');
 await client.put('config/limit', '10');

@@ -1,5 +1,5 @@
 // Chooses a leader among several processes. When it ends, the next one takes over.
-import { connect } from '@quorate/client';
+import { connect } from 'quorate/client';
 
 const endpoint = process.argv[2] ?? 'http://127.0.0.1:2379';
 const [first, second, observer] = [connect(endpoint), connect(endpoint), connect(endpoint)];

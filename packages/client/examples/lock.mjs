@@ -1,6 +1,6 @@
 // Lets one process at a time do a job. The condition protects the result, even if this process is suspended and loses
 // the lock.
-import { connect, op } from '@quorate/client';
+import { connect, op } from 'quorate/client';
 
 const client = connect(process.argv[2] ?? 'http://127.0.0.1:2379');
 

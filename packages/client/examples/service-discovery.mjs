@@ -1,6 +1,6 @@
 // Registers instances of a service. An instance disappears when its process ends or cannot reach the cluster, and
 // returns after an outage.
-import { connect } from '@quorate/client';
+import { connect } from 'quorate/client';
 
 const client = connect(process.argv[2] ?? 'http://127.0.0.1:2379');
 const register = (address) =>

@@ -1,6 +1,6 @@
 // Moves money between accounts. If another client has changed an account meanwhile, the transaction does nothing and is
 // tried again.
-import { compare, connect, op } from '@quorate/client';
+import { compare, connect, op } from 'quorate/client';
 
 const client = connect(process.argv[2] ?? 'http://127.0.0.1:2379');
 const accounts = client.namespace('accounts/');

@@ -1,8 +1,8 @@
 // Stores objects, and checks them with a schema. Any library with the interface "Standard Schema" works, such as Zod,
 // Valibot or ArkType.
-import { connect, InvalidValueError, json } from '@quorate/client';
+import { connect, InvalidValueError, json } from 'quorate/client';
 
-/** @type {import('@quorate/client').StandardSchema<{ name: string, admin?: boolean }>} */
+/** @type {import('quorate/client').StandardSchema<{ name: string, admin?: boolean }>} */
 const userSchema = {
   '~standard': {
     version: 1,

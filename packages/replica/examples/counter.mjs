@@ -1,7 +1,7 @@
 // A durable counter. Start `node counter.mjs 1`, and the same with 2 and 3.
 // `curl -X POST localhost:8001` increments it, and `curl localhost:8002` reads it.
 import { createServer } from 'node:http';
-import { startReplica } from '@quorate/replica';
+import { startReplica } from 'quorate/replica';
 
 const id = Number(process.argv[2]);
 const peers = { 1: '127.0.0.1:7001', 2: '127.0.0.1:7002', 3: '127.0.0.1:7003' };

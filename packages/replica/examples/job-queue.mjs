@@ -2,7 +2,7 @@
 // Each line that you type is a job. If you kill a process during a job, another one takes it over.
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startReplica } from '@quorate/replica';
+import { startReplica } from 'quorate/replica';
 
 const claimMs = 5000;
 const jobs = new Map();

@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import { DatabaseSync } from 'node:sqlite';
 import { text as readText } from 'node:stream/consumers';
-import { ReplicaError, startReplica } from '@quorate/replica';
+import { ReplicaError, startReplica } from 'quorate/replica';
 
 const id = Number(process.argv[2]);
 const file = `notes-${id}.db`;
