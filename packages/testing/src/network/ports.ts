@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
 async function listen(port: number, server = createServer((socket) => socket.destroy())): Promise<Server> {
-  await once(server.listen(port, '127.0.0.1'), 'listening');
+  // Without `exclusive`, several workers of node:cluster could reserve the same port.
+  await once(server.listen({ port, host: '127.0.0.1', exclusive: true }), 'listening');
   return server;
 }
 

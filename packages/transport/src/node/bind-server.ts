@@ -54,7 +54,8 @@ export async function bindServer(
 }
 
 async function bind(server: Server, address: ListenAddress): Promise<void> {
-  await once(server.listen({ ...address, backlog }), 'listening');
+  // Without `exclusive`, the workers of node:cluster share one socket, even for port 0.
+  await once(server.listen({ ...address, backlog, exclusive: true }), 'listening');
 }
 
 async function resolveHost(host: string, taken: readonly string[]): Promise<string> {
