@@ -115,6 +115,9 @@ export interface DiskFile {
    */
   isLockedElsewhere(options?: { readonly quick?: boolean }): Promise<boolean>;
 
+  /** Tells whether this process has the file open a second time. The call is slow, and is meant for error messages. */
+  hasOtherHandle?(): boolean;
+
   /** The programs that respect the lock of this handle. The default is `all`. */
   readonly lockScope?: LockScope | undefined;
 

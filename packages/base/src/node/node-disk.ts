@@ -17,6 +17,7 @@ import {
   type NodeLock,
   type NodeLockOptions,
 } from '@quorate/file-lock';
+import { descriptorsOf } from './descriptors-of.ts';
 import { DirectReader } from './direct-reader.ts';
 import { diskError, syncError } from './node-disk-error.ts';
 
@@ -343,6 +344,10 @@ class NodeFile implements DiskFile {
 
   async isLockedElsewhere({ quick = false } = {}): Promise<boolean> {
     return withDiskErrors(isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick }));
+  }
+
+  hasOtherHandle(): boolean {
+    return descriptorsOf(this.fd).some((fd) => fd !== this.fd && fd !== this.options.syncFd);
   }
 
   async isAt(name: string): Promise<boolean> {

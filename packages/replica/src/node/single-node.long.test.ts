@@ -159,7 +159,10 @@ test('a directory that is in use, damaged or deleted is refused', async (t) => {
   const { start, pathOf, spareUrl } = await listCluster(t, 1, { snapshotEvery: 1 });
   const node = await start(1);
   await assert.rejects(start(1), { code: 'replica/network' });
-  await assert.rejects(start(1, { listen: spareUrl }), { code: 'replica/storage', message: /in use/ });
+  await assert.rejects(start(1, { listen: spareUrl }), {
+    code: 'replica/storage',
+    message: /in use .* in this process/,
+  });
   while (node.status().snapshotIndex === 0) await node.propose('command');
   await node.stop();
   const path = pathOf(`1/replica/snap/${node.status().snapshotIndex.toString(16).padStart(16, '0')}.snap.db`);

@@ -21,6 +21,9 @@ export interface LockWait {
   readonly timeoutMs: number;
 }
 
+const ownMember =
+  'another member in this process: stop that member first, or keep it in globalThis if a hot reload repeats the start';
+
 const retryMs = 100;
 /** A program logs that it waits after this number of attempts. */
 const quietAttempts = 20;
@@ -60,7 +63,7 @@ export async function lockDirectory(
   let file: DiskFile | undefined;
   if (use === 'serve') {
     file = await lock(layout.lock, 'exclusive', async (probe) => {
-      if (!(await probe.tryLock('shared'))) throw inUse('another member');
+      if (!(await probe.tryLock('shared'))) throw inUse(probe.hasOtherHandle?.() ? ownMember : 'another member');
       await probe.close();
       await waitFor('a tool');
     });
