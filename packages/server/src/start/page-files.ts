@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { StaticFiles } from '@quorate/gateway';
+import { pathBeside } from './path-beside.ts';
 
 /** The files of a web page by their names. */
 export type PageFiles = ReadonlyMap<string, Uint8Array>;
@@ -13,7 +13,7 @@ const parents = ['./', '../../../cli/dist/bundle/'];
 /** Reads the files of a web page. @returns undefined if the program does not contain them */
 export async function readPageFiles(page: string): Promise<PageFiles | undefined> {
   for (const parent of parents) {
-    const folder = fileURLToPath(new URL(`${parent}${page}/`, import.meta.url));
+    const folder = pathBeside(import.meta.url, `${parent}${page}/`);
     const names = await readdir(folder).catch(() => []);
     if (names.length > 0)
       return new Map(await Promise.all(names.map(async (name) => [name, await readFile(`${folder}${name}`)] as const)));

@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { CodedError, silentLogger } from '@quorate/base';
+import { pathBeside } from '../path-beside.ts';
 import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
 import { LogCounts } from './log-counts.ts';
 import { decodeError, type MemberIdentity, type WorkerData, type WorkerMessage } from './messages.ts';
@@ -70,8 +72,8 @@ export async function startInWorker(
  */
 function workerModule(): URL {
   const base: string | undefined = import.meta.url;
-  const url = base === undefined ? undefined : new URL('./member-worker.js', base);
-  if (url !== undefined && existsSync(url)) return url;
+  const path = base?.startsWith('file:') ? pathBeside(base, 'member-worker.js') : undefined;
+  if (path !== undefined && existsSync(path)) return pathToFileURL(path);
   throw new CodedError(
     'embed/option',
     'worker needs the files of the package: mark quorate as external in the bundler',
