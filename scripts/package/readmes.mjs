@@ -1,9 +1,13 @@
-// Follows each README in an empty project: runs its `npm install`, and then each of its blocks of JavaScript. Only two
-// things are replaced: the path of the clone, and the default endpoint with that of a member on a free port.
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+// Follows each README in an empty project: runs its `npm install`, and then each of its blocks of code as a program.
+// Only two things are replaced: the path of the clone, and the default endpoint with that of a member on a free port.
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { Child, waitUntil } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
+import { transformSync } from 'esbuild';
 import { root } from '../checkout.mjs';
+import { codeBlocks } from './code-blocks.mjs';
 import { createProject, quietNpm, run } from './commands.mjs';
 
 /** Puts the path of this checkout into the commands of a page. @param {string} text */
@@ -23,21 +27,51 @@ async function installAsOn(parent, page, text) {
   return project;
 }
 
+/** @param {string} project @param {string} code @param {import('@quorate/testing').TestCluster} cluster */
+async function runBlock(project, code, cluster) {
+  const [endpoint] = cluster.endpoints;
+  writeFileSync(join(project, 'block.mjs'), code.replace(/(http:\/\/)?(127\.0\.0\.1|localhost):2379/g, endpoint));
+  // Readers have their own certificates.
+  for (const name of code.match(/[\w-]+\.pem/g) ?? []) writeFileSync(join(project, name), '');
+  const [, prefix] = /of client\.watch\(\{ prefix: '([^']*)'/.exec(code) ?? [];
+  if (prefix === undefined) return void (await run(project, [process.execPath, 'block.mjs']));
+  // A loop over a watch never ends. It works if it prints an event.
+  const client = cluster.connect();
+  const child = new Child(process.execPath, ['block.mjs'], { cwd: project });
+  await waitUntil('an event', 60_000, async () => {
+    if (child.exit !== undefined) throw new Error(child.log);
+    await client.put(`${prefix}key`, '1');
+    return child.stdout !== '';
+  }).finally(() => child.stop());
+}
+
+/**
+ * Throws if an example imports a package that the project lacks. The tests of each library run its examples.
+ * @param {string} project
+ * @param {string} examples the folder
+ */
+function resolveImports(project, examples) {
+  for (const name of readdirSync(examples).filter((file) => file.endsWith('.mjs'))) {
+    const imports = readFileSync(join(examples, name), 'utf8').matchAll(/ from '(?!node:)([^']+)';$/gm);
+    for (const [, specifier] of imports) createRequire(join(project, name)).resolve(specifier);
+  }
+}
+
 /** @param {string} parent a folder outside any project */
 export async function tryReadmes(parent) {
-  const folders = [root, ...readdirSync(join(root, 'packages')).map((name) => join(root, 'packages', name))];
+  const foldersIn = (/** @type {string} */ name) => readdirSync(join(root, name)).map((one) => join(root, name, one));
   const cluster = await startTestCluster();
-  const [endpoint] = cluster.endpoints;
   try {
-    for (const page of folders.map((folder) => join(folder, 'README.md')).filter(existsSync)) {
-      const text = readFileSync(page, 'utf8');
-      for (const [, code] of text.matchAll(/^```[jt]s\n(.*?)^```/gms)) {
-        const project = await installAsOn(parent, page, text);
-        cpSync(new URL('project/readme-context.mjs', import.meta.url), join(project, 'context.mjs'));
-        writeFileSync(join(project, 'block.mjs'), code.replace(/(http:\/\/)?(127\.0\.0\.1|localhost):2379/g, endpoint));
-        const isFragment = !/^import /m.test(code) || (/\bclient\s*\./.test(code) && !/\bclient =/.test(code));
-        const args = isFragment ? ['context.mjs', 'block.mjs', endpoint] : ['block.mjs'];
-        await run(project, [process.execPath, ...args]).catch((error) => {
+    for (const folder of [root, ...foldersIn('packages'), ...foldersIn('examples')]) {
+      const [page, examples] = [join(folder, 'README.md'), join(folder, 'examples')];
+      const text = existsSync(page) ? readFileSync(page, 'utf8') : '';
+      const blocks = codeBlocks(text);
+      if (blocks.length === 0) continue;
+      const project = await installAsOn(parent, page, text);
+      if (existsSync(examples)) resolveImports(project, examples);
+      for (const { code, isTypeScript } of blocks) {
+        const program = isTypeScript ? transformSync(code, { loader: 'ts', target: 'node20' }).code : code;
+        await runBlock(project, program, cluster).catch((error) => {
           throw new Error(`${page}:\n${code}\n${error.message}`);
         });
       }
