@@ -120,7 +120,7 @@ function positionTable(sourceMap, bundled, folder) {
   const numbers = Buffer.alloc(lines.length * 4);
   for (const [index, line] of lines.entries()) {
     const entry = map.findEntry(index, line.search(/\S|$/));
-    if (!('originalLine' in entry) || entry.generatedLine !== index) continue;
+    if (!('originalLine' in entry) || entry.originalSource === undefined || entry.generatedLine !== index) continue;
     numbers.writeUInt16LE(payload.sources.indexOf(entry.originalSource), index * 4);
     numbers.writeUInt16LE(entry.originalLine + 1, index * 4 + 2);
   }

@@ -8,6 +8,7 @@ import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { compileDeclarations, declarationsOf, modules } from './modules.mjs';
+import { textCodecs } from './text-codecs.mjs';
 
 /** @param {string} dist the folder that gets the files */
 export async function buildPackage(dist) {
@@ -20,12 +21,12 @@ export async function buildPackage(dist) {
     main: 'packages/cli/src/main.ts',
     'member-worker': 'packages/server/src/start/worker/member-worker.ts',
   };
-  const { files, inputs } = await bundleModules(dist, entryPoints, [], [embeddedPages]);
+  const { files, inputs } = await bundleModules(dist, entryPoints, [], [embeddedPages, textCodecs]);
   for (const [path, contents] of files) write(path, contents);
   for (const [path, text] of collectDeclarations(Object.values(modules).map(declarationsOf))) write(path, text);
   // Node.js loads modules from CommonJS too, but Jest does not.
   const all = Object.entries(modules).map(([name, source]) => `export * as ${name} from './${source}';`);
-  write('all.cjs', await bundleCommonJs(all.join('\n'), [embeddedPages]));
+  write('all.cjs', await bundleCommonJs(all.join('\n'), [embeddedPages, textCodecs]));
   for (const [name, source] of Object.entries(modules)) {
     write(`${name}.cjs`, `module.exports = require('./all.cjs').${name};\n`);
     write(`${name}.d.cts`, commonJsDeclarations(declarationsOf(source)));

@@ -81,3 +81,17 @@ function rewriteImports(source, path, imported, onImport) {
 export function commonJsDeclarations(entry, up = './') {
   return `// @ts-ignore\nexport * from '${up}${publishedPath(entry).replace(/\.d\.ts$/, '.js')}';\n`;
 }
+
+/**
+ * Returns the fields of a manifest in which TypeScript 5 finds the types with `module: commonjs`, which ignores
+ * `exports`.
+ * @param {Record<string, string | { require: { types: string } }>} exports
+ */
+export function typeFields(exports) {
+  const { '.': main, ...subpaths } = Object.fromEntries(
+    Object.entries(exports).flatMap(([subpath, target]) =>
+      typeof target === 'string' ? [] : [[subpath.replace('./', ''), [target.require.types]]],
+    ),
+  );
+  return { types: main[0], typesVersions: { '*': subpaths } };
+}

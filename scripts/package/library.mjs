@@ -1,13 +1,14 @@
 // Prepares a package of the workspace for publication on its own. What it uses of the workspace is bundled, so it
 // depends on nothing that is not published.
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { bundleCommonJs, bundleModules } from '../bundling.mjs';
 import { root } from '../checkout.mjs';
-import { collectDeclarations, commonJsDeclarations, publishedPath } from './declarations.mjs';
+import { collectDeclarations, commonJsDeclarations, publishedPath, typeFields } from './declarations.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { internalModules } from './modules.mjs';
 import { relinkPages } from './relink.mjs';
+import { textCodecs } from './text-codecs.mjs';
 
 /**
  * Programs use these packages directly too, so the others import them. Two copies would not know each other's errors.
@@ -33,7 +34,7 @@ export async function stageLibrary(name, folder) {
   const sources = Object.fromEntries(
     modules.map(([, target]) => [pathOf(target), `packages/${name}/src/${pathOf(target)}.ts`]),
   );
-  const { files, inputs } = await bundleModules(join(folder, 'dist'), sources, imported);
+  const { files, inputs } = await bundleModules(join(folder, 'dist'), sources, imported, [textCodecs]);
   const write = (/** @type {string} */ path, /** @type {string | Buffer} */ contents) => {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, contents);
@@ -47,7 +48,7 @@ export async function stageLibrary(name, folder) {
   // Node.js loads modules from CommonJS too, but Jest does not.
   const paths = modules.map(([, target]) => pathOf(target));
   const all = paths.map((path, i) => `export * as module${i} from './${sources[path]}';`).join('\n');
-  write(join(folder, 'dist', 'all.cjs'), await bundleCommonJs(all, [], imported));
+  write(join(folder, 'dist', 'all.cjs'), await bundleCommonJs(all, [textCodecs], imported));
   for (const [i, [, target]] of modules.entries()) {
     const [path, depth] = [pathOf(target), pathOf(target).split('/').length - 1];
     const up = depth === 0 ? './' : '../'.repeat(depth);
@@ -59,6 +60,7 @@ export async function stageLibrary(name, folder) {
   const extras = ['docs', 'examples', 'proto'].filter((extra) => manifest.files.includes(extra));
   for (const extra of ['README.md', ...extras])
     if (existsSync(join(source, extra))) cpSync(join(source, extra), join(folder, extra), { recursive: true });
+  if (extras.includes('examples')) renameImports(join(folder, 'examples'), name);
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
   relinkPages(root, source, folder);
   const { dependencies = {}, devDependencies: _, scripts: __, files: ___, ...published } = manifest;
@@ -86,5 +88,16 @@ export async function stageLibrary(name, folder) {
     ),
     './package.json': './package.json',
   };
+  Object.assign(published, typeFields(published.exports));
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
+}
+
+/**
+ * Lets the examples in a library's own package import that package instead of `quorate`.
+ * @param {string} examples the folder
+ * @param {string} name
+ */
+function renameImports(examples, name) {
+  for (const path of readdirSync(examples).map((file) => join(examples, file)))
+    writeFileSync(path, readFileSync(path, 'utf8').replaceAll(`'quorate/${name}`, `'@quorate/${name}`));
 }

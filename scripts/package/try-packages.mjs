@@ -6,6 +6,7 @@ import { root } from '../checkout.mjs';
 import { brokenLinks } from '../docs/links.mjs';
 import { npmCommand } from '../portable.mjs';
 import { addPrograms, createProject, npmInstall, run } from './commands.mjs';
+import { checkForFrameworks } from './installed-packages.mjs';
 import { libraries } from './modules.mjs';
 import { tryReadmes } from './readmes.mjs';
 import { tryAwsSdk } from './try-aws-sdk.mjs';
@@ -81,6 +82,8 @@ export async function tryPackages(tarballs, hasRunners) {
   await step('import', node('member.mjs'));
   await step('require', node('member.cjs'));
   await step('the libraries', node('libraries.mjs'));
+  await step('the files for Next.js and TypeScript 5', checkForFrameworks(folder));
+  await step('the globals of jsdom', node('--no-experimental-require-module', 'jsdom-globals.cjs'));
   await step('the code of the READMEs', tryReadmes(parent));
   await step('the links in the READMEs', checkLinks(join(folder, 'node_modules')));
   await step('the tutorial', tryTutorial(parent));

@@ -19,16 +19,13 @@ interface TextDecoderLike {
   decode(bytes: Uint8Array): string;
 }
 
-const globals = globalThis as unknown as {
-  Buffer?: NativeStatics;
-  TextEncoder: new () => TextEncoderLike;
-  TextDecoder: new (label: string, options: { fatal: boolean; ignoreBOM: boolean }) => TextDecoderLike;
-};
-const native = globals.Buffer;
+declare const TextEncoder: new () => TextEncoderLike;
+declare const TextDecoder: new (label: string, options: { fatal: boolean; ignoreBOM: boolean }) => TextDecoderLike;
+const native = (globalThis as unknown as { Buffer?: NativeStatics }).Buffer;
 const { utf8Slice, utf8Write } = native?.prototype ?? {};
-const encoder = new globals.TextEncoder();
-const strictDecoder = new globals.TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-const lossyDecoder = new globals.TextDecoder('utf-8', { fatal: false, ignoreBOM: true });
+const encoder = new TextEncoder();
+const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const lossyDecoder = new TextDecoder('utf-8', { fatal: false, ignoreBOM: true });
 
 /** Up to this length a loop is faster than a call into the runtime, for writing and for reading (bench/codec). */
 const shortWrite = 24;

@@ -36,7 +36,7 @@ export class JoinedSource implements ByteSource {
     const part = this.parts[this.index];
     if (part === undefined) return emptyBytes;
     const count = Math.min(bytesMax, part.length - offset);
-    const bytes = part instanceof Uint8Array ? part.subarray(offset, offset + count) : part.read(count);
+    const bytes = ArrayBuffer.isView(part) ? part.subarray(offset, offset + count) : part.read(count);
     this.offset += bytes.length;
     if (this.offset === part.length) [this.index, this.offset] = [this.index + 1, 0];
     return bytes;

@@ -92,9 +92,10 @@ interface TextCodec {
   decode(bytes: Uint8Array): string;
 }
 type CodecConstructor = new (label?: string, options?: { fatal?: boolean }) => TextCodec;
-const globals = globalThis as unknown as { TextEncoder: CodecConstructor; TextDecoder: CodecConstructor };
-const utf8Encoder = new globals.TextEncoder();
-const utf8Decoder = new globals.TextDecoder('utf-8');
+declare const TextEncoder: CodecConstructor;
+declare const TextDecoder: CodecConstructor;
+const utf8Encoder = new TextEncoder();
+const utf8Decoder = new TextDecoder('utf-8');
 
 export function utf8ToBytes(text: string): Uint8Array {
   return utf8Encoder.encode(text);

@@ -5,9 +5,11 @@ jest.setTimeout(30_000);
 
 test('a member runs inside a test', async () => {
   const member = await startQuorate({ inMemory: true, worker: true });
-  expect(await (await fetch(`${member.clientUrls[0]}/health`)).json()).toMatchObject({ health: 'true' });
+  expect(await member.client().get('greeting')).toBeUndefined();
   await member.stop();
 });
+
+test('a member and a replica keep their data on disk', () => require('./restarts.cjs').checkRestarts());
 
 test('a cluster runs under fake timers', async () => {
   jest.useFakeTimers();

@@ -24,7 +24,7 @@ export async function serveJson(
   if (handler === undefined) return notFound();
   if (request.method !== 'POST') return methodNotAllowed('POST');
   const body = await readSmallBody(clock, request, defaultPeerLimits.stallMs);
-  if (!(body instanceof Uint8Array)) return body;
+  if (!ArrayBuffer.isView(body)) return body;
   try {
     return jsonResponse(await handler(utf8FromBytes(body)));
   } catch (error) {

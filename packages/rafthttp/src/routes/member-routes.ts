@@ -87,7 +87,7 @@ export class MemberRoutes {
     if (clusterId !== undefined && clusterId !== '' && clusterId !== idText(this.context.local.clusterId))
       return plainError(412, 'cluster ID mismatch');
     const body = await this.readBody(request);
-    if (!(body instanceof Uint8Array)) return body;
+    if (!ArrayBuffer.isView(body)) return body;
     const revision = parseHashRequest(body);
     if (revision === undefined) return plainError(400, 'error unmarshalling request');
     try {
@@ -119,7 +119,7 @@ export class MemberRoutes {
   async renewLease(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed();
     const body = await this.readBody(request);
-    if (!(body instanceof Uint8Array)) return body;
+    if (!ArrayBuffer.isView(body)) return body;
     const id = decodeRenewRequest(body);
     if (id === undefined) return plainError(400, 'error unmarshalling request');
     try {
@@ -133,7 +133,7 @@ export class MemberRoutes {
   async renewLeases(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed();
     const body = await this.readBody(request);
-    if (!(body instanceof Uint8Array)) return body;
+    if (!ArrayBuffer.isView(body)) return body;
     const ids = decodeRenewRequests(body);
     if (ids === undefined) return plainError(400, 'error unmarshalling request');
     return protobufResponse(encodeRenewResponses(await this.renewTogether(ids)));
@@ -157,7 +157,7 @@ export class MemberRoutes {
   async leaseTimeToLive(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed();
     const body = await this.readBody(request);
-    if (!(body instanceof Uint8Array)) return body;
+    if (!ArrayBuffer.isView(body)) return body;
     const requested = decodeTimeToLiveRequest(body);
     if (requested === undefined) return plainError(400, 'error unmarshalling request');
     const { id, wantsKeys } = requested;

@@ -150,7 +150,7 @@ export class WriteLimits {
 }
 
 function textInterval(start: Uint8Array, end: unknown): Interval {
-  return { key: latin1FromBytes(start), end: end instanceof Uint8Array ? latin1FromBytes(end) : openEnd };
+  return { key: latin1FromBytes(start), end: ArrayBuffer.isView(end) ? latin1FromBytes(end as Uint8Array) : openEnd };
 }
 
 /** Returns undefined for a request that cannot contain a put. */

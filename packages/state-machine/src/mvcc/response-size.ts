@@ -81,7 +81,7 @@ export function encodeField(number: number, parts: readonly Encoded[]): Encoded 
   let isJoined = true;
   for (const part of parts) {
     length += part.length;
-    isJoined &&= part instanceof Uint8Array && length <= inlineBytesMax;
+    isJoined &&= ArrayBuffer.isView(part) && length <= inlineBytesMax;
   }
   const bytes = fieldHead(number, length, isJoined ? length : 0);
   if (!isJoined) return { length: bytes.length + length, parts: [bytes, ...parts] };
@@ -96,7 +96,7 @@ export function encodeField(number: number, parts: readonly Encoded[]): Encoded 
 /** Returns the innermost parts in their order. */
 export function partsOf(encoded: readonly Encoded[], parts: BytePart[] = []): BytePart[] {
   for (const one of encoded) {
-    if (one instanceof Uint8Array || 'read' in one) parts.push(one);
+    if (ArrayBuffer.isView(one) || 'read' in one) parts.push(one);
     else partsOf(one.parts, parts);
   }
   return parts;

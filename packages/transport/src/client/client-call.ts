@@ -222,7 +222,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     }
     const gunzip = connection.options.gunzip;
     const result = this.gzip && gunzip !== null ? gunzip(reader.message, this.messageBytesMax(connection)) : 'corrupt';
-    if (result instanceof Uint8Array) this.onMessageBytes(result, true);
+    if (ArrayBuffer.isView(result)) this.onMessageBytes(result, true);
     else this.abandon(GrpcStatus.internal, `grpc: cannot decompress the response: ${result}`);
   }
 }

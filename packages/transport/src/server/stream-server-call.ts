@@ -249,7 +249,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     let message = received;
     if (isCompressed) {
       const result = decompressMessage(this.connection, this.head.gzip, message);
-      if (!(result instanceof Uint8Array)) {
+      if (!ArrayBuffer.isView(result)) {
         if (result.code === GrpcStatus.resourceExhausted) this.connection.reportRefusal('request-size');
         this.abandon(result.code, result.message);
         return;

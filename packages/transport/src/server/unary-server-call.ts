@@ -128,7 +128,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private decompress(message: Uint8Array): void {
     const { connection } = this;
     const result = this.finished ? undefined : decompressMessage(connection, this.head.gzip, message);
-    if (result instanceof Uint8Array) {
+    if (ArrayBuffer.isView(result)) {
       connection.receiver.accountUnfinished(this, result.length, 0);
       this.queuedRequest = null;
       if (result.length > uncountedBytesMax) this.budget.reserve(result.length);

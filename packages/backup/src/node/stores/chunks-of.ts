@@ -6,7 +6,7 @@ export async function* chunksOf(
   content: Uint8Array | AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {
-  if (content instanceof Uint8Array) return yield content;
+  if (ArrayBuffer.isView(content)) return yield content;
   const source = content[Symbol.asyncIterator]();
   try {
     for (;;) {

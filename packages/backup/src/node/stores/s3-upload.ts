@@ -13,7 +13,7 @@ function creationHeaders({ encryptionHeaders }: S3Client): Record<string, string
 
 /** Writes a file with one request if it fits into a part, and as a multipart upload otherwise. */
 export async function upload(client: S3Client, name: string, content: Uint8Array | AsyncIterable<Uint8Array>) {
-  if (content instanceof Uint8Array && content.length <= client.limits.partBytes) await put(client, name, content);
+  if (ArrayBuffer.isView(content) && content.length <= client.limits.partBytes) await put(client, name, content);
   else await new StreamUpload(client, name).run(content);
 }
 

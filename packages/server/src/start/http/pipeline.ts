@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { setImmediate } from 'node:timers';
 import type { Refusals } from '@quorate/base';
 import { peerOfSocket } from '@quorate/transport/node';
 
