@@ -1,5 +1,5 @@
-// Tries the packages with package managers, bundlers, runtimes and systems, and prints a table. Arguments choose rows
-// by the beginning of their names. `--packed` uses the tarballs of the last `npm run package`.
+// Tries the packages with package managers, bundlers, runtimes, systems and frameworks, and prints a table. Arguments
+// choose rows by the beginning of their names. `--packed` uses the tarballs of the last `npm run package`.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -9,6 +9,7 @@ import { build } from 'esbuild';
 import { root } from '../checkout.mjs';
 import { addPrograms, createProject, quietNpm, run, tarballOf } from '../package/commands.mjs';
 import { npmCommand } from '../portable.mjs';
+import { frameworks } from './frameworks.mjs';
 import { tool, toolCommand, toolFolder } from './tools.mjs';
 
 /**
@@ -200,4 +201,5 @@ export const rows = [
   ...[20, 22, 24, 26].map(nodeVersion),
   otherRuntime('Bun 1', ['bun@1', '../.bin/bun']),
   otherRuntime('Deno 2', ['deno@2', '../.bin/deno'], 'run', '--allow-all'),
+  ...frameworks,
 ];

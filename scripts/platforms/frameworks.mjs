@@ -1,0 +1,51 @@
+// The rows of the frameworks. No project has any configuration for Quorate.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { addPrograms, createProject, npmInstall, run, tarballOf } from '../package/commands.mjs';
+import { installedManifests } from '../package/installed-packages.mjs';
+import { libraries } from '../package/modules.mjs';
+import { checkBunHot, checkNext } from './hot-reload.mjs';
+import { checkPm2 } from './pm2.mjs';
+
+const node = process.execPath;
+
+/**
+ * @param {string} name
+ * @param {string[]} packages from the registry
+ * @param {(project: string) => Promise<unknown>} check
+ * @param {string[]} ownLibraries are installed beside `quorate`
+ */
+const framework = (name, packages, check, ownLibraries = []) => ({
+  kind: 'framework',
+  name,
+  async check(/** @type {{ own: string }} */ { own }) {
+    const tarballs = ['quorate', ...ownLibraries.map((library) => `quorate-${library}`)].map(tarballOf);
+    await npmInstall(createProject(own), '--prefer-offline', ...tarballs, ...packages);
+    await check(own);
+  },
+});
+
+/** Compiles and runs an application, and a file that imports every module of every package. @param {string} project */
+async function checkNest(project) {
+  const specifiers = installedManifests(project).flatMap(({ name, exports }) =>
+    Object.keys(exports).flatMap((subpath) => (typeof exports[subpath] === 'string' ? [] : name + subpath.slice(1))),
+  );
+  const lines = specifiers.map((specifier, i) => `export * as module${i} from '${specifier}';\n`);
+  writeFileSync(join(addPrograms(project), 'all-modules.ts'), lines.join(''));
+  await run(project, [node, 'node_modules/typescript/bin/tsc', '-p', 'tsconfig.nest.json']);
+  for (const program of ['out/all-modules.js', 'out/nest.js']) await run(project, [node, program]);
+}
+
+/** @param {string} project */
+const checkJsdom = (project) =>
+  run(addPrograms(project), [node, 'node_modules/jest/bin/jest.js', '--env=jsdom', 'jest.spec.js']);
+
+const nest = ['@nestjs/core@11', '@nestjs/common@11', 'typescript@5', '@types/node@20'];
+
+export const frameworks = [
+  framework('Next.js 16', ['next@16', 'react@19', 'react-dom@19'], checkNext),
+  framework('bun --hot', [], checkBunHot),
+  framework('pm2 7', [], checkPm2),
+  framework('NestJS 11', nest, checkNest, libraries),
+  framework('Jest 30 with jsdom', ['jest@30', 'jest-environment-jsdom@30'], checkJsdom, libraries),
+];

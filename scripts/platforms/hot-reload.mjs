@@ -1,0 +1,79 @@
+// Runs the manual's code for hot reload in a web server, and edits that code while the server runs.
+import assert from 'node:assert/strict';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Child } from '@quorate/harness';
+import { freePorts, waitUntil } from '@quorate/testing/network';
+import { run } from '../package/commands.mjs';
+import { embeddingCode } from './embedding-code.mjs';
+import { toolCommand } from './tools.mjs';
+
+/** @typedef {(action: string) => Promise<any>} Call calls an action of the application's route */
+
+const variables = { NEXT_TELEMETRY_DISABLED: '1', DO_NOT_TRACK: '1' };
+const timeoutMs = 180_000;
+
+/** @param {string} project @param {number} version */
+function writeModule(project, version) {
+  const code = `${embeddingCode('With hot reload')}export const version = ${version};\n`;
+  writeFileSync(join(project, 'database.js'), code);
+}
+
+/** @param {string} project */
+function addApplication(project) {
+  cpSync(new URL('../package/project/web', import.meta.url), project, { recursive: true });
+  writeModule(project, 1);
+}
+
+/** @param {string} project @param {string[]} command @param {(call: Call) => Promise<void>} use */
+async function withServer(project, [program, ...args], use) {
+  const [port] = await freePorts(1);
+  const server = new Child(program, args, { cwd: project, env: { ...variables, PORT: String(port) } });
+  try {
+    await server.waitForLog(/Ready/);
+    await use(async (action) => {
+      const response = await fetch(`http://127.0.0.1:${port}/?action=${action}`, {
+        headers: { connection: 'close' },
+        signal: AbortSignal.timeout(timeoutMs),
+      });
+      assert.equal(response.status, 200, action);
+      return response.json();
+    });
+  } catch (error) {
+    throw new Error(`${error}\n${server.log}`);
+  } finally {
+    await server.stop();
+  }
+}
+
+/** @param {string} project @param {Call} call */
+async function checkReload(project, call) {
+  assert.equal(await call('visit'), '1');
+  writeModule(project, 2);
+  await waitUntil('the reload', timeoutMs, async () => (await call('version')) === 2, 200);
+  assert.equal(await call('visit'), '2');
+  assert.match(await call('startAgain'), /in use by another member in this process/);
+  assert.equal(await call('useThreads'), 200);
+}
+
+/** @param {string} project */
+export async function checkNext(project) {
+  addApplication(project);
+  const next = [process.execPath, 'node_modules/next/dist/bin/next'];
+  await withServer(project, [...next, 'dev', '--hostname=127.0.0.1'], (call) => checkReload(project, call));
+  assert.doesNotMatch(
+    await run(project, ['sh', '-c', 'exec "$@" 2>&1', 'sh', ...next, 'build'], variables),
+    /warning/i,
+  );
+  await withServer(project, [...next, 'start', '--hostname=127.0.0.1'], async (call) => {
+    assert.equal(await call('visit'), '3');
+    assert.equal(await call('useThreads'), 200);
+  });
+}
+
+/** @param {string} project */
+export async function checkBunHot(project) {
+  addApplication(project);
+  const command = [await toolCommand('bun@1', 'bun'), '--hot', 'bun-server.js'];
+  await withServer(project, command, (call) => checkReload(project, call));
+}
