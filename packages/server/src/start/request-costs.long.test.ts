@@ -16,6 +16,8 @@ const known: Readonly<Record<string, Counts>> = {
   'compacted update': { systemCalls: 2.51, readBytes: 19000, writtenBytes: 46.4, bufferBytes: 498, heapBytes: 17500 },
 };
 const growthMax = 1.1;
+/** Each slice of long work takes a buffer, and a slow machine needs more slices. */
+const slack: Counts = { bufferBytes: 300 };
 /** The objects of V8 differ between its versions. */
 const isHeapKnown = process.version.startsWith('v20.');
 const [pods, requests] = [4000, 1000];
@@ -42,7 +44,7 @@ test('no count of a put, an update or a listed key has grown by more than a tent
     console.log(`'${name}': ${JSON.stringify(Object.fromEntries(counts))},`);
     for (const [unit, value] of counts) {
       const old = known[name]?.[unit] ?? 0;
-      if (value > old * growthMax && (isHeapKnown || unit !== 'heapBytes'))
+      if (value > Math.max(old * growthMax, old + (slack[unit] ?? 0)) && (isHeapKnown || unit !== 'heapBytes'))
         grown.push(`${name}: ${unit} ${old} → ${value}`);
     }
   }

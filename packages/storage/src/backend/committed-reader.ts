@@ -79,7 +79,7 @@ export class CommittedReader implements BackendView {
     if (this.located?.main === main && this.located.sub === sub) return this.located.value;
     const value = this.keyBucket && this.transaction.locate(this.keyBucket, this.putKey(main, sub));
     // The next read may overwrite bytes.
-    if (!(value instanceof Uint8Array)) this.located = { main, sub, value };
+    if (!ArrayBuffer.isView(value)) this.located = { main, sub, value };
     return value;
   }
 
