@@ -38,7 +38,8 @@ function findLossInData(value: unknown, depth: number, isConverted: boolean): Lo
     }
     return undefined;
   }
-  if (Object.prototype.toString.call(value) !== '[object Object]') return lossOf(`has the type ${typeOf(value)}`);
+  if (Object.prototype.toString.call(value) !== '[object Object]' && !(isConverted && isTaggedData(value)))
+    return lossOf(`has the type ${typeOf(value)}`);
   const object = value as Record<string, unknown>;
   const keys = Object.keys(object);
   for (const key of keys) {
@@ -49,3 +50,11 @@ function findLossInData(value: unknown, depth: number, isConverted: boolean): Lo
   }
   return keys.length === 0 ? findHiddenState(object) : undefined;
 }
+
+/** Tells whether an object with a tag of its own has its content in its fields, as a module does. */
+const isTaggedData = (value: unknown): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  Symbol.toStringTag in value &&
+  !(Symbol.iterator in value) &&
+  Object.keys(value).length > 0;

@@ -40,7 +40,7 @@ export function findHiddenState(object: object): Loss | undefined {
   // The last prototype is `Object.prototype` of some realm, which has the getter `__proto__`.
   for (let at = own; Object.getPrototypeOf(at) !== null; at = Object.getPrototypeOf(at)) {
     if (Object.values(Object.getOwnPropertyDescriptors(at)).some(({ get }) => get !== undefined))
-      return lossOf(`is an instance of ${own.constructor?.name} with only private state`);
+      return lossOf(`is an instance of ${own.constructor?.name || 'a class'} with only private state`);
   }
   return undefined;
 }

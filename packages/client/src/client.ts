@@ -103,7 +103,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     const caller = new Caller({ ...common, balancer, tokens });
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
-    const [updates, closing] = [new UpdateTurns(clock), new Cancellation()];
+    const [updates, closing] = [new UpdateTurns(clock, common.defaultTimeoutMs), new Cancellation()];
     super({ clock, caller, leases, watches, beginnings, warnings, updates, closing }, rootNamespace, text);
     this.balancer = balancer;
     this.disconnecting = disconnecting;

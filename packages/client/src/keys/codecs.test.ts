@@ -6,13 +6,20 @@ import { codecForUpdate, codecWithWarnings, json, text } from './codecs.ts';
 // biome-ignore lint/suspicious/noExplicitAny: the values of these tests have many shapes.
 type Any = any;
 const anything = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
-const [first, second] = ['1152921504606846977', '1152921504606846978'];
+const [first, second, likeFirst] = ['1152921504606846977', '2152921504606846978', '1152921504606846978'];
 
 test('json refuses a value whose content it would lose, and names the place', () => {
   const lost = [new Map([[1, 2]]), new Set([1]), NaN, -Infinity, undefined, /a/, new Error('a'), new Date(NaN)];
   for (const value of [...lost, Uint8Array.of(1), new URLSearchParams('a=b'), Promise.resolve(), () => {}])
     assert.throws(() => json().encode({ list: [value] }), { name: 'InvalidValueError', message: /^value.list\[0\] / });
-  const kept = { date: new Date(0), absent: undefined, method() {}, url: new URL('http://a'), buffer: Buffer.of(1) };
+  const kept = {
+    [Symbol.toStringTag]: 'Module',
+    date: new Date(0),
+    absent: undefined,
+    method() {},
+    url: new URL('http://a'),
+    buffer: Buffer.of(1),
+  };
   assert.equal(text.decode(json().encode(kept)), JSON.stringify(kept));
 });
 
@@ -44,7 +51,8 @@ for (const schema of [undefined, anything]) {
       update(`[${first},${second}]`, (ids) => [7, ...ids]),
       `[7,${first},${second}]`,
     );
-    assert.throws(() => update(`[${first},${second}]`, (ids) => ids.slice(1)), /cannot tell/);
+    const queue = `[{"id":${first},"n":1},{"id":${likeFirst},"n":2}]`;
+    assert.throws(() => update(queue, ([, next]) => [{ ...next, n: 1 }]), /cannot tell/);
   });
 }
 

@@ -155,12 +155,11 @@ export class KeySpace<Value = string> {
     change: (value: Value | undefined) => Value | PromiseLike<Value>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value> & { readonly value: Value }> {
-    const { defaultTimeoutMs, warnings } = this.parts.caller.parts;
+    const { warnings } = this.parts;
     requireFunction('the second argument of update', change);
     rejectIfRevision('update', options);
     warnings.checkOptions('update', options, knownOptions.update);
-    const wait = { timeoutMs: timeoutOr(defaultTimeoutMs, options.timeoutMs), signal: options.signal };
-    return await this.parts.updates.run(this.reader.namespace.keyOf(key), wait, (run) =>
+    return await this.parts.updates.run(this.reader.namespace.keyOf(key), options, (run) =>
       this.updateNow(key, (value) => run(() => change(value)), options),
     );
   }

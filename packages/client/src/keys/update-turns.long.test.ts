@@ -21,8 +21,9 @@ test('an update that fails, is aborted or never returns does not block the later
   );
   void client.update('k', () => new Promise(() => {}));
   await assert.rejects(client.update('k', increment, { signal: AbortSignal.abort() }), { name: 'AbortError' });
-  await Promise.all([failed, client.update('k', increment), client.update('k', increment)]);
-  assert.equal((await client.get('k'))?.value, '2');
+  const change = t.mock.fn(increment);
+  await Promise.all([failed, ...Array.from({ length: 20 }, () => client.update('k', change))]);
+  assert.deepEqual([(await client.get('k'))?.value, change.mock.callCount()], ['20', 20]);
 });
 
 test('the waiting updates time out together during an outage', { timeout: 30_000 }, async (t) => {

@@ -1,26 +1,20 @@
 import { type Clock, Deferred, type Timer } from '@quorate/base';
-import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
-import { UnavailableError } from '../errors.ts';
+import { timeoutOr } from '../arguments.ts';
+import { whenAborted } from '../cancel-signal.ts';
+import type { CallOptions } from '../connection/call-types.ts';
 
 /** The updates of one key. */
 interface Queue {
   /** Each resolves when it is the first. */
   readonly turns: Set<Deferred>;
-  /** The time at which an update has last had a response. */
-  respondedMs: number;
-  /** The time since which the first update waits for the program's function; Infinity if it does not. */
-  changingSinceMs: number;
-}
-
-interface WaitOptions {
-  readonly timeoutMs: number;
-  readonly signal: CancelSignal | undefined;
+  /** The time at which an update has last read the key. */
+  readMs: number;
 }
 
 /** Calls the program's function after the update has read the key. */
 export type RunChange = <Value>(change: () => Value | PromiseLike<Value>) => Promise<Value>;
 
-/** The updates wait no longer for a function of the program, which may itself wait for one of them. */
+/** An update loses its turn if the program's function takes longer, because that may itself wait for an update. */
 const changeMsMax = 1_000;
 
 /**
@@ -29,53 +23,54 @@ const changeMsMax = 1_000;
  */
 export class UpdateTurns {
   private readonly clock: Clock;
+  private readonly defaultTimeoutMs: number;
   private readonly queues = new Map<string, Queue>();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, defaultTimeoutMs: number) {
     this.clock = clock;
+    this.defaultTimeoutMs = defaultTimeoutMs;
   }
 
-  /** @throws UnavailableError if the earlier updates get no response within the timeout */
   async run<Result>(
     key: Uint8Array,
-    options: WaitOptions,
+    options: CallOptions,
     update: (run: RunChange) => Promise<Result>,
   ): Promise<Result> {
     const name = key.join();
-    const queue: Queue = this.queues.get(name) ?? { turns: new Set(), respondedMs: 0, changingSinceMs: Infinity };
+    const queue: Queue = this.queues.get(name) ?? { turns: new Set(), readMs: 0 };
     const turn = new Deferred();
+    const leave = () => {
+      if (!queue.turns.delete(turn)) return;
+      const [next] = queue.turns;
+      if (next === undefined) this.queues.delete(name);
+      else next.resolve();
+    };
     this.queues.set(name, queue);
     try {
       if (queue.turns.add(turn).size > 1) await this.wait(queue, turn, options);
       return await update(async (change) => {
-        const [first] = queue.turns;
-        queue.respondedMs = this.clock.nowMs();
-        if (first === turn) queue.changingSinceMs = queue.respondedMs;
+        queue.readMs = this.clock.nowMs();
+        const timer = this.clock.setTimer(changeMsMax, leave);
         try {
           return await change();
         } finally {
-          if (first === turn) queue.changingSinceMs = Infinity;
-          queue.respondedMs = this.clock.nowMs();
+          timer.cancel();
         }
       });
     } finally {
-      queue.turns.delete(turn);
-      const [next] = queue.turns;
-      if (next === undefined) this.queues.delete(name);
-      else next.resolve();
+      leave();
     }
   }
 
-  private async wait(queue: Queue, turn: Deferred, { timeoutMs, signal }: WaitOptions): Promise<void> {
+  /** After its timeout, an update runs without a turn. The default timeout counts only while the queue stands still. */
+  private async wait(queue: Queue, turn: Deferred, { timeoutMs, signal }: CallOptions): Promise<void> {
     const startMs = this.clock.nowMs();
-    const patienceMs = Math.min(changeMsMax, timeoutMs);
     let timer: Timer | undefined;
     const check = () => {
-      const nowMs = this.clock.nowMs();
-      const leftMs = Math.max(startMs, queue.respondedMs) + timeoutMs - nowMs;
-      if (nowMs - queue.changingSinceMs >= patienceMs) turn.resolve();
-      else if (leftMs <= 0) turn.reject(new UnavailableError('an earlier update of the key gets no response'));
-      else timer = this.clock.setTimer(Math.min(patienceMs, leftMs), check);
+      const sinceMs = timeoutMs === undefined ? Math.max(startMs, queue.readMs) : startMs;
+      const leftMs = sinceMs + timeoutOr(this.defaultTimeoutMs, timeoutMs) - this.clock.nowMs();
+      if (leftMs > 0) timer = this.clock.setTimer(leftMs, check);
+      else turn.resolve();
     };
     check();
     const forget = whenAborted(signal, turn.reject);

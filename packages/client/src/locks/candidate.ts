@@ -85,7 +85,8 @@ export class Candidate<Value = string> implements AsyncDisposable {
     let lastProblem = '';
     while (!signal.aborted) {
       try {
-        await this.lead(await new OwnerQueue(parts, this.reader.namespace, name).enter(value, { ttlSeconds, signal }));
+        const queue = new OwnerQueue(parts, this.reader.namespace, name, true);
+        await this.lead(await queue.enter(value, { ttlSeconds, signal }));
         lastProblem = '';
       } catch (error) {
         const problem = isOutage(error) ? 'outage' : String(error);

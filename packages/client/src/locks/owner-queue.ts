@@ -67,10 +67,13 @@ export class OwnerQueue {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Uint8Array>;
   private readonly name: string;
+  private readonly warnsOfNested: boolean;
   /** Names the key that the client waits for, for the message of a timeout. */
   private obstacle: string | undefined;
 
-  constructor(parts: ClientParts, namespace: Namespace, name: string) {
+  /** @param warnsOfNested the owners of longer names may never resign, so the client warns if it waits for one */
+  constructor(parts: ClientParts, namespace: Namespace, name: string, warnsOfNested = false) {
+    this.warnsOfNested = warnsOfNested;
     this.parts = parts;
     this.reader = new KeyValueReader(namespace, bytes);
     this.name = name;
@@ -155,6 +158,10 @@ export class OwnerQueue {
       ? describeForeignKey(namespace, this.name, entry)
       : `it waited for the key ${quoteKey(namespace, entry.key)}`;
     if (isForeign) this.parts.warnings.once(this.obstacle);
+    else if (this.warnsOfNested && entry.key.includes('/', this.name.length + 1)) {
+      const [own, other] = [this.name, entry.key.replace(/\/[^/]*$/, '')].map((name) => JSON.stringify(name));
+      this.parts.warnings.once(`${own} waits for ${other}, because that name begins with this one; rename one of them`);
+    }
   }
 
   private transaction(): Transaction<Uint8Array> {

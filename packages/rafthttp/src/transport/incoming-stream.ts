@@ -173,7 +173,8 @@ export class IncomingStream {
     } else if (status === 412 && text === 'cluster ID mismatch') {
       this.logRejection('request sent was ignored by remote peer due to cluster ID mismatch', {
         error: text,
-        advice: 'That member belongs to a second cluster. Check its data directory and --initial-cluster.',
+        advice:
+          'That member belongs to a second cluster, with its own keys and locks. Check its data directory and --initial-cluster.',
       });
     }
     const { local } = this.context;

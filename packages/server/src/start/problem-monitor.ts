@@ -22,12 +22,12 @@ export class ProblemMonitor {
 
   close(): void {
     this.task.stop();
+    this.checkAlarms();
   }
 
   private check(): void {
     const { member } = this;
     const { config, cluster, quota } = member;
-    const alarms = member.alarms();
     this.checksWithoutLeader = member.leader() === 0n ? this.checksWithoutLeader + 1 : 0;
     // The autopilot reports this wait itself.
     const waits = this.checksWithoutLeader >= checksWithoutLeaderMax && config.autopilot === undefined;
@@ -40,6 +40,11 @@ export class ProblemMonitor {
       'quota-size': humanBytes(quota.bytes),
       advice: compacts ? freeSpace : `It keeps all old values; the autopilot would compact them. ${freeSpace}`,
     }));
+    this.checkAlarms();
+  }
+
+  private checkAlarms(): void {
+    const alarms = this.member.alarms();
     this.report(alarms.includes('NOSPACE'), 'the alarm NOSPACE stops all puts', () => ({ advice: freeSpace }));
     this.report(alarms.includes('CORRUPT'), 'the alarm CORRUPT stops all writes', () => ({
       advice: 'Run `quorate ctl doctor`.',
