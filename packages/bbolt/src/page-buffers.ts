@@ -2,8 +2,8 @@ import { allocateUnsafe } from '@quorate/base';
 import { viewOf } from './bytes.ts';
 
 const slabBytes = 256 * 1024;
-/** The slabs kept between commits. A commit of 8 MiB needs about this many. */
-const keptSlabsMax = 40;
+/** The slabs kept between commits. Few commits need more. */
+const keptSlabsMax = 16;
 
 /**
  * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for

@@ -18,6 +18,7 @@ exports.launch = (name) => {
   const isEtcd = args[0] === 'etcd';
   const command = isEtcd ? args[1] : args[0];
   const options = process.env.QUORATE_NODE_OPTIONS || (plainCommands.includes(command) ? '' : serverOptions.join(' '));
+  if (options !== '') process.env.MALLOC_ARENA_MAX ??= '1';
   if (options !== '' && hasSmallMemoryLimit(args)) process.env.MALLOC_MMAP_THRESHOLD_ ??= '32768';
   // V8 reads its options only when a process starts.
   if (options !== '' && canRestart(args))

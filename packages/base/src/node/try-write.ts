@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs';
+import { writeSync, writevSync } from 'node:fs';
 import { usesSocketInternals } from './socket-internals.ts';
 
 /** The parts of a `net.Socket` that matter here. */
@@ -17,19 +17,27 @@ export interface WritableSocket {
  * @returns the number of written bytes. The caller passes the rest to `socket.write`, which also reports any error.
  */
 export function tryWrite(socket: WritableSocket, bytes: Uint8Array, length = bytes.length): number {
-  if (
-    !usesSocketInternals ||
-    socket.encrypted === true ||
-    socket.timeout ||
-    socket.writableLength > 0 ||
-    !socket.writable
-  )
-    return 0;
-  const fd = socket._handle?.fd ?? -1;
+  const fd = idleDescriptor(socket);
   if (fd < 0) return 0;
   try {
     return writeSync(fd, bytes, 0, length);
   } catch {
     return 0;
   }
+}
+
+/** Does the same as {@link tryWrite} for several chunks. */
+export function tryWriteChunks(socket: WritableSocket, chunks: readonly Uint8Array[]): number {
+  if (chunks.length === 1) return tryWrite(socket, chunks[0] as Uint8Array);
+  const fd = idleDescriptor(socket);
+  try {
+    return fd < 0 ? 0 : writevSync(fd, chunks);
+  } catch {
+    return 0;
+  }
+}
+
+function idleDescriptor(socket: WritableSocket): number {
+  const isPlain = usesSocketInternals && socket.encrypted !== true && !socket.timeout;
+  return isPlain && socket.writableLength === 0 && socket.writable ? (socket._handle?.fd ?? -1) : -1;
 }

@@ -1,4 +1,4 @@
-import { type Clock, copyBytes, type Logger } from '@quorate/base';
+import type { Clock, Logger } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
@@ -7,6 +7,7 @@ import type { Overload } from './overload.ts';
 import { ProposalWindow } from './proposal-window.ts';
 import type { Proposer } from './proposer.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
+import { RequestCopies } from './request-copies.ts';
 import { TurnTime } from './turn-time.ts';
 
 export interface AdmissionDeps<Result, Failure, Author> {
@@ -60,6 +61,7 @@ export class Admission<Result, Failure, Author> {
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
   private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
+  private readonly copies = new RequestCopies();
   /** The size of the delayed requests, without their extra bytes. */
   private delayedBytes = 0;
   /** The used part of the spare bytes for small requests. */
@@ -115,7 +117,7 @@ export class Admission<Result, Failure, Author> {
       return;
     }
     this.delayedBytes += request.length;
-    delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
+    delayed.push(connection, { kind, request: this.copies.copy(request), bytes, call, author, sinceMs: nowMs });
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
@@ -237,6 +239,7 @@ export class Admission<Result, Failure, Author> {
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
       else this.admit(kind, request, bytes, call, author, sinceMs, nowMs);
+      this.copies.release(request);
     }
     if (!window.isFull) this.passedBytes = 0;
   }

@@ -30,7 +30,7 @@ const catchUpBytesMin = 64 * 1024 * 1024;
 /** A leader keeps up to this size of entries for a follower that is connected, so that a pause costs no snapshot. */
 const pausedFollowerBytesMax = 256 * 1024 * 1024;
 /** This size of entries stays while no member is missing. A new leader needs it for a follower that lags. */
-const healthyLogBytes = 16 * 1024 * 1024;
+const healthyLogBytes = 8 * 1024 * 1024;
 /** A user who asks for fewer entries than this default wants early snapshots. */
 const catchUpEntriesDefault = 5000;
 /** The entries in a file may have twice the size of the database, but at least this size. */

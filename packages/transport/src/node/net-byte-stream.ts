@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { addressText, connectionReasonOf } from '@quorate/base';
-import { tryWrite } from '@quorate/base/node';
+import { tryWriteChunks } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
 import { FairSocketReader } from './fair-socket-reader.ts';
@@ -84,17 +84,20 @@ export class NetByteStream implements ByteStream {
       this.tlsWriter.write(chunks, this.writingBytes, this.onSocketWritten);
       return;
     }
-    if (last === 0) {
-      const only = chunks[0] as Uint8Array;
-      const written = tryWrite(this.socket, only);
-      if (written === only.length) void resolved.then(this.onSocketWritten);
-      else this.socket.write(written === 0 ? only : only.subarray(written), this.onSocketWritten);
+    let written = tryWriteChunks(this.socket, chunks);
+    if (written === this.writingBytes) {
+      void resolved.then(this.onSocketWritten);
       return;
     }
-    this.socket.cork();
-    for (let i = 0; i < last; i++) this.socket.write(chunks[i] as Uint8Array);
-    this.socket.write(chunks[last] as Uint8Array, this.onSocketWritten);
-    this.socket.uncork();
+    if (last > 0) this.socket.cork();
+    for (let i = 0; i <= last; i++) {
+      const chunk = chunks[i] as Uint8Array;
+      const rest = written > 0 ? chunk.subarray(written) : chunk;
+      written -= chunk.length;
+      if (i === last) this.socket.write(rest, this.onSocketWritten);
+      else if (rest.length > 0) this.socket.write(rest);
+    }
+    if (last > 0) this.socket.uncork();
   }
 
   pauseReading(): void {
