@@ -42,7 +42,7 @@ test('endpoint health warns of members that were founded with equal flags, but n
   assert.equal((await health(`--endpoints=${a},${alsoA}`)).stderr, '');
 });
 
-test('cert check fails if the members have the right files, but are separate clusters', async (t) => {
+test('cert check and add-user fail if the members have the right files, but are separate clusters', async (t) => {
   const folder = new TestFolder();
   folder.hasMembers = true;
   const [names, ports] = [['m1', 'm2'], await freePorts(4)];
@@ -60,4 +60,5 @@ test('cert check fails if the members have the right files, but are separate clu
     });
   }
   await folder.refuse(/\(m1\) and \(m2\) are 2 separate clusters/, 'check', '--timeout=1m');
+  await folder.refuse(/separate clusters/, 'add-user', 'app', '--prefix=/app/');
 });

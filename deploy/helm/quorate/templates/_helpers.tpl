@@ -54,7 +54,9 @@ imagePullPolicy: {{ . }}
 
 {{- define "quorate.env" -}}
 {{- range $name, $value := . }}
+{{- if not (kindIs "invalid" $value) }}
 - { name: {{ quote $name }}, value: {{ include "quorate.literal" $value }} }
+{{- end }}
 {{- end }}
 {{- end }}
 

@@ -6,7 +6,6 @@ import { isCertificate, readPem } from '@quorate/tls/node';
 import { durationOf } from '../backup/times.ts';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
 import { alignColumns } from '../command-line/table.ts';
-import { readIdentity, separateClusters } from '../separate-clusters.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { timeText, validityOf } from './authorities.ts';
 import { printLines } from './change-cluster.ts';
@@ -22,7 +21,7 @@ import {
 } from './cluster-record.ts';
 import { derivedFiles } from './derived-files.ts';
 import { problemOfRecord } from './newest-record.ts';
-import { connectAsRoot } from './root-client.ts';
+import { problemsOfCluster } from './root-client.ts';
 import { copyAdvice, problemsOfMembers } from './running-members.ts';
 
 interface Row extends Validity {
@@ -111,17 +110,6 @@ async function checkCluster({ flags }: Invocation): Promise<Findings> {
     notes.push(found.length > 0 ? copyAdvice : `Tested ${members}: each uses the files of its folder.`);
   }
   return { rows, problems, notes };
-}
-
-async function problemsOfCluster(folder: ClusterFolder, record: ClusterRecord, timeoutMs: number): Promise<string[]> {
-  const members = membersOf(record);
-  if (members.length < 2) return [];
-  const identities = members.map(async (member) => {
-    const client = await connectAsRoot(folder, record, [member], timeoutMs);
-    return readIdentity(member.name, client, timeoutMs).finally(() => client.close());
-  });
-  const problem = separateClusters(await Promise.all(identities));
-  return problem === undefined ? [] : [problem];
 }
 
 async function problemsOfFiles(folder: ClusterFolder, record: ClusterRecord): Promise<string[]> {

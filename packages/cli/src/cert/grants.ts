@@ -1,5 +1,5 @@
 import type { Client } from '@quorate/client';
-import { printable } from '@quorate/text-formats';
+import { printable, shellWord } from '@quorate/text-formats';
 import type { FlagValues } from '../command-line/flag.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { failure } from './cluster-folder.ts';
@@ -46,6 +46,8 @@ export async function grant({ auth }: Client, user: string, { prefix, role, isRe
     lines.push(
       `The user ${user} has the role ${user}, which may ${isReadOnly ? 'read' : 'read and write'} the prefix ${prefix}`,
     );
+    if ((await auth.permissionsOf(user)).length > 1)
+      lines.push(`The role keeps its earlier permissions. To see them, run: quorate ctl role get ${shellWord(user)}`);
   }
   if (role !== undefined) {
     await auth.grantRole(user, role);

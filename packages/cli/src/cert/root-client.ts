@@ -1,10 +1,13 @@
 import { type Client, connect, EtcdError } from '@quorate/client';
+import { readIdentity, separateClusters } from '../separate-clusters.ts';
 import { hasKey } from './authorities.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import { type ClusterRecord, type Member, membersOf, trustedAuthorities } from './cluster-record.ts';
 import { temporaryPair } from './issue.ts';
 import { urlOf } from './member-address.ts';
 import { newestOf } from './running-members.ts';
+
+const identityMsMax = 3_000;
 
 /** Connects to members as the user root, with a certificate that is never stored. The caller closes the client. */
 export async function connectAsRoot(
@@ -33,10 +36,30 @@ export async function asRoot<Result>(
 ): Promise<Result> {
   const client = await connectAsRoot(folder, record, membersOf(record), timeoutMs);
   try {
-    return await work(client);
+    const result = await work(client);
+    // The work has waited for the start of the cluster. A member that is down must not delay the command for long.
+    const [problem] = await problemsOfCluster(folder, record, Math.min(timeoutMs, identityMsMax));
+    if (problem !== undefined) throw failure(`cannot ${purpose} on all members: ${problem}`);
+    return result;
   } catch (error) {
     throw error instanceof EtcdError ? failure(`cannot ${purpose}: ${error.message}`) : error;
   } finally {
     await client.close();
   }
+}
+
+/** Finds separate clusters among the members that respond. */
+export async function problemsOfCluster(
+  folder: ClusterFolder,
+  record: ClusterRecord,
+  timeoutMs: number,
+): Promise<string[]> {
+  const members = membersOf(record);
+  if (members.length < 2) return [];
+  const identities = members.map(async (member) => {
+    const client = await connectAsRoot(folder, record, [member], timeoutMs);
+    return readIdentity(member.name, client, timeoutMs).finally(() => client.close());
+  });
+  const problem = separateClusters(await Promise.all(identities));
+  return problem === undefined ? [] : [problem];
 }

@@ -90,10 +90,15 @@ test('a start that fails leaves the cluster new, and a restart does not undo `au
   assert.equal(await (await start(0, flags)).get(), 'ok');
 });
 
+test('a start fails if root could not log in, and the corrected start still finds a new cluster', async (t) => {
+  const { start, passwordFile } = await setUp(t, 1);
+  await assert.rejects(start(0, { 'initial-auth': true }), /root could not log in/);
+  const member = await start(0, passwordFile('secret'));
+  assert.deepEqual([await member.get(), await member.get(await member.logIn('secret'))], [anonymous, 'ok']);
+});
+
 test('without a password file, root cannot log in with an empty password', async (t) => {
-  const { start, warnings } = await setUp(t, 1);
-  const member = await start(0, { 'initial-auth': true });
-  assert.ok(warnings.some((text) => text.includes('cannot log in')));
-  assert.equal(await member.get(), anonymous);
+  const { start } = await setUp(t, 1);
+  const member = await start(0, { 'initial-auth': true, 'client-cert-auth': true });
   assert.match(await member.logIn(''), /authentication failed/);
 });

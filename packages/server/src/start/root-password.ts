@@ -3,7 +3,12 @@ import { CodedError } from '@quorate/base';
 import { readSecretFile } from './secret-file.ts';
 
 /** Returns the first password of root. Without a file, nobody knows it. @throws CodedError config/start */
-export async function readRootPassword(path: string): Promise<string> {
+export async function readRootPassword(path: string, acceptsCertificates: boolean): Promise<string> {
+  if (path === '' && !acceptsCertificates)
+    throw new CodedError(
+      'config/start',
+      'root could not log in; add --initial-root-password-file or --client-cert-auth',
+    );
   if (path === '') return randomBytes(32).toString('hex');
   // `ctl --password-file` also reads the first line.
   const [password = ''] = (await readSecretFile('initial-root-password-file', path)).split(/[\r\n]/);

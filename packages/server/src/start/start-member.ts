@@ -244,10 +244,6 @@ async function openMember(
 ): Promise<Member> {
   const random = new NodeRandom();
   const { initialAuth } = config;
-  if (initialAuth?.passwordFile === '' && !config.clientTls.clientCertAuth)
-    platform.logger.warn(
-      'root of a new cluster cannot log in without --client-cert-auth or --initial-root-password-file',
-    );
   return openPilotedMember(
     {
       ...platform,
@@ -255,7 +251,8 @@ async function openMember(
       random,
       tokens: makeTokenProvider({ ...platform, random }, config.authToken, config.authTokenTtlSeconds),
       passwords: new Passwords(makeBcryptHashing(config.bcryptCost, platform.logger)),
-      initialRootPassword: initialAuth && (() => readRootPassword(initialAuth.passwordFile)),
+      initialRootPassword:
+        initialAuth && (() => readRootPassword(initialAuth.passwordFile, config.clientTls.clientCertAuth)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
       resolver: hostResolver,
