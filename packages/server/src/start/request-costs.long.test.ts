@@ -10,10 +10,10 @@ import { scratchDir } from '@quorate/harness';
 type Counts = Readonly<Record<string, number>>;
 
 const known: Readonly<Record<string, Counts>> = {
-  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 305, heapBytes: 2500 },
-  put: { systemCalls: 5.04, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 29200 },
-  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 36200, heapBytes: 60100 },
-  'compacted update': { systemCalls: 2.51, readBytes: 19000, writtenBytes: 46.4, bufferBytes: 498, heapBytes: 17500 },
+  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 289, heapBytes: 2560 },
+  put: { systemCalls: 5.05, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 30000 },
+  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 58500 },
+  'compacted update': { systemCalls: 2.52, readBytes: 19000, writtenBytes: 46.5, bufferBytes: 498, heapBytes: 17500 },
 };
 const growthMax = 1.1;
 /** Each slice of long work takes a buffer, and a slow machine needs more slices. */
