@@ -93,6 +93,16 @@ function putCases(size: PutSize): Case[] {
   ];
 }
 
+const freshCase: Case = {
+  name: 'client-put-100k-fresh',
+  meaning: "puts of 100,000 bytes with etcd's client, without a warm-up",
+  run(server) {
+    const size = putSizes[3] as PutSize;
+    const load = { connections: 10, clients: 100, command: put(size, size.requests) };
+    return measure(freshCase.name, 1.2, [server], size.requests, load);
+  },
+};
+
 /** One call at a time shows the latency without a queue. */
 function serialCase(isCluster: boolean): Case {
   const name = isCluster ? 'cluster-client-put-1' : 'client-put-1';
@@ -154,6 +164,7 @@ export const clientCases: readonly Case[] = [
   serialCase(false),
   serialCase(true),
   ...putSizes.flatMap(putCases),
+  freshCase,
   ...rangeSizes.map(rangeCase),
   txnCase,
 ];

@@ -12,7 +12,7 @@ const slowdisk = fileURLToPath(new URL('../../conformance/.bin/slowdisk', import
 
 async function measure(kind: ServerKind, directory: string): Promise<Figure[]> {
   const server = await startServer(kind, { isSecure: false, directoryOf: () => directory });
-  const load = startLoad([server], ['--pods=10000']);
+  const load = startLoad([server], ['--pods=10000', '--patient']);
   const figures: Figure[] = [];
   try {
     await load.run();

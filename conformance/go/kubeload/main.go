@@ -29,6 +29,7 @@ var (
 	seconds      = flag.Int("seconds", 20, "the duration of a phase")
 	writers      = flag.Int("writers", 60, "the number of writers at full load")
 	rate         = flag.Int("rate", 200, "the writes in a second of a paced phase")
+	isPatient    = flag.Bool("patient", false, "repeats a write that has timed out")
 )
 
 func must[Value any](value Value, err error) Value {

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -59,12 +61,22 @@ func (r *resource) fill(client *clientv3.Client) (revision int64) {
 func (r *resource) write(client *clientv3.Client, index int, revision int64, options ...clientv3.OpOption) int64 {
 	key := r.key(index)
 	txn := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision))
-	response := must(txn.Then(clientv3.OpPut(key, r.text, options...)).Else(clientv3.OpGet(key)).Commit())
-	if !response.Succeeded {
-		log.Fatalf("%s does not have the revision %d", key, revision)
+	txn = txn.Then(clientv3.OpPut(key, r.text, options...)).Else(clientv3.OpGet(key))
+	response, err := txn.Commit()
+	hasTimedOut := false
+	for *isPatient && (err == rpctypes.ErrTimeout || err == rpctypes.ErrTooManyRequests) {
+		hasTimedOut = true
+		time.Sleep(time.Second)
+		response, err = txn.Commit()
 	}
 	r.writes.Add(1)
-	return response.Header.Revision
+	if must(response, err).Succeeded {
+		return response.Header.Revision
+	}
+	if !hasTimedOut {
+		log.Fatalf("%s does not have the revision %d", key, revision)
+	}
+	return response.Responses[0].GetResponseRange().Kvs[0].ModRevision
 }
 
 func (r *resource) update(client *clientv3.Client) {

@@ -2,7 +2,7 @@ import { readUint32LE } from './little-endian.ts';
 import { compileFunction, Op, ValueType, Vector, varint } from './wasm-function.ts';
 
 /*
- * The checksum of a database page. CRC-32C would take five times as long, because JavaScript and WebAssembly cannot use
+ * The checksum of a database page. CRC-32C would take longer, because JavaScript and WebAssembly cannot use
  * the processor's instruction for it.
  *
  * The page is a table of little-endian 32-bit words with 32 columns. Column `c` starts with the sum `c + 1`, and mixes
