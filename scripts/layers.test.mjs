@@ -99,7 +99,7 @@ export function violations(packageName, fileName, text, table = layers) {
     }
     const target = nameOfPackage(specifier);
     if (target === undefined || target === packageName) continue;
-    const isFree = isTest(fileName) || (isOfTests && target === 'harness');
+    const isFree = isTest(fileName) || (isOfTests && ['harness', 'testing'].includes(target));
     if (!layer.imports.includes(target) && !isFree) found.push(`${specifier} is not allowed by layers.json`);
     const isForTests = isOfTests && specifier.endsWith('/testing');
     if (

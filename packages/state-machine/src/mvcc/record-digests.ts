@@ -1,5 +1,12 @@
-import { joinCrc32c } from '@quorate/base';
-import type { StoreState } from './store-state.ts';
+import { joinCrc32c, type SliceScheduler } from '@quorate/base';
+import type { Backend } from '@quorate/storage';
+import type { KeyIndex } from './key-index/index.ts';
+
+interface Store {
+  readonly backend: Backend;
+  readonly index: KeyIndex;
+  readonly slices: SliceScheduler;
+}
 
 /** The numbers of a record. The checksum and the length include its revision key. */
 const Field = { main: 0, sub: 1, id: 2, crc: 3, length: 4, count: 5 } as const;
@@ -34,7 +41,7 @@ export class RecordDigests {
    * Moves the records that the next compaction keeps to its digests, and continues `crc` with them. It reads the pages
    * of the other records, because a commit would fail on a damaged one.
    */
-  async moveTo(next: RecordDigests, store: StoreState, crc: number, isCancelled: () => boolean): Promise<number> {
+  async moveTo(next: RecordDigests, store: Store, crc: number, isCancelled: () => boolean): Promise<number> {
     const { backend, index, slices } = store;
     let [result, left] = [crc, this.count];
     let dropped: [main: number, sub: number][] = [];
