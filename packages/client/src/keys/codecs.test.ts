@@ -30,9 +30,9 @@ test('text keeps a byte order mark and a pair of surrogates, and refuses half of
 
 for (const schema of [undefined, anything]) {
   test(`an update ${schema ? 'with' : 'without'} a schema keeps the text of each number that it does not change`, () => {
-    const codec = codecWithWarnings(json<Any>(schema), new Warnings());
+    const codec = codecWithWarnings({ ...json<Any>(schema) }, new Warnings());
     const update = (stored: string, change: (value: Any) => unknown) =>
-      text.decode(codecForUpdate(codec, text.encode(stored)).encode(change(JSON.parse(stored))));
+      text.decode(codecForUpdate(codec, text.encode(stored), undefined).encode(change(JSON.parse(stored))));
     const stored = `{"n":1.0,"a":${first},"ids":[${second},${first}],"f":[1.0,-0,1e3,0.12345678901234567890],"s":"\\"1.0"}`;
     assert.equal(
       update(stored, (value) => ({ ...value, n: 2 })),
@@ -53,6 +53,21 @@ for (const schema of [undefined, anything]) {
     );
     const queue = `[{"id":${first},"n":1},{"id":${likeFirst},"n":2}]`;
     assert.throws(() => update(queue, ([, next]) => [{ ...next, n: 1 }]), /cannot tell/);
+    assert.equal(
+      update(queue, () => []),
+      '[]',
+    );
+    for (const rate of ['1.000000000000000001', '1.000000000000000000', '0.99999999999999999999']) {
+      for (const n of [0, 1])
+        assert.equal(
+          update(`{"rate":${rate},"n":${n}}`, (value) => ({ ...value, n: n + 1 })),
+          `{"rate":${rate},"n":${n + 1}}`,
+        );
+    }
+    for (const other of ['5.000000000000000002', '5'])
+      assert.throws(() => update(`[5.000000000000000001,${other}]`, (list) => list.slice(1)), /cannot tell/);
+    assert.throws(() => update('{"a":5.000000000000000001}', ({ a }) => ({ b: a })), /cannot tell/);
+    assert.throws(() => update('{"a":1000000000000000001}', ({ a }) => ({ a, limit: 1e18 })), /cannot tell/);
   });
 }
 

@@ -95,37 +95,46 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
     },
     decode: (source) => read(text.decode(source)),
   };
-  const update = (stored: string, value: unknown) =>
-    keepNumbers(
-      stored,
-      schema === undefined ? stringify(value) : new SchemaUpdate(parse).apply(stored, value, stringify),
-    );
-  jsonCodecs.set(codec, { ...codec, read, update });
+  const update = (stored: string, given: unknown) => {
+    const merger = schema && new SchemaUpdate(parse, stored, given);
+    return (value: unknown) => utf8ToBytes(keepNumbers(stored, merger?.apply(value, stringify) ?? stringify(value)));
+  };
+  jsonCodecs.set(codec.decode, { ...codec, read, update });
   return codec;
 }
 
 interface JsonCodec extends ValueCodec<unknown> {
   readonly read: (source: string) => unknown;
-  readonly update: (stored: string, value: unknown) => string;
+  readonly update: (stored: string, given: unknown) => (value: unknown) => Uint8Array;
 }
 
 /**
- * The codecs of `json`. These functions are no methods of a codec, because a program's `{ ...json(schema), encode }`
- * would inherit them, and `update` would then bypass that `encode`.
+ * The codecs of `json`, by their `decode`. These functions are no methods of a codec, because a program's
+ * `{ ...json(schema), encode }` would inherit them, and `update` would then bypass that `encode`.
  */
 const jsonCodecs = new WeakMap<object, JsonCodec>();
 
-/** Returns the codec that writes a changed version of the stored value. */
-export function codecForUpdate<Value>(codec: ValueCodec<Value>, stored: Uint8Array | undefined): ValueCodec<Value> {
-  const own = jsonCodecs.get(codec);
+/** Returns the codec that writes a changed version of `given`, which is the decoded stored value. */
+export function codecForUpdate<Value>(
+  codec: ValueCodec<Value>,
+  stored: Uint8Array | undefined,
+  given: unknown,
+): ValueCodec<Value> {
+  const own = jsonCodecs.get(codec.decode);
   if (own === undefined || own.encode !== codec.encode || stored === undefined) return codec;
-  return { encode: (value) => utf8ToBytes(own.update(text.decode(stored), value)), decode: codec.decode };
+  return { encode: own.update(text.decode(stored), given), decode: codec.decode };
+}
+
+/** Returns a codec that writes `value` as it is now, because the program may change it before a later write. */
+export function codecForValue<Value>(codec: ValueCodec<Value>, value: Value): ValueCodec<Value> {
+  const encoded = copyBytes(codec.encode(value));
+  return { encode: () => encoded, decode: (stored) => codec.decode(stored) };
 }
 
 /** Returns a codec that warns if it rounds an integer. An error would stop programs that do not use that field. */
 export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: Warnings): ValueCodec<Value> {
-  const own = jsonCodecs.get(codec);
-  if (own === undefined || own.decode !== codec.decode) return codec;
+  const own = jsonCodecs.get(codec.decode);
+  if (own === undefined || own.decode !== codec.decode || own.encode !== codec.encode) return codec;
   const decode = (stored: Uint8Array) => {
     const source = text.decode(stored);
     const value = own.read(source) as Value;
@@ -133,9 +142,8 @@ export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: War
       warnings.once('json() has rounded an integer above 2^53; update keeps its stored digits, but put does not');
     return value;
   };
-  const warning = { encode: codec.encode, decode };
-  jsonCodecs.set(warning, own);
-  return warning;
+  jsonCodecs.set(decode, own);
+  return { encode: codec.encode, decode };
 }
 
 function stringify(value: unknown): string {

@@ -22,7 +22,7 @@ import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordin
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import { bytes, codecForUpdate, codecWithWarnings, type ValueCodec } from './codecs.ts';
+import { bytes, codecForUpdate, codecForValue, codecWithWarnings, type ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
@@ -123,11 +123,12 @@ export class KeySpace<Value = string> {
   async put(key: Key, value: Value, options: PutOptions = noOptions): Promise<PutResult<Value>> {
     if (options !== noOptions) this.checkPut(options);
     const { ttlSeconds, ifRevision, timeoutMs, signal } = options;
+    const writer = ttlSeconds === undefined ? this : this.withValues(codecForValue(this.reader.codec, value));
     const lease =
       ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal });
     const settings = lease === options.lease ? options : { ...options, lease };
-    if (ifRevision !== undefined) return await this.putIf(key, value, ifRevision, settings);
-    const request = putRequest(this.reader, key, value, settings);
+    if (ifRevision !== undefined) return await writer.putIf(key, value, ifRevision, settings);
+    const request = putRequest(writer.reader, key, value, settings);
     const response = await this.parts.caller.call(Put, request, callPolicies.write, options);
     return readPut(this.reader, response);
   }
@@ -177,8 +178,9 @@ export class KeySpace<Value = string> {
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.withValues(bytes).get(key, call);
-      const value = await change(current && codec.decode(current.value));
-      const writer = this.withValues(codecForUpdate(codec, current?.value));
+      const old = current && codec.decode(current.value);
+      const writer = this.withValues(codecForUpdate(codec, current?.value, old));
+      const value = await change(old);
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {
         return { ...(await writer.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };

@@ -12,10 +12,17 @@ function indexesByText(texts: readonly (readonly string[])[]): Map<string, numbe
   return groups;
 }
 
-/** Returns, for each item of a changed array, the index of the item that it comes from, or undefined for a new item. */
-export function matchItems(before: readonly unknown[], after: readonly unknown[]): (number | undefined)[] {
-  const sources: (number | undefined)[] = Array.from(after, () => undefined);
-  const taken = new Set<number>();
+/**
+ * Returns, for each item of a changed array, the index of the item that it comes from, or undefined for a new item.
+ * @param certain the indexes that the caller knows
+ */
+export function matchItems(
+  before: readonly unknown[],
+  after: readonly unknown[],
+  certain: readonly (number | undefined)[] = [],
+): (number | undefined)[] {
+  const sources = Array.from(after, (_, index) => certain[index]);
+  const taken = new Set(certain);
   const match = (find: (index: number) => number | undefined): void => {
     for (const [index, known] of sources.entries()) {
       const source = known === undefined ? find(index) : undefined;

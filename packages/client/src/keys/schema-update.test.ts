@@ -22,7 +22,8 @@ function schemaOf(convert: Convert): StandardSchema<Any> {
 function update(convert: Convert, stored: unknown, change: Convert): unknown {
   const codec = json(schemaOf(convert));
   const bytes = utf8ToBytes(JSON.stringify(stored));
-  return JSON.parse(utf8FromBytes(codecForUpdate(codec, bytes).encode(change(codec.decode(bytes)))));
+  const given = codec.decode(bytes);
+  return JSON.parse(utf8FromBytes(codecForUpdate(codec, bytes, given).encode(change(given))));
 }
 
 const setting = (fields: object) => (value: Any) => ({ ...value, ...fields });
@@ -125,5 +126,36 @@ test('an update rejects a value that contains itself', () => {
 
 test('an update uses the method encode of a codec that extends the JSON codec', () => {
   const codec = { ...json(schemaOf(service)), encode: () => Uint8Array.of(1) };
-  assert.deepEqual(codecForUpdate(codec, utf8ToBytes(JSON.stringify(a))).encode(a), Uint8Array.of(1));
+  assert.deepEqual(codecForUpdate(codec, utf8ToBytes(JSON.stringify(a)), a).encode(a), Uint8Array.of(1));
+});
+
+test('a moved object takes its unknown fields and its defaults along', () => {
+  const all = (value: Any) => Object.fromEntries(Object.entries(value).map(([name, one]) => [name, service(one)]));
+  const [movedA, movedB] = [a, b].map(setting({ retries: 3 }));
+  assert.deepEqual(
+    update(all, { x: a, y: b }, ({ x, y }) => ({ x: y, y: x })),
+    { x: movedB, y: movedA },
+  );
+  assert.deepEqual(
+    update(all, { x: a }, ({ x }) => ({ y: x })),
+    { y: movedA },
+  );
+  const queues = (lists: Any[]) => lists.map(services);
+  assert.deepEqual(
+    update(queues, [[a, b], []], ([[first, ...rest]]) => [rest, [first]]),
+    [[b], [movedA]],
+  );
+});
+
+test('items that differ only in unknown fields are never confused', () => {
+  const twins = [a, { ...a, note: 'of the twin' }];
+  assert.deepEqual(
+    update(services, twins, (list) => list.slice(1)),
+    twins.slice(1),
+  );
+  assert.deepEqual(
+    update(services, twins, (list) => list.reverse()),
+    twins.toReversed(),
+  );
+  assert.throws(() => update(services, twins, (list) => structuredClone(list).slice(1)), /cannot tell/);
 });

@@ -2,6 +2,7 @@ import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
 import { matchItems } from './match-items.ts';
+import { hasStoredItems, Origins } from './origins.ts';
 
 type Path = readonly (string | number)[];
 
@@ -16,10 +17,6 @@ type Parse = (source: string) => unknown;
 
 const partAt = (value: unknown, path: Path): unknown =>
   path.reduce((part, step) => (part as Fields | undefined)?.[step], value);
-
-function isPermutation(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.map(fingerprint).sort().join() === b.map(fingerprint).sort().join();
-}
 
 function refusal(path: Path): InvalidValueError {
   return new InvalidValueError(
@@ -38,21 +35,27 @@ export class SchemaUpdate {
   /** For each merged object, the former values of the changed fields that only the schema had supplied. */
   private readonly supplied = new Map<unknown, Map<string, unknown>>();
   private readonly conversions: Conversion[] = [];
+  private readonly origins = new Origins();
+  private readonly stored: unknown;
+  /** The program may modify its own copy of the output. */
+  private readonly before: unknown;
 
-  constructor(parse: Parse) {
+  /** @param given the output that the program gets next */
+  constructor(parse: Parse, storedSource: string, given: unknown) {
     this.parse = parse;
+    this.stored = JSON.parse(storedSource);
+    this.before = parse(storedSource);
+    this.origins.add(given, { stored: this.stored, before: this.before });
   }
 
   /**
    * Returns the JSON text to store.
    * @throws InvalidValueError if the result is invalid, or if the schema would distort a change
    */
-  apply(storedSource: string, wanted: unknown, serialize: (value: unknown) => string): string {
-    // The program may have modified its own copy of the output.
-    const before = this.parse(storedSource);
+  apply(wanted: unknown, serialize: (value: unknown) => string): string {
     let merged: unknown;
     try {
-      merged = this.merge(JSON.parse(storedSource), before, wanted);
+      merged = this.merge(this.stored, this.before, wanted, false);
     } catch (cause) {
       if (!(cause instanceof RangeError)) throw cause;
       throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', { cause });
@@ -63,24 +66,50 @@ export class SchemaUpdate {
     return source;
   }
 
-  private merge(stored: unknown, before: unknown, after: unknown): unknown {
-    if (isSame(before, after)) return stored;
-    if (hasFields(stored) && hasFields(before) && hasFields(after)) return this.mergeFields(stored, before, after);
-    if (!Array.isArray(stored) || !Array.isArray(before) || !Array.isArray(after)) return after;
-    // The indexes of the output do not belong to the stored items if the schema filters or sorts them.
-    if (stored.length !== before.length || isPermutation(stored, before)) return after;
-    return matchItems(before, after).map((source, index) =>
-      source === undefined ? after[index] : this.merge(stored[source], before[source], after[index]),
-    );
+  /** @param isMoved another part of the schema may read the value now, so its defaults are stored */
+  private merge(stored: unknown, before: unknown, after: unknown, isMoved: boolean): unknown {
+    const origin = this.origins.of(after);
+    if (origin !== undefined && origin.before !== before) return this.merge(origin.stored, origin.before, after, true);
+    const isEqual = isSame(before, after);
+    if (isEqual && !isMoved && !this.origins.hasMoves(before, after)) return stored;
+    if (hasFields(stored) && hasFields(before) && hasFields(after))
+      return this.mergeFields(stored, before, after, isMoved);
+    if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(after) && hasStoredItems(stored, before))
+      return this.mergeItems(stored, before, after, isMoved);
+    if (isEqual && stored !== undefined) return stored;
+    // A new array or object may hold moved objects.
+    if (Array.isArray(after)) return after.map((item) => this.merge(undefined, undefined, item, true));
+    return hasFields(after) && this.origins.hasMoves(undefined, after) ? this.mergeFields({}, {}, after, true) : after;
   }
 
-  private mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
+  private mergeItems(stored: unknown[], before: unknown[], after: unknown[], isMoved: boolean): unknown[] {
+    const certain = after.map((item) => {
+      const origin = this.origins.of(item);
+      return origin && (origin.list === before ? origin.index : -1);
+    });
+    const sources = matchItems(before, after, certain);
+    const taken = new Set(sources);
+    const removed = groupBy(
+      [...before.keys()].filter((index) => !taken.has(index)),
+      (index) => fingerprint(before[index]),
+    );
+    return sources.map((source = -1, index) => {
+      const twins =
+        certain[index] === undefined && hasFields(before[source]) ? removed.get(fingerprint(before[source])) : [];
+      if (twins?.some((twin) => !isSame(stored[twin], stored[source])))
+        throw new InvalidValueError('update cannot tell which of two equal items is removed; do not copy the items');
+      return this.merge(stored[source], before[source], after[index], isMoved);
+    });
+  }
+
+  private mergeFields(stored: Fields, before: Fields, after: Fields, isMoved: boolean): Fields {
     const supplied = new Map<string, unknown>();
     const names = new Set([...Object.keys(stored), ...Object.keys(after)]);
     const entries = [...names].map((name) => {
       const [kept, old] = [fieldOf(stored, name), fieldOf(before, name)];
-      const value = this.merge(kept, old, fieldOf(after, name));
-      if (kept === undefined && old !== undefined && value !== undefined) supplied.set(name, old);
+      const value = this.merge(kept, old, fieldOf(after, name), isMoved);
+      if (kept === undefined && old !== undefined && value !== undefined && !isSame(old, value))
+        supplied.set(name, old);
       return [name, value];
     });
     const merged = Object.fromEntries(entries);

@@ -2,7 +2,7 @@
 import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quorate/api';
 import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { type Fields, fieldOf, hasFields } from './fingerprint.ts';
+import { type Fields, fieldOf, hasFields, isSame } from './fingerprint.ts';
 import { matchItems } from './match-items.ts';
 
 /** Returns the numbers of valid JSON, as they are written. */
@@ -17,36 +17,75 @@ const isLongInteger = (text: string): boolean => /^-?\d{16,}$/.test(text);
 export const hasRoundedInteger = (source: string): boolean =>
   /\d{16}/.test(source) && numbersOf(source).some((text) => isLongInteger(text) && isRewritten(text));
 
+/** Returns the significant digits of a number. */
+const digitsOf = (text: string): string => /[1-9](\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '';
+
+/** Some libraries write each fraction with 17 digits, which say no more than the shortest form. */
+function isRounded(text: string): boolean {
+  const value = Number(text);
+  const forms = isLongInteger(text) ? [String(value)] : [String(value), value.toPrecision(17)];
+  return !forms.map(digitsOf).includes(digitsOf(text));
+}
+
+/** A program does not compute a stored number of this many digits by chance, so an equal one is a copy. */
+const copiedDigitsMin = 10;
+
+const doubt = (one: string, other: unknown) =>
+  new InvalidValueError(`update cannot tell ${one} from ${other}; change this value with the codec \`text\``);
+
 /**
  * Returns the changed JSON, in which each unchanged number has its stored text.
- * @throws InvalidValueError if two stored integers read as the same number, because the change may have exchanged them
+ * @throws InvalidValueError if a number of the result may stand for a rounded number, but also for another one
  */
 export function keepNumbers(storedSource: string, changedSource: string): string {
   const numbers = numbersOf(storedSource);
   if (!numbers.some(isRewritten)) return changedSource;
-  /** A rounded number also keeps its digits if it moves. */
-  const longTexts = groupBy(new Set(numbers.filter((text) => text.length >= 16)), Number);
-  for (const texts of longTexts.values()) {
-    const [one, other] = texts.filter(isLongInteger);
-    if (other !== undefined)
-      throw new InvalidValueError(`update cannot tell ${one} from ${other}; change this value with the codec \`text\``);
+  const texts = groupBy(new Set(numbers), Number);
+  /** The rounded numbers that are still in their place, and those that a new short number equals. */
+  const [kept, equalled] = [new Set<string>(), new Set<string>()];
+
+  /** @param inPlace the stored text in this place, if it has the same value */
+  function writeNumber(value: number, inPlace: string | undefined, mayHaveShifted: boolean): string {
+    const equals = texts.get(value) ?? [];
+    const rounded = equals.find(isRounded);
+    if (rounded === undefined) return inPlace ?? String(value);
+    const isCopy = digitsOf(String(value)).length >= copiedDigitsMin;
+    const isCommon = !isCopy && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+    const rival = equals.find(
+      (text) => digitsOf(text) !== digitsOf(rounded) && (!isCommon || mayHaveShifted || isRounded(text)),
+    );
+    if (rival !== undefined) throw doubt(rounded, rival);
+    if (inPlace !== undefined) kept.add(inPlace);
+    else if (isCommon) equalled.add(rounded);
+    else if (!isCopy) throw doubt(rounded, value);
+    return inPlace ?? (isCopy ? rounded : String(value));
   }
 
-  function write(stored: JsonValue | undefined, before: unknown, after: unknown): string {
+  function write(stored: JsonValue | undefined, before: unknown, after: unknown, mayHaveShifted: boolean): string {
     if (typeof after === 'number')
-      return stored instanceof JsonNumber && before === after
-        ? stored.text
-        : (longTexts.get(after)?.[0] ?? String(after));
+      return writeNumber(
+        after,
+        stored instanceof JsonNumber && before === after ? stored.text : undefined,
+        mayHaveShifted,
+      );
     if (Array.isArray(after)) {
       const [items, old] = Array.isArray(stored) ? [stored, before as unknown[]] : [[], []];
-      return `[${matchItems(old, after).map((source = -1, i) => write(items[source], old[source], after[i]))}]`;
+      const isChanged = mayHaveShifted || !isSame(old, after);
+      return `[${matchItems(old, after).map((from = -1, i) => write(items[from], old[from], after[i], isChanged))}]`;
     }
     if (!hasFields(after)) return JSON.stringify(after);
     const [members, old] = stored instanceof JsonObject ? [new Map(stored.members), before as Fields] : [undefined, {}];
     const field = (name: string) =>
-      `${JSON.stringify(name)}:${write(members?.get(name), fieldOf(old, name), after[name])}`;
+      `${JSON.stringify(name)}:${write(members?.get(name), fieldOf(old, name), after[name], mayHaveShifted)}`;
     return `{${Object.keys(after).map(field)}}`;
   }
 
-  return write(parseJsonDocument(storedSource, Infinity), JSON.parse(storedSource), JSON.parse(changedSource));
+  const result = write(
+    parseJsonDocument(storedSource, Infinity),
+    JSON.parse(storedSource),
+    JSON.parse(changedSource),
+    false,
+  );
+  for (const text of equalled) if (!kept.has(text)) throw doubt(text, Number(text));
+  return result;
 }

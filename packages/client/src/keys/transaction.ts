@@ -4,6 +4,7 @@ import type { RepeatableCallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
+import { codecForValue, type ValueCodec } from './codecs.ts';
 import { type Condition, compareRequests } from './compare.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import type { Key, KeySelector } from './namespace.ts';
@@ -148,7 +149,7 @@ export class Transaction<
       this.parts,
       this.reader,
       this.conditions,
-      [...this.thenOperations, ...operations] as const,
+      [...this.thenOperations, ...this.withEncodedValues(operations)] as const,
       this.elseOperations,
     );
   }
@@ -160,8 +161,23 @@ export class Transaction<
     this.isExtended = true;
     return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, [
       ...this.elseOperations,
-      ...operations,
+      ...this.withEncodedValues(operations),
     ] as const);
+  }
+
+  /** The program may change an object before the commit. */
+  private withEncodedValues<Operations extends readonly Operation<Value>[]>(operations: Operations): Operations {
+    return operations.map((operation) => {
+      if (operation?.kind !== 'put' || typeof operation.value !== 'object') return operation;
+      try {
+        return { ...operation, codec: codecForValue(this.reader.codec, operation.value) };
+      } catch (error) {
+        const reject = () => {
+          throw error;
+        };
+        return { ...operation, codec: { encode: reject, decode: reject } };
+      }
+    }) as unknown as Operations;
   }
 
   /** `await` reads this property, which reveals a missing `commit`. */
@@ -214,7 +230,7 @@ export class Transaction<
     }
   }
 
-  private encode(operation: Operation<Value>): etcdserverpb.RequestOp {
+  private encode(operation: Operation<Value> & { readonly codec?: ValueCodec<Value> }): etcdserverpb.RequestOp {
     const { namespace } = this.reader;
     const { warnings } = this.parts;
     switch (operation?.kind) {
@@ -228,7 +244,12 @@ export class Transaction<
         rejectIfRevision('op.put', operation.settings);
         warnings.checkOptions('op.put', operation.settings, knownOptions.putSettings);
         return RequestOp.create({
-          requestPut: putRequest(this.reader, operation.key, operation.value, operation.settings),
+          requestPut: putRequest(
+            { namespace, codec: operation.codec ?? this.reader.codec },
+            operation.key,
+            operation.value,
+            operation.settings,
+          ),
         });
       case 'delete':
         warnings.checkSelector(operation.selector);

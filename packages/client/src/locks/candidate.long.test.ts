@@ -52,6 +52,17 @@ describe('candidates', { concurrency: true, timeout: 120_000 }, () => {
     await closed;
   });
 
+  test('a task that resigns keeps its key until it ends', async (t) => {
+    const { client, other } = await startClients(t);
+    const seen: unknown[] = [];
+    await using _ = client.lead('job', async (leadership) => {
+      await leadership.resign();
+      seen.push([leadership.signal.aborted, await other.count({ prefix: 'job/' })]);
+    });
+    await until(() => seen.length >= 2);
+    assert.deepEqual(seen[0], [true, 1]);
+  });
+
   test('a task that fails runs again, a task that returns keeps leading, and a closed client resigns', async (t) => {
     const { client, other, warnings } = await startClients(t);
     const tokens: number[] = [];

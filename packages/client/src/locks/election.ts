@@ -1,4 +1,4 @@
-import { compareBytes } from '@quorate/base';
+import { compareBytes, copyBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
@@ -30,15 +30,15 @@ export class Leadership<Value> extends Lock {
   }
 
   /** Announces another value to the observers. @throws LeaseLostError if this client is no longer the leader */
-  proclaim(value: Value, options: CallOptions = {}): Promise<void> {
-    const result = this.proclamation.then(() => this.write(value, options));
+  async proclaim(value: Value, options: CallOptions = {}): Promise<void> {
+    const encoded = copyBytes(this.reader.codec.encode(value));
+    const result = this.proclamation.then(() => this.write(encoded, options));
     this.proclamation = result.catch(() => {});
-    return result;
+    await result;
   }
 
-  private async write(value: Value, options: CallOptions): Promise<void> {
+  private async write(encoded: Uint8Array, options: CallOptions): Promise<void> {
     const { key, token, owned } = this;
-    const encoded = this.reader.codec.encode(value);
     const reader = new KeyValueReader(this.reader.namespace, bytes);
     for (;;) {
       const result = await new Transaction(this.parts, reader, [], [], [])
@@ -81,7 +81,7 @@ export class Election<Value> {
     this.parts.warnings.checkOptions('campaign', options, knownOptions.campaign);
     const { namespace, codec } = this.reader;
     const queue = new OwnerQueue(this.parts, namespace, this.name);
-    return new Leadership(this.parts, this.reader, await queue.enter(codec.encode(value), options));
+    return new Leadership(this.parts, this.reader, await queue.enter(copyBytes(codec.encode(value)), options));
   }
 
   /** Reads the current leader. @returns undefined if there is none */

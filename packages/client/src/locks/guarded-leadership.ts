@@ -34,6 +34,11 @@ export class GuardedLeadership<Value> extends Leadership<Value> {
     return !this.signal.aborted;
   }
 
+  /** The candidate resigns when the task has ended, so a task may await this call. */
+  override async release(): Promise<void> {
+    this.end(new LeaseLostError('the leader has resigned'));
+  }
+
   /** Aborts the signal, and keeps the lease. */
   end(reason: unknown): void {
     this.timer?.cancel();
