@@ -1,12 +1,15 @@
+import { typeOf } from '@quorate/base';
+
 export type Fields = Readonly<Record<string, unknown>>;
 
 const hasToJson = (value: object): value is { toJSON(): unknown } =>
   typeof (value as { toJSON?: unknown }).toJSON === 'function';
 
-/** Returns whether a value is an object whose content is its fields, unlike an array, a date or a set. */
+/** Returns whether a value is an object whose content is its fields, unlike an array, a date or a promise. */
 export function hasFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false;
-  return !(Symbol.iterator in value || value instanceof RegExp || hasToJson(value));
+  const isData = typeOf(value) === 'Object' || (Symbol.toStringTag in value && Object.keys(value).length > 0);
+  return isData && !(Symbol.iterator in value || hasToJson(value));
 }
 
 /** Reads a field, but not an inherited property such as `constructor`. */
@@ -21,7 +24,8 @@ export function fingerprint(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value !== 'object' || value === null || value instanceof RegExp) return `${typeof value} ${String(value)}`;
   if (hasToJson(value)) return fingerprint(value.toJSON());
-  if (!hasFields(value)) return `[${Array.from(value as Iterable<unknown>, fingerprint).join()}]`;
+  if (Symbol.iterator in value) return `[${Array.from(value as Iterable<unknown>, fingerprint).join()}]`;
+  if (!hasFields(value)) return typeOf(value);
   const names = Object.keys(value).filter((name) => value[name] !== undefined);
   return `{${names
     .sort()

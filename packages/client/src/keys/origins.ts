@@ -1,4 +1,5 @@
-import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
+import { type Fields, fieldOf, hasFields } from './fingerprint.ts';
+import { matchItems } from './match-items.ts';
 
 /** The place of an object that the function of an `update` has got. */
 interface Origin {
@@ -10,11 +11,16 @@ interface Origin {
   readonly index?: number;
 }
 
-const contentOf = (items: readonly unknown[]): string => items.map(fingerprint).sort().join();
-
-/** The items of the output do not stand for the stored items if the schema filters them or only sorts them. */
-export const hasStoredItems = (stored: readonly unknown[], before: readonly unknown[]): boolean =>
-  stored.length === before.length && (isSame(stored, before) || contentOf(stored) !== contentOf(before));
+/** Returns the stored item for each item of the output, which the schema may have sorted. It must not have filtered. */
+export function storedItems(stored: unknown, before: unknown): unknown[] | undefined {
+  if (!Array.isArray(stored) || !Array.isArray(before) || stored.length !== before.length) return undefined;
+  const known = new Set(before.filter(hasFields).flatMap(Object.keys));
+  const visible = stored.map((item) =>
+    hasFields(item) ? Object.fromEntries(Object.entries(item).filter(([name]) => known.has(name))) : item,
+  );
+  const sources = matchItems(visible, before);
+  return sources.includes(undefined) ? stored : sources.map((source = -1) => stored[source]);
+}
 
 /** Remembers the objects that a program has got, because only their identity proves that it has moved one. */
 export class Origins {
@@ -28,14 +34,10 @@ export class Origins {
     if (hasFields(given) && hasFields(stored) && hasFields(before)) {
       for (const name of Object.keys(stored))
         this.add(fieldOf(given, name), { stored: stored[name], before: fieldOf(before, name) });
-    } else if (
-      Array.isArray(given) &&
-      Array.isArray(stored) &&
-      Array.isArray(before) &&
-      hasStoredItems(stored, before)
-    ) {
+    } else if (Array.isArray(given) && Array.isArray(before)) {
+      const items = storedItems(stored, before) ?? [];
       for (const [index, item] of given.entries())
-        this.add(item, { stored: stored[index], before: before[index], list: before, index });
+        this.add(item, { stored: items[index], before: before[index], list: before, index });
     } else return;
     this.origins.set(given, origin);
   }

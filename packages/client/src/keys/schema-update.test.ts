@@ -78,7 +78,7 @@ test('an update never removes the wrong item of an array that the schema sorts',
     ['b'],
   );
   const byName = (list: Any[]) => services(list).sort((x, y) => x.name.localeCompare(y.name));
-  assert.throws(() => update(byName, [b, a], rest), refused('0.name'));
+  assert.deepEqual(update(byName, [b, a], rest), [b]);
 });
 
 test('an update refuses a change that the schema would convert again or ignore', () => {
@@ -129,21 +129,20 @@ test('an update uses the method encode of a codec that extends the JSON codec', 
   assert.deepEqual(codecForUpdate(codec, utf8ToBytes(JSON.stringify(a)), a).encode(a), Uint8Array.of(1));
 });
 
-test('a moved object takes its unknown fields and its defaults along', () => {
+test('a moved object takes its unknown fields along', () => {
   const all = (value: Any) => Object.fromEntries(Object.entries(value).map(([name, one]) => [name, service(one)]));
-  const [movedA, movedB] = [a, b].map(setting({ retries: 3 }));
   assert.deepEqual(
     update(all, { x: a, y: b }, ({ x, y }) => ({ x: y, y: x })),
-    { x: movedB, y: movedA },
+    { x: b, y: a },
   );
   assert.deepEqual(
     update(all, { x: a }, ({ x }) => ({ y: x })),
-    { y: movedA },
+    { y: a },
   );
   const queues = (lists: Any[]) => lists.map(services);
   assert.deepEqual(
     update(queues, [[a, b], []], ([[first, ...rest]]) => [rest, [first]]),
-    [[b], [movedA]],
+    [[b], [a]],
   );
 });
 
@@ -158,4 +157,20 @@ test('items that differ only in unknown fields are never confused', () => {
     twins.toReversed(),
   );
   assert.throws(() => update(services, twins, (list) => structuredClone(list).slice(1)), /cannot tell/);
+});
+
+test('an object that moves to another schema reads there as the program has returned it', () => {
+  for (const x of [a, { name: 'a', timeout: 0 }]) {
+    const convert = ({ x, history }: Any) => ({ x: service(x), history });
+    assert.deepEqual(
+      update(convert, { x }, (value) => ({ ...value, history: [value.x] })),
+      { x, history: [service(x)] },
+    );
+  }
+});
+
+test('a promise or an error never replaces an object', () => {
+  for (const x of [Promise.resolve(), new Error()]) {
+    for (const old of [a, {}, []]) assert.throws(() => update(setting({}), { x: old }, setting({ x })), /has the type/);
+  }
 });

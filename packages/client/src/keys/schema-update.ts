@@ -2,7 +2,7 @@ import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
 import { matchItems } from './match-items.ts';
-import { hasStoredItems, Origins } from './origins.ts';
+import { Origins, storedItems } from './origins.ts';
 
 type Path = readonly (string | number)[];
 
@@ -36,6 +36,8 @@ export class SchemaUpdate {
   private readonly supplied = new Map<unknown, Map<string, unknown>>();
   private readonly conversions: Conversion[] = [];
   private readonly origins = new Origins();
+  private readonly moved = new Set<unknown>();
+  private movesStoredForms = true;
   private readonly stored: unknown;
   /** The program may modify its own copy of the output. */
   private readonly before: unknown;
@@ -53,9 +55,21 @@ export class SchemaUpdate {
    * @throws InvalidValueError if the result is invalid, or if the schema would distort a change
    */
   apply(wanted: unknown, serialize: (value: unknown) => string): string {
+    try {
+      return this.attempt(wanted, serialize);
+    } catch (error) {
+      if (this.moved.size === 0) throw error;
+      // The new place of an object has another schema.
+      this.movesStoredForms = false;
+      this.conversions.length = 0;
+      return this.attempt(wanted, serialize);
+    }
+  }
+
+  private attempt(wanted: unknown, serialize: (value: unknown) => string): string {
     let merged: unknown;
     try {
-      merged = this.merge(this.stored, this.before, wanted, false);
+      merged = this.merge(this.stored, this.before, wanted);
     } catch (cause) {
       if (!(cause instanceof RangeError)) throw cause;
       throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', { cause });
@@ -66,23 +80,22 @@ export class SchemaUpdate {
     return source;
   }
 
-  /** @param isMoved another part of the schema may read the value now, so its defaults are stored */
-  private merge(stored: unknown, before: unknown, after: unknown, isMoved: boolean): unknown {
+  private merge(stored: unknown, before: unknown, after: unknown): unknown {
     const origin = this.origins.of(after);
-    if (origin !== undefined && origin.before !== before) return this.merge(origin.stored, origin.before, after, true);
-    const isEqual = isSame(before, after);
-    if (isEqual && !isMoved && !this.origins.hasMoves(before, after)) return stored;
-    if (hasFields(stored) && hasFields(before) && hasFields(after))
-      return this.mergeFields(stored, before, after, isMoved);
-    if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(after) && hasStoredItems(stored, before))
-      return this.mergeItems(stored, before, after, isMoved);
-    if (isEqual && stored !== undefined) return stored;
-    // A new array or object may hold moved objects.
-    if (Array.isArray(after)) return after.map((item) => this.merge(undefined, undefined, item, true));
-    return hasFields(after) && this.origins.hasMoves(undefined, after) ? this.mergeFields({}, {}, after, true) : after;
+    if (origin !== undefined && origin.before !== before) {
+      this.moved.add(after);
+      return this.movesStoredForms ? this.merge(origin.stored, origin.before, after) : after;
+    }
+    if (isSame(before, after) && !this.origins.hasMoves(before, after)) return stored;
+    if (hasFields(stored) && hasFields(before) && hasFields(after)) return this.mergeFields(stored, before, after);
+    // A new object may hold moved ones.
+    if (hasFields(after)) return this.origins.hasMoves(undefined, after) ? this.mergeFields({}, {}, after) : after;
+    if (!Array.isArray(after)) return after;
+    const items = storedItems(stored, before);
+    return this.mergeItems(items ?? [], items ? (before as unknown[]) : [], after);
   }
 
-  private mergeItems(stored: unknown[], before: unknown[], after: unknown[], isMoved: boolean): unknown[] {
+  private mergeItems(stored: unknown[], before: unknown[], after: unknown[]): unknown[] {
     const certain = after.map((item) => {
       const origin = this.origins.of(item);
       return origin && (origin.list === before ? origin.index : -1);
@@ -98,18 +111,17 @@ export class SchemaUpdate {
         certain[index] === undefined && hasFields(before[source]) ? removed.get(fingerprint(before[source])) : [];
       if (twins?.some((twin) => !isSame(stored[twin], stored[source])))
         throw new InvalidValueError('update cannot tell which of two equal items is removed; do not copy the items');
-      return this.merge(stored[source], before[source], after[index], isMoved);
+      return this.merge(stored[source], before[source], after[index]);
     });
   }
 
-  private mergeFields(stored: Fields, before: Fields, after: Fields, isMoved: boolean): Fields {
+  private mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
     const supplied = new Map<string, unknown>();
     const names = new Set([...Object.keys(stored), ...Object.keys(after)]);
     const entries = [...names].map((name) => {
       const [kept, old] = [fieldOf(stored, name), fieldOf(before, name)];
-      const value = this.merge(kept, old, fieldOf(after, name), isMoved);
-      if (kept === undefined && old !== undefined && value !== undefined && !isSame(old, value))
-        supplied.set(name, old);
+      const value = this.merge(kept, old, fieldOf(after, name));
+      if (kept === undefined && old !== undefined && value !== undefined) supplied.set(name, old);
       return [name, value];
     });
     const merged = Object.fromEntries(entries);
@@ -118,7 +130,9 @@ export class SchemaUpdate {
   }
 
   /** Finds the parts that the schema reads differently from what the program wants. */
-  private compare(merged: unknown, wanted: unknown, read: unknown, path: Path): void {
+  private compare(merged: unknown, wanted: unknown, read: unknown, path: Path, isInMoved = false): void {
+    const isMoved = isInMoved || this.moved.has(wanted);
+    if (isMoved && merged === undefined && wanted !== undefined && !isSame(wanted, read)) throw refusal(path);
     // The schema may compute a field that is not stored, and may hide a field that it does not know.
     if (merged === undefined || read === undefined || isSame(wanted, read)) return;
     if (hasFields(merged) && hasFields(wanted) && hasFields(read)) {
@@ -126,10 +140,11 @@ export class SchemaUpdate {
         const [supplied, readField] = [this.supplied.get(merged)?.get(name), fieldOf(read, name)];
         const isIgnored = supplied !== undefined && isSame(supplied, readField);
         if (isIgnored) throw refusal([...path, name]);
-        this.compare(fieldOf(merged, name), value, readField, [...path, name]);
+        this.compare(fieldOf(merged, name), value, readField, [...path, name], isMoved);
       }
     } else if (Array.isArray(merged) && Array.isArray(wanted) && Array.isArray(read) && read.length === wanted.length) {
-      for (const [index, item] of wanted.entries()) this.compare(merged[index], item, read[index], [...path, index]);
+      for (const [index, item] of wanted.entries())
+        this.compare(merged[index], item, read[index], [...path, index], isMoved);
     } else if (isSame(merged, wanted)) this.conversions.push({ path, read });
     else throw refusal(path);
   }
