@@ -29,3 +29,21 @@ test('a compact copy of a tree of any size is valid and can be written to', asyn
     assert.equal(after.pairs, count - Math.ceil(count / 3));
   }
 });
+
+test('long values take no more space than in pairs, as in etcd, also in a compact copy', async () => {
+  for (const size of [4100, 7000, 8192, 18_300, 29_200]) {
+    const disk = new MemoryDisk();
+    const database = await Database.open({ disk, clock }, '/db');
+    const transaction = database.beginWrite();
+    const bucket = transaction.createBucket(name);
+    for (let i = 0; i < 100; i++) bucket.put(Buffer.of(i), Buffer.alloc(size, i));
+    await transaction.commit();
+    await database.compactTo('/copy');
+    for (const one of [database, await Database.open({ disk, clock }, '/copy')]) {
+      const read = one.beginRead();
+      assert.ok(read.highWaterMark < 50 * Math.ceil((2 * size + 50) / 4096) + 10, `${size} bytes`);
+      for (let i = 0; i < 100; i++)
+        assert.ok(Buffer.alloc(size, i).equals(read.bucket(name)?.get(Buffer.of(i)) ?? name));
+    }
+  }
+});

@@ -3,7 +3,7 @@ import type { Bucket } from './bucket.ts';
 import { bucketHeaderBytes, inlinePageDivisor, writeBucketHeader } from './bucket-header.ts';
 import { bboltError } from './errors.ts';
 import { encodeMeta, type Meta } from './meta.ts';
-import { Node } from './node.ts';
+import { Node, needsSecondElement, pairedSlotsMax } from './node.ts';
 import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './page.ts';
 import { appendJoined, PageBuffers } from './page-buffers.ts';
 import { PageChecksums } from './page-checksums.ts';
@@ -76,7 +76,7 @@ class CompactWriter {
       leaf = new Node(true);
     };
     // A scan overwrites its element with the next leaf, so the elements of an unfinished page are copied here.
-    const held = allocateUnsafe(this.pageSize);
+    const held = allocateUnsafe(pairedSlotsMax * this.pageSize);
     const cursor = this.source.scanOf(bucket).cursor();
     for (let found = cursor.first(); found; found = cursor.next()) {
       const { key, isBucket } = cursor;
@@ -84,8 +84,9 @@ class CompactWriter {
       const value = inner === undefined ? (cursor.value ?? emptyBytes) : await this.copyBucket(inner);
       const flags = isBucket ? bucketElementFlag : 0;
       const bytes = elementBytes + key.length + value.length;
-      if (leaf.count > 0 && leaf.bytes + bytes > threshold) finishLeaf();
-      if (leaf.bytes + bytes > threshold) {
+      const isSecond = leaf.count === 1 && needsSecondElement(leaf.bytes, this.pageSize);
+      if (leaf.count > 0 && leaf.bytes + bytes > threshold && !isSecond) finishLeaf();
+      if (isSecond || (leaf.bytes + bytes > threshold && !needsSecondElement(leaf.bytes + bytes, this.pageSize))) {
         leaf.pushLeaf(key, 0, key.length, value, 0, value.length, flags);
         finishLeaf();
       } else {

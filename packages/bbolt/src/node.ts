@@ -252,9 +252,7 @@ export class Node {
       const element = this.elementSize(i);
       const partCount = i - begin;
       const full = size + element > threshold || partCount >= elementsMax;
-      // A long element that is alone in its leaf is read and deleted without others. It gets a second element only if
-      // it would leave more than an eighth of its size unused.
-      const wasteful = this.isLeaf && partCount === 1 && size > pageSize && 8 * (-size & (pageSize - 1)) > size;
+      const wasteful = this.isLeaf && partCount === 1 && needsSecondElement(size, pageSize);
       if (partCount >= countMin && full && !wasteful && count - i >= countMin) {
         ends.push(i);
         begin = i;
@@ -378,4 +376,16 @@ function copySpan(source: Uint8Array, start: number, length: number, target: Uin
     target.set(source.subarray(start, start + length), position);
   }
   return position + length;
+}
+
+/** A leaf of this many slots wastes little, however empty its last slot is. */
+export const pairedSlotsMax = 8;
+
+/**
+ * Decides for a leaf of this size with one element. A long element is read and deleted faster if it stays alone, but
+ * two of them save a slot if each would leave half of its last slot empty.
+ */
+export function needsSecondElement(size: number, pageSize: number): boolean {
+  const unused = -size & (pageSize - 1);
+  return size > pageSize && size < pairedSlotsMax * pageSize && 2 * unused + pageHeaderBytes >= pageSize;
 }
