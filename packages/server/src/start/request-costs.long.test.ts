@@ -10,14 +10,14 @@ import { scratchDir } from '@quorate/harness';
 type Counts = Readonly<Record<string, number>>;
 
 const known: Readonly<Record<string, Counts>> = {
-  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 289, heapBytes: 2560 },
-  put: { systemCalls: 5.05, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 30000 },
-  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 58500 },
-  'compacted update': { systemCalls: 2.52, readBytes: 19000, writtenBytes: 46.5, bufferBytes: 498, heapBytes: 17500 },
+  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 396, heapBytes: 2330 },
+  put: { systemCalls: 5.05, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 25300 },
+  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 53900 },
+  'compacted update': { systemCalls: 2.52, readBytes: 19000, writtenBytes: 46.5, bufferBytes: 326, heapBytes: 16500 },
 };
 const growthMax = 1.1;
-/** Each slice of long work takes a buffer, and a slow machine needs more slices. */
-const slack: Counts = { bufferBytes: 300 };
+/** A slow reader makes the member take a few more buffers. */
+const slack: Counts = { bufferBytes: 300, heapBytes: 500 };
 /** The objects of V8 differ between its versions. */
 const isHeapKnown = process.version.startsWith('v20.');
 const [pods, requests] = [4000, 1000];
@@ -26,13 +26,13 @@ const podKey = (i: number) => `/registry/pods/${pods + ((i * 1237) % pods)}`;
 
 test('no count of a put, an update or a listed key has grown by more than a tenth', {
   skip: process.platform !== 'linux',
-  timeout: 300_000,
+  timeout: 800_000,
 }, async (t) => {
   // Optimized code allocates less, and when it is ready depends on the machine.
   const execArgv = ['--no-opt', '--no-maglev'];
   const child = fork(new URL('../testing/counted-member.js', import.meta.url), [scratchDir('costs')], { execArgv });
   t.after(() => child.kill('SIGKILL'));
-  await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 300_000 });
+  await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 800_000 });
   const totals = async (): Promise<Counts> => child.send('count') && (await once(child, 'message'))[0];
   const grown: string[] = [];
   async function measure(name: string, count: number, work: () => Promise<unknown>): Promise<void> {

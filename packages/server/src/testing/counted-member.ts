@@ -19,12 +19,17 @@ for (const name of ['alloc', 'allocUnsafe', 'allocUnsafeSlow'] as const)
 for (const name of ['Uint8Array', 'ArrayBuffer'] as const)
   globalThis[name] = new Proxy(globalThis[name] as never, counting);
 
-// Nothing may depend on the time: there are few ticks, and only a full batch is committed.
+// Nothing may depend on the time: the clock stands still, and long timers never fire.
+const { NodeClock } = await import('@quorate/base/node');
+const { setTimer } = NodeClock.prototype;
+NodeClock.prototype.setTimer = function (delayMs, callback) {
+  return setTimer.call(this, delayMs < 500 ? delayMs : 3_600_000, callback);
+};
 const flags = { 'heartbeat-interval': 5000, 'election-timeout': 50_000, 'backend-batch-interval': '1h' };
 const { startQuorate } = await import('../start/start-quorate.ts');
 const { member, clientUrls } = await startQuorate({ dataDir: String(process.argv[2]), flags, quiet: true });
-// On a busy machine, reads from the system's cache can look like those of a cold disk.
-Object.defineProperty(member.store.backend, 'isCold', { value: false });
+const startMs = Math.ceil(performance.now());
+performance.now = () => startMs;
 
 const collections = new GCProfiler();
 collections.start();
