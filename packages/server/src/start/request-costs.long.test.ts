@@ -12,7 +12,7 @@ type Counts = Readonly<Record<string, number>>;
 const known: Readonly<Record<string, Counts>> = {
   'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 396, heapBytes: 2330 },
   put: { systemCalls: 5.05, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 25300 },
-  update: { systemCalls: 6.25, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 53900 },
+  update: { systemCalls: 7.29, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 55000 },
   'compacted update': { systemCalls: 2.52, readBytes: 19000, writtenBytes: 46.5, bufferBytes: 326, heapBytes: 16500 },
 };
 const growthMax = 1.1;
@@ -28,8 +28,9 @@ test('no count of a put, an update or a listed key has grown by more than a tent
   skip: process.platform !== 'linux',
   timeout: 800_000,
 }, async (t) => {
-  // Optimized code allocates less, and when it is ready depends on the machine.
-  const execArgv = ['--no-opt', '--no-maglev'];
+  // Optimized code allocates less, and when it is ready depends on the machine. So does the number of the collector's
+  // tasks.
+  const execArgv = ['--no-opt', '--no-maglev', '--single-threaded-gc', '--no-incremental-marking'];
   const child = fork(new URL('../testing/counted-member.js', import.meta.url), [scratchDir('costs')], { execArgv });
   t.after(() => child.kill('SIGKILL'));
   await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 800_000 });
@@ -66,11 +67,15 @@ test('no count of a put, an update or a listed key has grown by more than a tent
   const put = repeat((i) => client.put(`key${i}`, pod.slice(0, 256)));
   await put();
   await measure('put', requests, put);
-  void client.watch({ prefix: '/registry/' }, { previous: true }).forEach(() => {});
+  // On one connection, an event and a response would sometimes share a write.
+  await using watcher = connect(client.endpoints, { keepaliveMs: 800_000 });
+  const events = watcher
+    .watch({ prefix: '/registry/' }, { previous: true, fromRevision: (await client.put('first', '')).revision })
+    [Symbol.asyncIterator]();
   await measure(
     'update',
     requests,
-    repeat((i) => client.put(podKey(i), pod, { ifRevision: revisions[i] })),
+    repeat((i) => Promise.all([client.put(podKey(i), pod, { ifRevision: revisions[i] }), events.next()])),
   );
   const { revision } = await client.put('last', '');
   await measure('compacted update', requests, () => client.compact(revision, { physical: true }));
