@@ -7,7 +7,7 @@ import { findHiddenState, type Loss, lossOf, typeOf, valueDepthMax, withinStep }
 export const findJsonLoss = (value: unknown, allowsConversions: boolean): Loss | undefined =>
   findLoss(value, '', 0, allowsConversions);
 
-const hasToJson = (value: unknown): value is { toJSON(key: string): unknown } =>
+export const hasToJson = (value: unknown): value is { toJSON(key?: string): unknown } =>
   typeof (value as { toJSON?: unknown } | undefined)?.toJSON === 'function';
 
 /**
@@ -52,7 +52,7 @@ function findLossInData(value: unknown, depth: number, isConverted: boolean): Lo
 }
 
 /** Tells whether an object with a tag of its own has its content in its fields, as a module does. */
-const isTaggedData = (value: unknown): boolean =>
+export const isTaggedData = (value: unknown): boolean =>
   typeof value === 'object' &&
   value !== null &&
   Symbol.toStringTag in value &&

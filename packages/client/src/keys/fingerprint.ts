@@ -1,14 +1,11 @@
-import { typeOf } from '@quorate/base';
+import { hasToJson, isTaggedData, typeOf } from '@quorate/base';
 
 export type Fields = Readonly<Record<string, unknown>>;
-
-const hasToJson = (value: object): value is { toJSON(): unknown } =>
-  typeof (value as { toJSON?: unknown }).toJSON === 'function';
 
 /** Returns whether a value is an object whose content is its fields, unlike an array, a date or a promise. */
 export function hasFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false;
-  const isData = typeOf(value) === 'Object' || (Symbol.toStringTag in value && Object.keys(value).length > 0);
+  const isData = typeOf(value) === 'Object' || isTaggedData(value);
   return isData && !(Symbol.iterator in value || hasToJson(value));
 }
 

@@ -11,7 +11,10 @@ interface Origin {
   readonly index?: number;
 }
 
-/** Returns the stored item for each item of the output, which the schema may have sorted. It must not have filtered. */
+/**
+ * Returns the stored item for each item of the output, which the schema may have sorted. Returns undefined if the
+ * schema has added or removed items.
+ */
 export function storedItems(stored: unknown, before: unknown): unknown[] | undefined {
   if (!Array.isArray(stored) || !Array.isArray(before) || stored.length !== before.length) return undefined;
   const known = new Set(before.filter(hasFields).flatMap(Object.keys));

@@ -37,6 +37,7 @@ export class SchemaUpdate {
   private readonly conversions: Conversion[] = [];
   private readonly origins = new Origins();
   private readonly moved = new Set<unknown>();
+  /** If it is false, all moved objects are stored as the program has returned them. */
   private movesStoredForms = true;
   private readonly stored: unknown;
   /** The program may modify its own copy of the output. */

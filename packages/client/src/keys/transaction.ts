@@ -165,7 +165,7 @@ export class Transaction<
     ] as const);
   }
 
-  /** The program may change an object before the commit. */
+  /** Encodes now, because the program may change an object before the commit. Only `commit` reports an error. */
   private withEncodedValues<Operations extends readonly Operation<Value>[]>(operations: Operations): Operations {
     return operations.map((operation) => {
       if (operation?.kind !== 'put' || typeof operation.value !== 'object') return operation;

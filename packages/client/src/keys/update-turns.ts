@@ -1,4 +1,4 @@
-import { type Clock, Deferred, type Timer } from '@quorate/base';
+import { type Clock, Deferred, latin1FromBytes, type Timer } from '@quorate/base';
 import { timeoutOr } from '../arguments.ts';
 import { whenAborted } from '../cancel-signal.ts';
 import type { CallOptions } from '../connection/call-types.ts';
@@ -36,7 +36,7 @@ export class UpdateTurns {
     options: CallOptions,
     update: (run: RunChange) => Promise<Result>,
   ): Promise<Result> {
-    const name = key.join();
+    const name = latin1FromBytes(key);
     const queue: Queue = this.queues.get(name) ?? { turns: new Set(), readMs: 0 };
     const turn = new Deferred();
     const leave = () => {

@@ -184,7 +184,7 @@ async function loadStoreOver(
     {
       compactionBatch: config.compactionBatchLimit,
       // A commit may delete more than it can write, so that the compaction keeps up with the writes.
-      compactionCommitBytes: pendingBytes / 8,
+      compactionCommitBytes: 2 * pendingBytes,
       compactionPauseMs: config.compactionSleepMs,
       recordCacheSlots,
       copiesKeptBytes,

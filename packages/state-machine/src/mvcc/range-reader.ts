@@ -40,6 +40,7 @@ const collectedKeyBytes = 32;
 /** A sort keeps the values that it reads, and its caller can wait for memory only between two steps. */
 const valuesPerStepMax = 16;
 
+/** The count of a list is not remembered if its keys are longer, which bounds the memory of `PageCounts`. */
 const rememberedBytesMax = 4096;
 
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
