@@ -46,3 +46,16 @@ test('a page that would evict too many others is not cached', () => {
   cache.put(page(1, 4 * 4096));
   assert.equal(cache.get(1), undefined);
 });
+
+test('random reads of many pages do not fill the cache, and a smaller set of pages enters it', () => {
+  const cachedAfterReads = (pages: number) => {
+    const [random, cache] = [new SeededRandom(5), new PageCache(pages)];
+    for (let step = 0; step < 50_000; step++) {
+      const id = 2 + (random.nextUint32() % pages);
+      if (cache.get(id) === undefined && cache.hasMissedBefore(id)) cache.put(page(id, 1));
+    }
+    return cache.bytes;
+  };
+  assert.ok(cachedAfterReads(30_000) < 200);
+  assert.ok(cachedAfterReads(2000) > 1900);
+});

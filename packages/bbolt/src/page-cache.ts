@@ -26,7 +26,7 @@ export class PageCache {
   }
 
   get(id: number): Page | undefined {
-    const page = this.chunks[id >>> chunkShift]?.[id & chunkMask];
+    const page = this.find(id);
     if (page !== undefined && !page.wasUsed) page.wasUsed = true;
     return page;
   }
@@ -36,12 +36,17 @@ export class PageCache {
     return size * largestPageDivisor <= this.bytesMax && this.bytes + size <= this.bytesMax;
   }
 
-  /** Remembers a miss, and tells whether about the last thousand misses include this page. */
+  /**
+   * Remembers a miss, and tells whether about the last thousand misses include this page. Random reads also repeat some
+   * pages by chance, and would slowly fill the cache. So a page leaves with its miss, unless it has had a hit.
+   */
   hasMissedBefore(id: number): boolean {
     const place = Math.imul(id, 0x9e37_79b1) >>> (32 - missBits);
-    const hasMissed = this.missedIds[place] === id;
+    const formerId = this.missedIds[place] as number;
+    if (formerId === id) return true;
     this.missedIds[place] = id;
-    return hasMissed;
+    if (this.find(formerId)?.wasUsed === false) this.remove(formerId);
+    return false;
   }
 
   /** Adds the page and replaces the one with the same id, if any. */
@@ -62,7 +67,7 @@ export class PageCache {
   }
 
   remove(id: number): void {
-    const page = this.chunks[id >>> chunkShift]?.[id & chunkMask];
+    const page = this.find(id);
     if (page !== undefined) this.drop(page);
   }
 
@@ -70,6 +75,10 @@ export class PageCache {
     this.chunks.length = 0;
     this.clock.length = 0;
     this.bytes = 0;
+  }
+
+  private find(id: number): Page | undefined {
+    return this.chunks[id >>> chunkShift]?.[id & chunkMask];
   }
 
   private evictOne(): void {
