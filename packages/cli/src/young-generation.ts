@@ -6,6 +6,8 @@ const growthFlag = '--semi-space-growth-factor';
 /** With longer pauses between collections, a larger young generation saves less than 1% of the processor time. */
 const frequentMs = 150;
 const frequentCollectionsMin = 2;
+/** A larger young generation needs a longer series, because one full collection or one long list makes a short series. */
+const bytesPerFrequentCollection = 2 * 1024 * 1024;
 
 /** These are the versions of Node.js 20 to 26. */
 const v8WithGrowthFactor = /^1[1-4]\./;
@@ -26,15 +28,15 @@ export function limitYoungGeneration(semiSpaceBytesMax = Number.POSITIVE_INFINIT
       frequentCollections = startTime - lastMs < frequentMs ? frequentCollections + 1 : 0;
       lastMs = startTime;
     }
-    const factor = frequentCollections >= frequentCollectionsMin && mayDouble(semiSpaceBytesMax) ? 2 : 1;
+    const factor = mayDouble(frequentCollections, semiSpaceBytesMax) ? 2 : 1;
     // The flag is set every time, because V8 resets it when a worker thread starts.
     setFlagsFromString(`${growthFlag}=${factor}`);
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** The observer runs only between turns, so the young generation may double twice before it is asked again. */
-function mayDouble(semiSpaceBytesMax: number): boolean {
-  if (!Number.isFinite(semiSpaceBytesMax)) return true;
-  const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
-  return (young?.space_size ?? 0) <= semiSpaceBytesMax / 2;
+function mayDouble(frequentCollections: number, semiSpaceBytesMax: number): boolean {
+  if (frequentCollections < frequentCollectionsMin) return false;
+  const bytes = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space')?.space_size ?? 0;
+  // The observer runs only between turns, so the young generation may double twice before it is asked again.
+  return bytes <= Math.min(semiSpaceBytesMax / 2, frequentCollections * bytesPerFrequentCollection);
 }
