@@ -58,7 +58,13 @@ async function openReader(pinMsMax: number, limit = 0) {
 }
 
 /** Compacts the revisions of a key with slow commits. Returns the largest number of uncommitted deletions. */
-async function deletionsAhead(t: TestContext, key: string, revisions: number, commitBytes?: number): Promise<number> {
+async function deletionsAhead(
+  t: TestContext,
+  key: string,
+  revisions: number,
+  commitBytes?: number,
+  putsPerCommit = 0,
+): Promise<number> {
   const clock = new CountingClock();
   const store = await open(clock, 1000, commitBytes);
   for (let i = 0; i < revisions; i++) put(store, key);
@@ -72,6 +78,7 @@ async function deletionsAhead(t: TestContext, key: string, revisions: number, co
   t.mock.method(backend, 'commit', async () => {
     const included = deleted;
     for (let i = 0; i < 30; i++) await delay(clock, 1);
+    for (let i = 0; i < putsPerCommit; i++) put(store, key);
     committed = included;
   });
   await store.compact(revisions).physical;
@@ -84,7 +91,12 @@ test('the deletions of a large compaction do not outrun a slow commit', async (t
 });
 
 test('a commit deletes fewer records if they are long', async (t) => {
-  assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 10_000, 1_500_000), 4000);
+  assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 10_000, 24_000_000), 4000);
+});
+
+test('a commit deletes more than twice as much as the writes supersede, up to the limit', async (t) => {
+  assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 20_000, 24_000_000, 2000), 12_000);
+  assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 10_000, 1_500_000, 2000), 4000);
 });
 
 test('a key with very many revisions is compacted in slices', async () => {

@@ -20,6 +20,8 @@ export interface CompactorOptions {
  * ahead of the database. Otherwise a commit of a busy member would take seconds, and look like a disk that hangs.
  */
 const deletionsPerCommitMax = 16_000;
+/** Without writes, a commit deletes only this share of `commitBytes`, which takes less memory. */
+const quietShare = 1 / 16;
 
 interface Job {
   readonly revision: number;
@@ -62,7 +64,8 @@ export class Compactor {
   private stopped = false;
   /** The revisions that the index has dropped, and that a compaction could not delete because of a damaged page. */
   private postponed: DroppedList | undefined;
-  private deletionsPerCommit = deletionsPerCommitMax;
+  /** The mean size of the records that the running compaction deletes. */
+  private recordBytes = 0;
   /** The size of the records that the earlier compactions have covered. */
   private coveredBytes = 0;
 
@@ -119,8 +122,7 @@ export class Compactor {
     this.postponed = undefined;
     const indexStartedMs = clock.nowMs();
     await this.compactIndex(revision, dropped);
-    const commits = Math.max(bytes, 1) / this.options.commitBytes;
-    this.deletionsPerCommit = Math.min(dropped.count / commits, deletionsPerCommitMax);
+    this.recordBytes = bytes / Math.max(dropped.count, 1);
     const deleteStartedMs = clock.nowMs();
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
     const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
@@ -228,8 +230,9 @@ export class Compactor {
    * @returns false when {@link stop} ended the compaction early
    */
   private async deleteAll(dropped: DroppedList, remove: RevisionVisitor, finished?: number): Promise<boolean> {
-    const { backend, clock, metrics } = this.store;
-    const { batch, pauseMs } = this.options;
+    const { backend, clock, metrics, superseded } = this.store;
+    const { batch, pauseMs, commitBytes } = this.options;
+    let supersededBytes = superseded.totalBytes;
     let committed: Promise<void> | undefined;
     for (let uncommitted = 0; ; ) {
       if (this.stopped) return false;
@@ -240,8 +243,11 @@ export class Compactor {
       await delay(clock, pauseMs);
       await backend.whenBelow();
       uncommitted += deleted;
-      if (uncommitted < this.deletionsPerCommit) continue;
+      // The deletions must be faster than the writes, or the database would grow although it is compacted.
+      const bytesMax = Math.min(commitBytes * quietShare + 2 * (superseded.totalBytes - supersededBytes), commitBytes);
+      if (uncommitted < deletionsPerCommitMax && uncommitted * this.recordBytes < bytesMax) continue;
       uncommitted = 0;
+      supersededBytes = superseded.totalBytes;
       await committed;
       committed = backend.commit();
       // The next call of the backend reports a failure too.

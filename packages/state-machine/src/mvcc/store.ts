@@ -54,7 +54,7 @@ export interface StoreDeps {
 export interface StoreOptions {
   /** A compaction deletes this many records in one batch. The default is 1000, as in etcd. */
   readonly compactionBatch?: number;
-  /** A compaction commits after it has deleted records of about this size. The default is 128 MiB. */
+  /** One commit of a compaction deletes records of at most about this size. The default is 128 MiB. */
   readonly compactionCommitBytes?: number;
   /** A compaction pauses for this time between two batches. The default is 10 ms, as in etcd. */
   readonly compactionPauseMs?: number;
