@@ -96,6 +96,7 @@ function putCases(size: PutSize): Case[] {
 const freshCase: Case = {
   name: 'client-put-100k-fresh',
   meaning: "puts of 100,000 bytes with etcd's client, without a warm-up",
+  hasFloor: true,
   run(server) {
     const size = putSizes[3] as PutSize;
     const load = { connections: 10, clients: 100, command: put(size, size.requests) };
