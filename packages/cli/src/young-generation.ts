@@ -6,7 +6,9 @@ const growthFlag = '--semi-space-growth-factor';
 /** With longer pauses between collections, a larger young generation saves less than 1% of the processor time. */
 const frequentMs = 150;
 const frequentCollectionsMin = 2;
-/** A larger young generation needs a longer series, because one full collection or one long list makes a short series. */
+/**
+ * A larger young generation needs a longer series, because one full collection or one long list makes a short series.
+ */
 const bytesPerFrequentCollection = 2 * 1024 * 1024;
 
 /** These are the versions of Node.js 20 to 26. */
