@@ -38,7 +38,8 @@ export class PageCache {
 
   /**
    * Remembers a miss, and tells whether about the last thousand misses include this page. Random reads also repeat some
-   * pages by chance, and would slowly fill the cache. So a page leaves with its miss, unless it has had a hit.
+   * pages by chance, and would slowly fill the cache. So when the cache forgets a miss, it also evicts that page,
+   * unless the page has had a hit.
    */
   hasMissedBefore(id: number): boolean {
     const place = Math.imul(id, 0x9e37_79b1) >>> (32 - missBits);

@@ -7,7 +7,8 @@ const growthFlag = '--semi-space-growth-factor';
 const frequentMs = 150;
 const frequentCollectionsMin = 2;
 /**
- * A larger young generation needs a longer series, because one full collection or one long list makes a short series.
+ * The young generation doubles only after a series of frequent collections, one for each 2 MiB of its size. So a short
+ * burst, such as one long list, does not enlarge a young generation that is already large.
  */
 const bytesPerFrequentCollection = 2 * 1024 * 1024;
 
