@@ -1,4 +1,5 @@
 export * from './digests.ts';
+export * from './loop-turns.ts';
 export * from './node-clock.ts';
 export * from './node-disk.ts';
 export * from './node-random.ts';

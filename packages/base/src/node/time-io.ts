@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { clearImmediate, setImmediate } from 'node:timers';
+import { loopTurns } from './loop-turns.ts';
 
 /**
  * Measures an operation of the thread pool. Node.js does not tell when it has ended, and a busy event loop runs its
@@ -9,22 +9,13 @@ import { clearImmediate, setImmediate } from 'node:timers';
 export async function timeThreadPool(operation: Promise<unknown>): Promise<number> {
   const { nodeTiming } = performance;
   const startMs = performance.now();
-  let runningAtMs = startMs;
-  let turnMs = startMs;
-  let idleMs = nodeTiming.idleTime;
-  // An immediate runs after the poll of each turn. Without a reference, it wakes no idle process.
-  const afterPoll = (): void => {
-    const { idleTime } = nodeTiming;
-    runningAtMs = turnMs + (idleTime - idleMs);
-    turnMs = performance.now();
-    idleMs = idleTime;
-    immediate = setImmediate(afterPoll).unref();
-  };
-  let immediate = setImmediate(afterPoll).unref();
+  const idleMs = nodeTiming.idleTime;
+  loopTurns.acquire();
   try {
     await operation;
   } finally {
-    clearImmediate(immediate);
+    loopTurns.release();
   }
-  return (nodeTiming.idleTime > idleMs ? performance.now() : runningAtMs) - startMs;
+  const wasWaiting = nodeTiming.idleTime > Math.max(idleMs, loopTurns.idleMs);
+  return Math.max(0, (wasWaiting ? performance.now() : loopTurns.polledMs) - startMs);
 }

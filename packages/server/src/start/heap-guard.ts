@@ -1,7 +1,6 @@
-import { performance } from 'node:perf_hooks';
-import { clearImmediate, setImmediate } from 'node:timers';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { loopTurns } from '@quorate/base/node';
 
 type Collect = (options?: { type: 'minor' }) => void;
 
@@ -20,7 +19,7 @@ export class HeapGuard {
   private readonly collect: Collect;
   private thresholdBytes: number;
   private checkedMs = 0;
-  private immediate: NodeJS.Immediate | undefined;
+  readonly close: () => void;
   /** It is called after each collection that leaves more than the budget. */
   onFull: () => void = () => {};
 
@@ -31,18 +30,13 @@ export class HeapGuard {
     // Otherwise the buffers are freed, and counted as free, only some time after a collection.
     setFlagsFromString('--no-concurrent-array-buffer-sweeping');
     this.collect = runInNewContext('gc') as Collect;
-    this.schedule();
+    this.close = loopTurns.listen(() => this.check(loopTurns.endMs));
   }
 
-  /** An immediate without a reference runs in each turn of the event loop, but does not wake an idle process. */
-  private schedule(): void {
-    this.immediate = setImmediate(() => {
-      this.schedule();
-      const nowMs = performance.now();
-      if (nowMs - this.checkedMs < checkEveryMs) return;
-      this.checkedMs = nowMs;
-      if (usedBytes() > this.thresholdBytes) this.release();
-    }).unref();
+  private check(nowMs: number): void {
+    if (nowMs - this.checkedMs < checkEveryMs) return;
+    this.checkedMs = nowMs;
+    if (usedBytes() > this.thresholdBytes) this.release();
   }
 
   private release(): void {
@@ -53,10 +47,6 @@ export class HeapGuard {
     const liveBytes = usedBytes();
     this.thresholdBytes = liveBytes + Math.max(garbageBytesMin, Math.min(liveBytes, this.budgetBytes - liveBytes) / 3);
     if (liveBytes > this.budgetBytes) this.onFull();
-  }
-
-  close(): void {
-    clearImmediate(this.immediate);
   }
 }
 

@@ -1,7 +1,6 @@
 import { createHistogram, monitorEventLoopDelay, performance } from 'node:perf_hooks';
-import { clearImmediate, setImmediate } from 'node:timers';
 import { exponentialBounds, type Histogram } from '@quorate/base';
-import { type NodeClock, usesV8 } from '@quorate/base/node';
+import { loopTurns, type NodeClock, usesV8 } from '@quorate/base/node';
 import type { MetricsRegistry } from '@quorate/telemetry';
 
 const resolutionMs = 10;
@@ -99,35 +98,29 @@ export class ComputedDelays implements Delays {
   }
 }
 
-/** A real timer would wake an idle member a hundred times a second. An immediate without a reference never does. */
+/** A real timer would wake an idle member a hundred times a second. */
 function observeTurns(clock: NodeClock, waits: Histogram): { delays: Delays; stop: () => void } {
   const { nodeTiming } = performance;
   let endMs = clock.nowMs();
   let idleMs = nodeTiming.idleTime;
   let wokeMs = Number.NEGATIVE_INFINITY;
   const delays = new ComputedDelays(endMs, waits);
-  const observe = (): void => {
-    const { idleTime } = nodeTiming;
+  const observe = (nowMs: number, idleTime: number): void => {
     const startMs = endMs + idleTime - idleMs;
     if (idleTime > idleMs) wokeMs = startMs;
-    endMs = clock.nowMs();
+    endMs = nowMs;
     idleMs = idleTime;
     delays.addTurn(startMs, endMs);
   };
   // The event loop counts as idle while the process is suspended or waits for a processor. Only a late timer shows
   // that.
   clock.onLateTimer = (dueMs) => {
-    observe();
+    observe(clock.nowMs(), nodeTiming.idleTime);
     if (wokeMs - dueMs < resolutionMs) return;
     delays.addSuspension(wokeMs - dueMs);
     wokeMs = Number.NEGATIVE_INFINITY;
   };
-  const endTurn = (): void => {
-    immediate = setImmediate(endTurn).unref();
-    observe();
-  };
-  let immediate = setImmediate(endTurn).unref();
-  return { delays, stop: () => clearImmediate(immediate) };
+  return { delays, stop: loopTurns.listen(() => observe(loopTurns.endMs, loopTurns.idleMs)) };
 }
 
 function runTimer(): { delays: Delays; stop: () => void } {
