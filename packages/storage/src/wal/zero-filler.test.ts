@@ -64,12 +64,15 @@ test('the filler stays ahead of short writes, and within the segment', async () 
   assert.deepEqual(await disk.readFile('/segment'), new Uint8Array(size).fill(1));
 });
 
-test('a log with long writes among its short ones gets no zeros', async () => {
-  const disk = new MemoryDisk();
-  const filler = new ZeroFiller(await disk.open('/segment', create), 100 * pieceBytes, assert.ifError);
-  for (let at = 0; at < 10 * pieceBytes; ) at = reserveWrites(filler, reserveWrites(filler, at, 15, 100), 1, 10_000);
-  await filler.stop();
-  assert.equal(disk.operations('write'), 0);
+test('a log with long writes among its short ones gets zeros only if the average is short', async () => {
+  for (const longBytes of [10_000, 30_000]) {
+    const disk = new MemoryDisk();
+    const filler = new ZeroFiller(await disk.open('/segment', create), 100 * pieceBytes, assert.ifError);
+    for (let at = 0; at < 10 * pieceBytes && disk.operations('write') === 0; await new Promise(setImmediate))
+      at = reserveWrites(filler, reserveWrites(filler, at, 1, longBytes), 1, 100);
+    await filler.stop();
+    assert.equal(disk.operations('write') > 0, longBytes === 10_000);
+  }
 });
 
 test('a failed write is reported, but a full disk only stops the filling', async () => {

@@ -3,13 +3,10 @@ import { type DiskFile, lacksSpace } from '@quorate/base';
 const pieceBytes = 128 * 1024;
 const pageBytes = 4096;
 const zeros = new Uint8Array(pieceBytes);
-/** For longer writes, writing every byte twice costs more than it saves. */
+/** If the writes are longer on average, writing every byte twice costs more than it saves. */
 const shortWriteBytes = 8 * 1024;
-/**
- * The filling begins after this number of short writes in a row, so that a quiet log and a mixed load do not pay for
- * it.
- */
-const shortWritesMin = 16;
+/** The average follows about this number of writes. A quiet log with fewer writes does not pay for the filling. */
+const recentWrites = 16;
 
 /**
  * Writes zeros into a segment ahead of short writes, in the background. The log then writes into blocks that already
@@ -23,7 +20,8 @@ export class ZeroFiller {
   /** The filler has written zeros up to `filled`, and the log has written records up to `reserved`. */
   private filled = 0;
   private reserved = 0;
-  private shortWrites = 0;
+  private writes = 0;
+  private averageBytes = 0;
   private isStopped = false;
   private piece: { readonly from: number; readonly written: Promise<void> } | undefined;
 
@@ -44,14 +42,15 @@ export class ZeroFiller {
    */
   reserve(start: number, end: number): Promise<void> | undefined {
     this.reserved = end;
-    this.shortWrites = end - start <= shortWriteBytes ? this.shortWrites + 1 : 0;
+    this.writes = Math.min(this.writes + 1, recentWrites);
+    this.averageBytes += (end - start - this.averageBytes) / this.writes;
     return this.piece !== undefined && end > this.piece.from ? this.piece.written : undefined;
   }
 
   /** Writes the next piece if the log will soon need it. */
   fillAhead(): void {
-    if (this.shortWrites < shortWritesMin || this.filled - this.reserved > pieceBytes / 2) return;
-    if (this.piece !== undefined || this.isStopped) return;
+    if (this.writes < recentWrites || this.averageBytes > shortWriteBytes) return;
+    if (this.filled - this.reserved > pieceBytes / 2 || this.piece !== undefined || this.isStopped) return;
     // The gap lets the next write of the log begin without waiting.
     const from = Math.max(this.filled, Math.ceil((this.reserved + shortWriteBytes) / pageBytes) * pageBytes);
     this.filled = Math.min(from + pieceBytes, this.size);
