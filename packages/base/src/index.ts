@@ -8,6 +8,7 @@ export { type BytePart, type ByteSource, collectBytes, JoinedSource } from './by
 export * from './bytes.ts';
 export { expiryWarningMs, type Validity } from './certificate-expiry.ts';
 export { CleanupStack } from './cleanup-stack.ts';
+export * from './clear-array.ts';
 export * from './clock.ts';
 export * from './crc32c.ts';
 export * from './crc32c-join.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '@quorate/base';
+import { type Clock, clearArray, type Logger } from '@quorate/base';
 import { type ConfChange, type RawNode, StateType } from '@quorate/raft';
 import type { Failures, ProposalOutcome } from './outcomes.ts';
 import { type Batch, ProposalQueue } from './proposal-queue.ts';
@@ -263,8 +263,8 @@ export class Proposer<Result, Failure, Author> {
     const { completedKinds: kinds, completedSinceMs: sinceMs } = this;
     for (let i = 0; i < kinds.length; i++)
       this.deps.metrics.requestEnded(kinds[i] as number, nowMs - (sinceMs[i] as number), true);
-    kinds.length = 0;
-    sinceMs.length = 0;
+    clearArray(kinds);
+    clearArray(sinceMs);
   }
 
   /** Fails the calls that have timed out. `failureOf` chooses the error of a call whose entry was proposed. */

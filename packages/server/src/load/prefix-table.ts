@@ -1,5 +1,5 @@
 import { decodeUtf8Lossy, othersName, type PrefixRow } from '@quorate/api';
-import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { latin1FromBytes, latin1ToBytes, writeLatin1 } from '@quorate/base';
 import { sumOf, Tally } from './tally.ts';
 
 const slash = 0x2f;
@@ -40,6 +40,9 @@ export class PrefixTable {
   private readonly whole = new Prefix(undefined, '', othersName);
   /** A parent comes before its children. */
   private all: Prefix[] = [];
+  /** Has the results of {@link findWatched} in the current interval. */
+  private readonly watched = new Map<string, Prefix>();
+  private readonly scratch = new Uint8Array(prefixBytesMax);
 
   /** Returns the longest prefix of the key `bytes[start, end)` for which the table has space. */
   find(bytes: Uint8Array, start: number, end: number, isLight: boolean): Prefix {
@@ -62,13 +65,22 @@ export class PrefixTable {
     return this.childOf(root, bytes, start, cut, isLight) ?? root;
   }
 
+  /** Does the same for the latin1 key of a watcher, which comes again with each of its events. */
+  findWatched(key: string): Prefix {
+    const known = this.watched.get(key);
+    if (known !== undefined) return known;
+    const prefix = this.find(this.firstBytesOf(key), 0, key.length, false);
+    if (key.length <= prefixBytesMax && this.watched.size < prefixesMax) this.watched.set(key, prefix);
+    return prefix;
+  }
+
   /** Returns the prefix itself, or the one that replaces it if it was removed. */
   findAgain(prefix: Prefix): Prefix {
     if (!prefix.isRemoved) return prefix;
     const { parent: former, part } = prefix;
     const parent = this.findAgain(former as Prefix);
     if (parent.depth + 1 < prefix.depth) return parent;
-    return this.childOf(parent, latin1ToBytes(part), 0, part.length, false) ?? parent;
+    return this.childOf(parent, this.firstBytesOf(part), 0, part.length, false) ?? parent;
   }
 
   /** Returns the rows of the current interval. Each row includes the rows below it. */
@@ -92,6 +104,7 @@ export class PrefixTable {
 
   /** Begins the next interval. Only the prefixes with these names stay. */
   restart(kept: ReadonlySet<string>): void {
+    this.watched.clear();
     for (const prefix of [...this.roots, ...this.all]) {
       const { parent } = prefix;
       prefix.clear();
@@ -127,8 +140,14 @@ export class PrefixTable {
     return child;
   }
 
+  /** The result is valid until the next call. */
+  private firstBytesOf(text: string): Uint8Array {
+    writeLatin1(text.slice(0, prefixBytesMax), this.scratch, 0);
+    return this.scratch;
+  }
+
   private nameOf(parent: Prefix, part: string): string {
-    const decoded = decodeUtf8Lossy(latin1ToBytes(part), 0, part.length);
+    const decoded = /[\x80-\xff]/.test(part) ? decodeUtf8Lossy(latin1ToBytes(part), 0, part.length) : part;
     // Different bytes that are not UTF-8 must give different names.
     const text = decoded.includes('\ufffd')
       ? part.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`)

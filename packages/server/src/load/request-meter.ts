@@ -1,5 +1,5 @@
 import { GrpcStatus, loadMethods, services } from '@quorate/api';
-import { type Clock, type Histogram, latin1ToBytes } from '@quorate/base';
+import type { Clock, Histogram } from '@quorate/base';
 import { type Call, type CallMeter, type GrpcType, grpcStatusNames } from '@quorate/transport';
 import type { Client, ClientTable } from './client-table.ts';
 import type { Prefix, PrefixTable } from './prefix-table.ts';
@@ -128,7 +128,7 @@ export class RequestMeter implements CallMeter {
   selectWatcher(key: string): void {
     if (key === this.watchedKey) return;
     this.watchedKey = key;
-    this.prefix = this.deps.prefixes.find(latin1ToBytes(key), 0, key.length, false);
+    this.prefix = this.deps.prefixes.findWatched(key);
   }
 
   /** The puts without a meter count as written when they arrive. A failed put of the sample stands for some of them. */

@@ -19,12 +19,16 @@ export function registerWatch(server: GrpcServer, member: MemberContext, hub: Wa
   });
 }
 
-function outputOf(call: StreamCall): WatchOutput {
+function outputOf(call: StreamCall): Required<Omit<WatchOutput, 'long'>> {
   const meter = meterOf(call);
   return {
     send: (head, body, watchedKey) => {
       if (watchedKey !== undefined) meter?.selectWatcher(watchedKey);
       return call.writeShared(head, body);
+    },
+    sendCopy: (response, watchedKey) => {
+      meter?.selectWatcher(watchedKey);
+      return call.write(response);
     },
     hasCapacity: () => call.hasCapacity(),
     onDrain: (callback) => call.onDrain(callback),
@@ -91,6 +95,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, serv
     {
       long,
       send: output.send,
+      sendCopy: output.sendCopy,
       hasCapacity: output.hasCapacity,
       onDrain: (callback) =>
         output.onDrain(() => {

@@ -119,6 +119,7 @@ export class MvccStore implements History, StoreState {
   /** All methods share this decoder. Its fields are valid until it reads the next record. */
   readonly fields = new KeyValueFields();
   private readonly metadata = { create: 0, version: 0 };
+  private readonly keyScratch = new Uint8Array(1024);
   private readonly putCall = new PutCall();
   private observer: ChangeObserver | undefined;
   private inTransaction = false;
@@ -579,7 +580,8 @@ export class MvccStore implements History, StoreState {
 
   keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {
     if (revision < this.compactRevision) return undefined;
-    const id = this.index.find(latin1ToBytes(key));
+    const bytes = key.length <= this.keyScratch.length ? this.keyScratch : allocate(key.length);
+    const id = this.index.find(bytes, 0, writeLatin1(key, bytes, 0));
     if (id === 0 || !this.index.findAt(id, revision)) return undefined;
     const { foundMain, foundSub } = this.index;
     return isTransient ? peekRecord(this, foundMain, foundSub) : this.record(foundMain, foundSub);

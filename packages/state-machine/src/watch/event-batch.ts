@@ -2,6 +2,7 @@ import type { WatchId } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import { EventType, type History, type StoreEvent } from '../mvcc/contract.ts';
 import { encodeEventPrefix, encodeEvents, type ResponseEncoder } from './response-encoder.ts';
+import { ResponseScratch } from './response-scratch.ts';
 import type { SendTimes } from './send-times.ts';
 
 /** These bits describe which events a watcher receives, and whether with the previous key-value. */
@@ -32,6 +33,8 @@ export function passesFilters(flags: number, event: StoreEvent): boolean {
 export class EventBatch {
   private readonly encoder: ResponseEncoder;
   private readonly times: SendTimes;
+  private readonly scratch = new ResponseScratch();
+  private usesScratch = false;
   private history: History | undefined = undefined;
   private events: readonly StoreEvent[] = [];
   /** Holds the revision of each event. It is undefined when all events have `headerRevision`. */
@@ -65,6 +68,7 @@ export class EventBatch {
     previous?: readonly (Uint8Array | undefined)[],
   ): void {
     this.times.begin();
+    this.usesScratch = false;
     this.history = history;
     this.events = events;
     this.revisions = revisions;
@@ -72,6 +76,11 @@ export class EventBatch {
     this.headerRevision = headerRevision;
     for (let i = 0; i < flagCombinations; i++) this.bodies[i] = undefined;
     this.responseFlags = -1;
+  }
+
+  /** Lets this batch use a reused buffer. It must have one event and one watcher, whose output sends copies. */
+  useScratch(): void {
+    this.usesScratch = true;
   }
 
   /** Starts a new batch with events that are already encoded for watchers with these flags. */
@@ -135,6 +144,11 @@ export class EventBatch {
     return this.responseTail;
   }
 
+  /** Returns the prepared response if it is in the reused buffer, so that only a copy may be sent. */
+  transientResponse(): Uint8Array | undefined {
+    return this.scratch.join(this.responseHead, this.responseTail);
+  }
+
   /** Encodes the head of one fragment. */
   fragmentHead(watchId: WatchId, isLast: boolean): Uint8Array {
     return this.encoder.eventResponse(this.headerRevision, watchId, !isLast, emptyBytes);
@@ -171,7 +185,7 @@ export class EventBatch {
       return event.keyValue;
     }
     const before = hasPrevious ? (previous ?? this.readPrevious(events, revisions)) : undefined;
-    return encodeEvents(events, before, this.encoder);
+    return encodeEvents(events, before, this.usesScratch ? this.scratch : this.encoder);
   }
 
   /** Reads the previous key-values when the events are sent, as etcd does. */

@@ -24,7 +24,7 @@ export interface ControlFields {
 const slabBytes = 32 * 1024;
 
 /** No head without a cancel reason is larger. It has the header, the watch id and the small fields. */
-const headBytesMax = 2 + headerBytesMax + 11 + 2 + 2 + 11 + 2;
+export const headBytesMax = 2 + headerBytesMax + 11 + 2 + 2 + 11 + 2;
 
 /** Encodes responses into shared slabs, so that a small response needs no memory allocation of its own. */
 export class ResponseEncoder {
@@ -115,14 +115,14 @@ export class ResponseEncoder {
 export function encodeEvents(
   events: readonly StoreEvent[],
   previous: readonly (Uint8Array | undefined)[] | undefined,
-  encoder: ResponseEncoder,
+  memory: Pick<ResponseEncoder, 'allocate'>,
 ): Uint8Array {
   let size = 0;
   for (let i = 0; i < events.length; i++) {
     const inner = eventBytes(events[i] as StoreEvent, previous?.[i]);
     size += 1 + varintLength(inner) + inner;
   }
-  const body = encoder.allocate(size);
+  const body = memory.allocate(size);
   let at = 0;
   for (let i = 0; i < events.length; i++) {
     const event = events[i] as StoreEvent;

@@ -1,6 +1,7 @@
 import {
   assert,
   type Clock,
+  clearArray,
   type Gauge,
   type Metrics,
   noMetrics,
@@ -141,7 +142,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
         subscription.events = [];
       }
     }
-    matches.length = 0;
+    clearArray(matches);
   }
 
   /**
@@ -306,7 +307,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   private groupEvents(events: readonly StoreEvent[]): void {
     const { matches, found } = this;
     for (const event of events) {
-      found.length = 0;
+      clearArray(found);
       this.index.collect(event.key, found);
       for (const subscription of found) {
         if (subscription.events.length === 0) matches.push(subscription);
@@ -319,6 +320,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     const batch = this.batch;
     const watchers = subscription.items;
     batch.begin(this.currentHistory, events, undefined, revision);
+    if (events.length === 1 && watchers.length === 1 && watchers[0]?.stream.sendsCopies) batch.useScratch();
     for (let i = watchers.length - 1; i >= 0; i--) {
       const watcher = watchers[i] as Watcher;
       if (watcher.nextRevision > revision) continue;

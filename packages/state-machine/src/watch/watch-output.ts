@@ -26,6 +26,9 @@ export interface WatchOutput {
    */
   send(head: Uint8Array, body: Uint8Array, watchedKey?: string): boolean;
 
+  /** Does the same for a response that is valid only during the call. */
+  sendCopy?(response: Uint8Array, watchedKey: string): boolean;
+
   /** Returns what `send` would return now. If it is false, the drain callback runs later. */
   hasCapacity(): boolean;
 

@@ -259,6 +259,23 @@ test('an event has no previous key-value when the key is new or the value is com
   assert.deepEqual(received(output).slice(1), ['1@5 -foo@4 foo@5']);
 });
 
+test('a later event does not change a queued one, whatever its size and the number of its watchers', () => {
+  for (const watchers of [1, 2]) {
+    const { store, output, stream } = start();
+    for (let i = 0; i < watchers; i++) stream.create(createRequest({ prevKv: true }));
+    output.read();
+    for (const [i, size] of [10, 600, 8000, 8000, 30_000, 31_000, 40_000, 10, 2000].entries())
+      store.put('foo', String(i).repeat(size));
+    const responses = output.read();
+    assert.equal(responses.length, 9 * watchers);
+    for (const [i, { events }] of responses.entries()) {
+      const revision = 2 + Math.floor(i / watchers);
+      assert.deepEqual(events[0]?.keyValue, store.keyValueAt('foo', revision));
+      assert.deepEqual(events[0]?.previous, store.keyValueAt('foo', revision - 1));
+    }
+  }
+});
+
 test('a watcher receives a progress notification only if it had no events since the last one', () => {
   const { store, clock, output, stream } = start({ options: { progressIntervalMs: 100 } });
   stream.create(createRequest({ progressNotify: true }));

@@ -260,11 +260,22 @@ export class WatchStream {
     const count = batch.eventCount(watcher.flags);
     if (watcher.fragment && count > 1 && head.length + tail.length >= this.hub.options.fragmentBytes) {
       this.sendFragments(watcher, batch);
-    } else if (!this.output.send(head, tail, watcher.key)) {
+    } else if (!this.sendResponse(watcher, batch)) {
       this.isOutputFull = true;
     }
     watcher.isIdle = false;
     this.hub.sendTimes.sent(count);
+  }
+
+  private sendResponse({ key }: Watcher, batch: EventBatch): boolean {
+    const transient = batch.transientResponse();
+    if (transient === undefined) return this.output.send(batch.head, batch.tail, key);
+    assert(this.output.sendCopy !== undefined, 'the output of a transient response sends copies');
+    return this.output.sendCopy(transient, key);
+  }
+
+  get sendsCopies(): boolean {
+    return this.output.sendCopy !== undefined;
   }
 
   get sendsLarge(): boolean {

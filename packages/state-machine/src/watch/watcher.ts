@@ -12,6 +12,8 @@ export interface WatcherStream {
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
   readonly sendsLarge: boolean;
+  /** The output accepts a response that is valid only during the call. */
+  readonly sendsCopies: boolean;
   sendLarge(watcher: Watcher, revision: number): void;
   cancel(watchId: WatchId, cancelReason: string, compactRevision: number): boolean;
   sendCompacted(watcher: Watcher, compactRevision: number): void;

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorate/base';
+import { type Clock, clearArray } from '@quorate/base';
 
 /** An object that buffers output. */
 export interface Flushable {
@@ -35,7 +35,7 @@ export class FlushScheduler {
     const batch = this.pending;
     this.pending = this.spare;
     for (let i = 0; i < batch.length; i++) (batch[i] as Flushable).flush();
-    batch.length = 0;
+    clearArray(batch);
     this.spare = batch;
   }
 }

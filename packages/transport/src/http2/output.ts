@@ -1,4 +1,4 @@
-import { allocateUnsafe, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, clearArray, emptyBytes } from '@quorate/base';
 import type { ByteStream } from './byte-stream.ts';
 import { type SlabPool, slabBytes } from './slab-pool.ts';
 
@@ -124,7 +124,7 @@ export class Output {
       const slab = slabs[i] as Uint8Array;
       if (slab.length === slabBytes) this.pool.release(slab);
     }
-    slabs.length = 0;
+    clearArray(slabs);
     if (this.inFlightCallbacks.length === 0) return;
     const callbacks = this.inFlightCallbacks;
     this.inFlightCallbacks = [];

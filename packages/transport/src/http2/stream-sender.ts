@@ -67,12 +67,13 @@ export class StreamSender<S extends Http2Stream> {
   fits(stream: S, length: number): boolean {
     const payload = length + messagePrefixBytes;
     return (
-      payload <= directBytesMax &&
-      payload <= this.window &&
-      payload <= stream.sendWindow &&
-      payload <= this.connection.settings.frameBytesMax &&
-      (stream.queue === null || stream.queue.bytes === 0)
+      payload <= directBytesMax && payload <= this.connection.settings.frameBytesMax && this.allows(stream, payload)
     );
+  }
+
+  /** Returns true if both windows allow these bytes, and no queued data comes first. */
+  private allows(stream: S, bytes: number): boolean {
+    return bytes <= this.window && bytes <= stream.sendWindow && (stream.queue === null || stream.queue.bytes === 0);
   }
 
   /** Sends or queues a copy of one message. If `last` is true, the message ends the stream with END_STREAM. */
@@ -83,6 +84,11 @@ export class StreamSender<S extends Http2Stream> {
       const position = this.startMessage(stream, length, length, last ? FrameFlag.endStream : 0);
       output.position = copyInto(output.slab, position, source, start, end);
       if (last) this.localEnd(stream);
+      return;
+    }
+    if (!last && length <= turnBytesMax && this.allows(stream, length + messagePrefixBytes) && !this.isOutputFull()) {
+      this.sendCopy(stream, source.subarray(start, end), messagePrefixBytes);
+      this.connection.scheduleFlush();
       return;
     }
     this.push(stream, startOfMessage(length, source, start, end));
@@ -123,23 +129,28 @@ export class StreamSender<S extends Http2Stream> {
     this.sendQueued(stream);
   }
 
-  /** Sends a copy of bytes that both windows allow, on a stream without queued data. The frames fill whole slabs. */
-  sendCopy(stream: S, bytes: Uint8Array): void {
+  /**
+   * Sends a copy of bytes that both windows allow, on a stream without queued data. The frames fill whole slabs.
+   * @param prefixBytes is not 0 if the bytes are a whole message, which then gets its prefix
+   */
+  sendCopy(stream: S, bytes: Uint8Array, prefixBytes: 0 | typeof messagePrefixBytes = 0): void {
     const { output, settings } = this.connection;
-    for (let start = 0; start < bytes.length; ) {
+    // The prefix has the positions before 0.
+    for (let start = 0 - prefixBytes; start < bytes.length; ) {
       const position = output.reserve(frameHeaderBytes + Math.min(bytes.length - start, copyBytesMax));
       const length = Math.min(
         bytes.length - start,
         settings.frameBytesMax,
         output.slab.length - position - frameHeaderBytes,
       );
-      const payloadStart = writeFrameHeader(output.slab, position, length, FrameType.data, 0, stream.id);
-      output.position = copyInto(output.slab, payloadStart, bytes, start, start + length);
+      let at = writeFrameHeader(output.slab, position, length, FrameType.data, 0, stream.id);
+      if (start < 0) at = writeMessagePrefix(output.slab, at, bytes.length);
+      output.position = copyInto(output.slab, at, bytes, Math.max(0, start), start + length);
       start += length;
       this.connection.onSent();
     }
-    this.window -= bytes.length;
-    stream.sendWindow -= bytes.length;
+    this.window -= prefixBytes + bytes.length;
+    stream.sendWindow -= prefixBytes + bytes.length;
   }
 
   /** Sends or queues bytes without a prefix. The sender owns them from then on. */

@@ -1,4 +1,4 @@
-import type { Clock } from '@quorate/base';
+import { type Clock, clearArray } from '@quorate/base';
 import type { Flushable, FlushScheduler } from '../http2/flush-scheduler.ts';
 
 /** A call that has ended and reports its duration later. */
@@ -33,7 +33,7 @@ export class EndedCalls implements Flushable {
     this.calls = this.spare;
     const endedMs = this.clock.nowMs();
     for (let i = 0; i < calls.length; i++) (calls[i] as EndedCall).reportDuration(endedMs);
-    calls.length = 0;
+    clearArray(calls);
     this.spare = calls;
   }
 }

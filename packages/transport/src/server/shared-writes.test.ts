@@ -187,3 +187,20 @@ test('random writes arrive complete and in order, within the window and the fram
     assert.deepEqual(concatBytes(sent), concatBytes(expected), `seed ${seed}, round ${round}: QUORATE_SEED=${seed}`);
   }
 });
+
+test('write copies a message of several frames at any position of a slab, and keeps to the windows', () => {
+  for (const firstBytes of [0, 16_379, 16_380, 30_688, 30_689, 32_745]) {
+    const [harness, calls] = startWatches(1);
+    const parts = [bytesOf(firstBytes, 1), bytesOf(65_535 - 10 - firstBytes, 2), bytesOf(20_000, 3)];
+    const whole = concatBytes(parts.map((part) => message(part)));
+    for (const part of parts) {
+      calls[0]?.write(part);
+      part.fill(0);
+    }
+    const frames = dataOf(harness, 1);
+    assert.ok(frames.every(({ length }) => length <= 16_384));
+    assert.deepEqual(concatBytes(frames), whole.subarray(0, 65_535));
+    for (const id of [0, 1]) harness.feed(frame(FrameType.windowUpdate, 0, id, word(100_000)));
+    assert.deepEqual(concatBytes(dataOf(harness, 1)), whole.subarray(65_535));
+  }
+});

@@ -40,7 +40,8 @@ export const modRevisionOf = (keyValue: Uint8Array): number => mvccpb.KeyValue.d
 /** This output is full when it has `capacity` responses, until the test has read them all. */
 export class TestOutput implements WatchOutput {
   capacity: number;
-  private readonly queue: Uint8Array[] = [];
+  /** It keeps the arrays as a transport does, so that a later change of them shows. */
+  private readonly queue: Uint8Array[][] = [];
   private callback: (() => void) | undefined = undefined;
   private isFull = false;
   private hasBackpressure = false;
@@ -57,9 +58,13 @@ export class TestOutput implements WatchOutput {
     const message = concatBytes([head, body]);
     if (this.isFull && !this.isInFragments) throw new Error('sent to a full output');
     this.isInFragments = decodeResponse(message).fragment;
-    this.queue.push(message);
+    this.queue.push([head, body]);
     this.isFull = this.queue.length >= this.capacity;
     return !this.isFull;
+  }
+
+  sendCopy(response: Uint8Array): boolean {
+    return this.send(response.slice(), emptyBytes);
   }
 
   hasCapacity(): boolean {
@@ -81,7 +86,7 @@ export class TestOutput implements WatchOutput {
 
   /** Reads up to `count` responses. Calls the drain callback when a full output becomes empty. */
   read(count = Number.POSITIVE_INFINITY): DecodedResponse[] {
-    const responses = this.queue.splice(0, count).map(decodeResponse);
+    const responses = this.queue.splice(0, count).map((parts) => decodeResponse(concatBytes(parts)));
     if (this.isFull && this.queue.length === 0) {
       this.isFull = false;
       this.callback?.();
