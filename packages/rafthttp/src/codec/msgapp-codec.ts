@@ -22,7 +22,7 @@ import type { StreamDecoder, StreamEncoder } from './stream-codec.ts';
 const Kind = { heartbeat: 0, appEntries: 1, msgApp: 2 } as const;
 
 /** The smallest data that is cheaper to send from its own memory than to copy. */
-const sharedBytesMin = 16 * 1024;
+const sharedBytesMin = 4 * 1024;
 
 const heartbeatBytes = Uint8Array.of(Kind.heartbeat);
 

@@ -75,7 +75,7 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
   });
 
   test('long data is sent from its own memory', () => {
-    const entries = [10, 16_384, 5, 100_000, 16_383].map((size, i) =>
+    const entries = [10, 4096, 5, 100_000, 4095].map((size, i) =>
       createEntry(2, 6 + i, 0, new Uint8Array(size).fill(i)),
     );
     const encoder = new MsgAppEncoder();

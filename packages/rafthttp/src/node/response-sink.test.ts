@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { ResponseSink } from './response-sink.ts';
 
-const edgeParts = [1, 15, 16, 0, 65_536, 65_537, 3].map((length, i) => String(i).repeat(length));
+const edgeParts = [1, 15, 16, 0, 262_144, 262_145, 3].map((length, i) => String(i).repeat(length));
 
 /** @returns the body on the wire, and the bytes that were still queued when each flush returned */
 async function exchange(t: TestContext, version: string, batches: readonly (readonly string[])[]) {
@@ -37,7 +37,7 @@ const chunked = (parts: readonly string[]): string =>
 const oneByOne = (parts: readonly string[]) => parts.map((part) => [part]);
 
 test('the writes before a flush are one chunk, which is sent before the flush returns', async (t) => {
-  const batches = [...oneByOne(edgeParts), ['a', '', 'bc', 'd'], [], ['e'.repeat(65_536), 'f']];
+  const batches = [...oneByOne(edgeParts), ['a', '', 'bc', 'd'], [], ['e'.repeat(262_144), 'f']];
   const { body, queuedBytes } = await exchange(t, '1.1', batches);
   assert.equal(body, chunked(batches.map((parts) => parts.join(''))));
   assert.equal(Math.max(...queuedBytes), 0);

@@ -4,7 +4,7 @@ import { tryWrite } from '@quorate/base/node';
 import type { PeerSink, PeerSinkEvents } from '../peer-http.ts';
 
 /** Copying a chunk up to this size costs less than passing its parts to the socket. */
-const copiedBytesMax = 64 * 1024;
+const copiedBytesMax = 256 * 1024;
 /** From this size on the collected bytes are sent without a flush. */
 const collectedBytesMax = 1024 * 1024;
 const lineEnd = '\r\n';

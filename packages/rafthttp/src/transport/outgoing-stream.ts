@@ -1,4 +1,4 @@
-import type { Counter, Timer } from '@quorate/base';
+import { type Counter, clearArray, type Timer } from '@quorate/base';
 import { type Message, MessageType } from '@quorate/raft';
 import type { StreamEncoder } from '../codec/stream-codec.ts';
 import type { PeerSink, PeerSinkEvents } from '../peer-http.ts';
@@ -125,7 +125,7 @@ export class OutgoingStream {
       }
     }
     if (this.head === this.waiting.length) {
-      this.waiting.length = 0;
+      clearArray(this.waiting);
       this.head = 0;
     } else if (this.head >= limits.streamQueueMax) {
       this.waiting = this.waiting.slice(this.head);
