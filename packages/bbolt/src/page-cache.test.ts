@@ -52,7 +52,7 @@ test('random reads of many pages do not fill the cache, and a smaller set of pag
     const [random, cache] = [new SeededRandom(5), new PageCache(pages)];
     for (let step = 0; step < 50_000; step++) {
       const id = 2 + (random.nextUint32() % pages);
-      if (cache.get(id) === undefined && cache.hasMissedBefore(id)) cache.put(page(id, 1));
+      if (cache.get(id) === undefined && cache.recordMiss(id)) cache.put(page(id, 1));
     }
     return cache.bytes;
   };

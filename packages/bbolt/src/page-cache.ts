@@ -41,7 +41,7 @@ export class PageCache {
    * pages by chance, and would slowly fill the cache. So when the cache forgets a miss, it also evicts that page,
    * unless the page has had a hit.
    */
-  hasMissedBefore(id: number): boolean {
+  recordMiss(id: number): boolean {
     const place = Math.imul(id, 0x9e37_79b1) >>> (32 - missBits);
     const formerId = this.missedIds[place] as number;
     if (formerId === id) return true;

@@ -74,7 +74,7 @@ export class Pager implements Pages {
     const known = this.scratchPage?.id === id ? this.scratchPage : this.cache.get(id);
     if (known !== undefined) return known;
     const page = this.intoScratch(id);
-    return page.isLeaf && this.cache.hasMissedBefore(id) ? this.cacheCopy(page) : page;
+    return page.isLeaf && this.cache.recordMiss(id) ? this.cacheCopy(page) : page;
   }
 
   /** Returns the size of a page, or 0 if only a read can tell it. */
@@ -146,7 +146,7 @@ export class Pager implements Pages {
     this.cache.misses += 1;
     const page = this.readPage(id, pageBytes);
     const isMedium = page.isLeaf && page.overflow > 0 && page.bytes.length < longLeafBytes;
-    if (!isMedium || this.cache.hasMissedBefore(id)) this.cache.put(page);
+    if (!isMedium || this.cache.recordMiss(id)) this.cache.put(page);
     return page;
   }
 

@@ -152,7 +152,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     // A leaf that becomes empty needs no copy.
     const node =
       leaf instanceof Node ? leaf : this.leafNode(source, start, length, leaf.count === 1 ? leaf : undefined);
-    node.remove(index);
+    if (node.count > 0) node.remove(index);
     this.changes += 1;
     return true;
   }
@@ -310,14 +310,17 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     this.changes += 1;
   }
 
-  /** Returns the leaf for the key, and converts all pages from the root to this leaf into nodes. */
-  private leafNode(source: Uint8Array, start: number, length: number, leaf?: Page): Node {
+  /**
+   * Returns the leaf for the key, and converts all pages from the root to this leaf into nodes.
+   * @param emptied this leaf becomes an empty node, unless it is the root
+   */
+  private leafNode(source: Uint8Array, start: number, length: number, emptied?: Page): Node {
     let node = this.rootNode();
     let isLast = true;
     while (!node.isLeaf) {
       const index = childIndexOf(node.search(source, start, length));
       if (index !== node.count - 1) isLast = false;
-      if (node.childId(index) === leaf?.id) node.children[index] ??= nodeOf(this.pages, leaf);
+      if (node.childId(index) === emptied?.id) node.children[index] ??= emptyNodeFor(this.pages, emptied);
       node = childNode(this.pages, node, index);
     }
     if (isLast) this.lastLeaf = node;
@@ -344,6 +347,14 @@ export class WriteBucket implements ReadableBucket, CursorSource {
       else if (tree.isBucket(i)) this.bucket(keyAt(tree, i))?.freeAll();
     }
   }
+}
+
+/** Frees a leaf, and returns an empty node for its place. */
+function emptyNodeFor(owner: BucketOwner, leaf: Page): Node {
+  owner.free(leaf.id, leaf.overflow + 1);
+  const node = new Node(true);
+  node.shrunk = true;
+  return node;
 }
 
 /** Converts the page into a node and frees the page. */

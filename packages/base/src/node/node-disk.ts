@@ -250,29 +250,28 @@ class NodeFile implements DiskFile {
     return direct === undefined ? this.read(target, position) : withDiskErrors(direct.read(target, position));
   }
 
-  async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    confirmLocks(this.locks);
-    let remaining = chunks;
-    let size = totalBytes(remaining);
-    for (let at = position; size > 0; ) {
-      const current = remaining;
-      const start = at;
-      const only = current[0];
-      let count: number;
+  /** A commit may have thousands of writes, so each has only one promise. */
+  write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      confirmLocks(this.locks);
+      const size = totalBytes(chunks);
+      const done = (error: unknown, count: number): void => {
+        if (error !== null) resolve(this.failWrite(diskError(error)));
+        else resolve(count < size ? this.write(afterBytes(chunks, count), position + count) : undefined);
+      };
       try {
-        count = await promiseOf<number>((done) =>
-          current.length === 1 && only !== undefined
-            ? fs.write(this.fd, only, 0, only.length, start, done)
-            : fs.writev(this.fd, current, start, done),
-        );
+        if (size === 0) resolve();
+        else if (chunks.length === 1) fs.write(this.fd, chunks[0] as Uint8Array, 0, size, position, done);
+        else fs.writev(this.fd, chunks, position, done);
       } catch (error) {
-        if (lacksSpace(error)) await this.checkWriteBack();
-        throw error;
+        reject(diskError(error));
       }
-      at += count;
-      size -= count;
-      if (size > 0) remaining = afterBytes(remaining, count);
-    }
+    });
+  }
+
+  private async failWrite(error: unknown): Promise<never> {
+    if (lacksSpace(error)) await this.checkWriteBack();
+    throw error;
   }
 
   /** Rejects if the system has ever failed to write data of this file to the device. */
@@ -287,9 +286,9 @@ class NodeFile implements DiskFile {
   /**
    * With `syncsWrites` this is one call to the thread pool instead of two, between which the event loop may be busy.
    */
-  async writeAndDatasync(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    await this.write(chunks, position);
-    if (!this.options.syncsWrites) await this.datasync();
+  writeAndDatasync(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    const written = this.write(chunks, position);
+    return this.options.syncsWrites ? written : written.then(() => this.datasync());
   }
 
   datasync(): Promise<void> {

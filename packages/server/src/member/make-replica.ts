@@ -60,6 +60,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     node,
     state,
     notify,
+    onBatchApplied: context.notifyApplied,
     stallMs: config.electionMs,
     applier: makeApplier(context, quota, proposer, memory.responseBytes),
     onApplied: (data, tookMs, isSuccess) => {

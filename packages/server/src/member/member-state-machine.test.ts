@@ -51,6 +51,7 @@ function start() {
     clock,
     onApplied: (_data, tookMs) => took.push(tookMs),
     stallMs: 1000,
+    onBatchApplied() {},
     notify() {},
   });
   const apply = (entry: Entry) => {

@@ -25,6 +25,7 @@ export interface MemberStateMachineDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** The state machine calls it after each entry, with the duration. */
   readonly onApplied: (data: Uint8Array, tookMs: number, isSuccess: boolean) => void;
+  readonly onBatchApplied: () => void;
   readonly notify: Notify;
   /** A commit of the database that takes longer counts as stalled. */
   readonly stallMs: number;
@@ -132,7 +133,7 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
 
   batchApplied(): void {
     if (!this.isInsideEntry) this.startMs = undefined;
-    this.deps.notify((part, entries, raft) => part.entriesApplied?.(entries, raft));
+    this.deps.onBatchApplied();
   }
 
   whenDiskCaughtUp(): Promise<void> | undefined {

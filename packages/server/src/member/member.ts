@@ -102,9 +102,13 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       instance,
       serving: this.serving,
       notify,
+      notifyApplied: () => {
+        for (const handler of appliedHandlers) handler(this.parts.machine, this.parts.replica);
+      },
       flushResponses,
       requestTimeoutMs: requestTimeoutMs(config),
     });
+    const appliedHandlers = this.parts.all.flatMap((part) => part.entriesApplied?.bind(part) ?? []);
     const { replica, streams, access, gate, slow, peerRequestHandler } = this.parts;
     this.streams = streams;
     this.access = access;

@@ -16,6 +16,8 @@ export interface PartContext {
   readonly requestTimeoutMs: number;
   readonly serving: ServingState;
   readonly notify: Notify;
+  /** Sends `entriesApplied`. This event is so frequent that it visits only the parts that handle it. */
+  readonly notifyApplied: () => void;
   /** Writes the buffered responses to the sockets. */
   readonly flushResponses: () => void;
 }

@@ -10,10 +10,10 @@ import { scratchDir } from '@quorate/harness';
 type Counts = Readonly<Record<string, number>>;
 
 const known: Readonly<Record<string, Counts>> = {
-  'listed key': { systemCalls: 1.05, readBytes: 8260, writtenBytes: 8040, bufferBytes: 396, heapBytes: 2330 },
-  put: { systemCalls: 5.05, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 25300 },
-  update: { systemCalls: 7.29, readBytes: 16300, writtenBytes: 40900, bufferBytes: 40400, heapBytes: 55000 },
-  'compacted update': { systemCalls: 2.52, readBytes: 19000, writtenBytes: 46.5, bufferBytes: 326, heapBytes: 16500 },
+  'listed key': { systemCalls: 1.04, readBytes: 8260, writtenBytes: 8040, bufferBytes: 396, heapBytes: 2280 },
+  put: { systemCalls: 5.04, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 23500 },
+  update: { systemCalls: 7.3, readBytes: 16300, writtenBytes: 40900, bufferBytes: 24300, heapBytes: 49200 },
+  'compacted update': { systemCalls: 2.61, readBytes: 19800, writtenBytes: 46.5, bufferBytes: 326, heapBytes: 15200 },
 };
 const growthMax = 1.1;
 /** A slow reader makes the member take a few more buffers. */

@@ -27,7 +27,8 @@ interface Changes {
  * transaction may change the same keys, and a later nested delete may cover an earlier nested put.
  */
 export function hasOverlap(operations: readonly etcdserverpb.RequestOp[]): boolean {
-  return collectChanges(operations) === undefined;
+  const mayOverlap = operations.length > 1 || operations[0]?.requestTxn !== undefined;
+  return mayOverlap && collectChanges(operations) === undefined;
 }
 
 /** Returns whether a valid transaction has a put inside a delete without an upper bound. */

@@ -75,16 +75,40 @@ export function* writeTxn(
   size: ResponseSize,
 ): Steps<TxnResult | ErrorSymbol> {
   const run = startRun(store, false, size);
-  const path = yield* choosePath(run, request);
-  const error = yield* precheck(run, path.operations);
-  if (error !== undefined) return error;
-  store.begin();
-  const result = yield* execute(run, path);
+  const put = guardedPut(run, request);
+  const result = put === undefined ? yield* writePath(run, request) : writePut(run, put);
+  if (typeof result === 'string') return result;
   assert(run.error === undefined, 'a range of a transaction that writes is refused after its check');
   const remainingSteps = store.end();
   countTxn(store, request, result);
   if (remainingSteps !== undefined) yield* remainingSteps;
   return result;
+}
+
+/** Returns the put if it is the only operation, and the only compare holds. Kubernetes writes in this way. */
+function guardedPut(run: TxnRun, { compare, success }: etcdserverpb.TxnRequest): etcdserverpb.PutRequest | undefined {
+  if (compare.length !== 1 || success.length !== 1) return undefined;
+  const guard = compare[0] as etcdserverpb.Compare;
+  const put = success[0]?.requestPut;
+  return put !== undefined && guard.rangeEnd.length === 0 && holdsForKey(run, guard) ? put : undefined;
+}
+
+/** Begins a transaction of the store and executes the chosen operations, unless their check fails. */
+function* writePath(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<TxnResult | ErrorSymbol> {
+  const path = yield* choosePath(run, request);
+  const error = yield* precheck(run, path.operations);
+  if (error !== undefined) return error;
+  run.store.begin();
+  return yield* execute(run, path);
+}
+
+/** Does the same for a single put, without the cost of steps. */
+function writePut(run: TxnRun, put: etcdserverpb.PutRequest): TxnResult | ErrorSymbol {
+  const error = run.store.checkPutRequest(put);
+  if (error !== undefined) return error;
+  run.store.begin();
+  const response = executePut(run, put);
+  return { succeeded: true, responses: response === undefined ? [] : [response] };
 }
 
 /**
