@@ -10,6 +10,7 @@ import { type Configuration, logNotes, readConfiguration } from './configuration
 import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { optimizeEarly } from './early-optimization.ts';
+import { collectOldBuffers } from './old-buffers.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
 import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
@@ -87,6 +88,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     saveCompileCache();
     optimizeEarly();
     if (!Number.isFinite(limitBytes)) limitYoungGeneration();
+    collectOldBuffers();
     return 0;
   } catch (error) {
     if (!(logger instanceof StartLog)) logStartFailure(outcome, error);

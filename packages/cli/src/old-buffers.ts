@@ -1,0 +1,37 @@
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { maySetFlag } from './v8-flags.ts';
+
+type Collection = PerformanceEntry & { readonly detail: { readonly kind: number } };
+
+/** With the value 1, V8 begins to mark the heap in the background as soon as the old generation has grown a little. */
+const triggerFlag = '--incremental-marking-hard-trigger';
+/** These are the versions of Node.js 20 to 26. */
+const v8WithTrigger = /^1[1-4]\./;
+
+const grownBytesMax = 24 * 1024 * 1024;
+/** A full collection takes about 2 ms for each MiB of the heap, so the early ones take at most 1% of the time. */
+const pauseMsPerMebibyte = 200;
+
+/**
+ * Starts a full collection early if buffers have piled up, and full collections are rare. A buffer that waits for a
+ * commit reaches the old generation, where V8 lets 64 MiB of buffers become garbage.
+ */
+export function collectOldBuffers(): void {
+  if (!maySetFlag(process, v8WithTrigger, triggerFlag)) return;
+  let lowestBytes = Number.POSITIVE_INFINITY;
+  let lastFullMs = 0;
+  let wasDue = false;
+  new PerformanceObserver((list) => {
+    const { external_memory: bytes, used_heap_size: heapBytes } = getHeapStatistics();
+    let pauseMs = 0;
+    for (const { detail, startTime } of list.getEntries() as Collection[]) {
+      if (detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) [lowestBytes, lastFullMs] = [bytes, startTime];
+      pauseMs = startTime - lastFullMs;
+    }
+    lowestBytes = Math.min(lowestBytes, bytes);
+    const isDue = bytes - lowestBytes > grownBytesMax && pauseMs > (heapBytes / 2 ** 20) * pauseMsPerMebibyte;
+    if (isDue !== wasDue) setFlagsFromString(`${triggerFlag}=${isDue ? 1 : 0}`);
+    wasDue = isDue;
+  }).observe({ entryTypes: ['gc'] });
+}
