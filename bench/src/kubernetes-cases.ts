@@ -10,7 +10,7 @@ import type { Server } from './servers.ts';
 
 export const kubeload = fileURLToPath(new URL('../../conformance/.bin/kubeload', import.meta.url));
 
-type Phase = 'full' | 'paced' | 'compact' | 'list' | 'hash';
+type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash';
 type Load = ReturnType<typeof startLoad>;
 
 const sampleMs = 500;
@@ -46,7 +46,8 @@ async function measure(load: Load, phase: Phase, members: readonly Server[]) {
 }
 
 async function runPhases(load: Load, members: readonly Server[]): Promise<Figure[]> {
-  for (const warmUp of [undefined, 'full', 'compact'] as const) await load.run(warmUp);
+  // Large batches leave the code for single writes cold. The light phases have as many of these as two paced minutes.
+  for (const warmUp of [undefined, 'full', 'light', 'light', 'compact'] as const) await load.run(warmUp);
   await setTimeout(settleMs);
   const paced = await measure(load, 'paced', members);
   const full = await measure(load, 'full', members);

@@ -88,8 +88,8 @@ func (c *cluster) awaitEvents() {
 
 func millisecondsSince(start time.Time) float64 { return time.Since(start).Seconds() * 1000 }
 
-// run runs a phase. "full" and "paced" have a compaction and a list. "list" and "hash" write at the rate while that
-// call runs. "compact" only removes the history of the earlier phases.
+// run runs a phase. "full", "paced" and "light" have a compaction and a list; "light" has one writer for each member.
+// "list" and "hash" write at the rate while that call runs. "compact" only removes the history of the earlier phases.
 func (c *cluster) run(name string) (r result) {
 	duration := time.Duration(*seconds) * time.Second
 	read := func() {
@@ -115,7 +115,7 @@ func (c *cluster) run(name string) (r result) {
 		background.Go(func() { time.Sleep(duration); isOver.Store(true) })
 	}
 	start := time.Now()
-	latencies := c.writeUntil(&isOver, name != "full")
+	latencies := c.writeUntil(&isOver, map[string]int{"full": *writers, "light": len(c.clients)}[name])
 	c.awaitEvents()
 	r.Writes = len(latencies)
 	r.PerSecond = float64(r.Writes) / time.Since(start).Seconds()
@@ -125,8 +125,8 @@ func (c *cluster) run(name string) (r result) {
 	return r
 }
 
-// writeUntil returns the latencies. A paced write does not wait for the earlier ones.
-func (c *cluster) writeUntil(isOver *atomic.Bool, isPaced bool) (latencies []float64) {
+// writeUntil returns the latencies. Without writers, the writes are paced, and do not wait for the earlier ones.
+func (c *cluster) writeUntil(isOver *atomic.Bool, writerCount int) (latencies []float64) {
 	var lock sync.Mutex
 	var writes sync.WaitGroup
 	measure := func(number int) {
@@ -137,13 +137,13 @@ func (c *cluster) writeUntil(isOver *atomic.Bool, isPaced bool) (latencies []flo
 		latencies = append(latencies, millisecondsSince(start))
 	}
 	start := time.Now()
-	if isPaced {
+	if writerCount == 0 {
 		for number := 0; number == 0 || !isOver.Load(); number++ {
 			time.Sleep(time.Duration(number)*time.Second/time.Duration(*rate) - time.Since(start))
 			writes.Go(func() { measure(number) })
 		}
 	} else {
-		for number := range *writers {
+		for number := range writerCount {
 			writes.Go(func() {
 				for !isOver.Load() {
 					measure(number)
