@@ -12,6 +12,7 @@ import { root } from './checkout.mjs';
 import { isLongTest, testFiles } from './test-files.mjs';
 
 const batchFilesMax = 30;
+const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
 /** A test file that hangs fails after this time. */
 const timeoutMs = 15 * 60_000;
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
@@ -35,7 +36,7 @@ function batchesOf(files, folder) {
   }
   const batches = [...packages].flatMap(([name, paths]) =>
     Array.from({ length: Math.ceil(paths.length / batchFilesMax) }, (_, i) => {
-      const own = paths.slice(i * batchFilesMax, (i + 1) * batchFilesMax);
+      const own = [...paths.slice(i * batchFilesMax, (i + 1) * batchFilesMax), flagsFile];
       const batch = join(folder, `${name}-${i + 1}.test.mjs`);
       writeFileSync(batch, own.map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`).join(''));
       return batch;
