@@ -39,6 +39,9 @@ import type { KeyMetadata, StoreState } from './store-state.ts';
 import { peekRecord } from './stored-record.ts';
 import { SupersededRecords } from './superseded-records.ts';
 
+/** {@link MvccStore.keyValueAt} allocates memory only for a longer key. */
+const scratchKeyBytesMax = 1024;
+
 export interface StoreDeps {
   readonly backend: Backend;
   readonly clock: Clock;
@@ -119,7 +122,7 @@ export class MvccStore implements History, StoreState {
   /** All methods share this decoder. Its fields are valid until it reads the next record. */
   readonly fields = new KeyValueFields();
   private readonly metadata = { create: 0, version: 0 };
-  private readonly keyScratch = new Uint8Array(1024);
+  private readonly keyScratch = new Uint8Array(scratchKeyBytesMax);
   private readonly putCall = new PutCall();
   private observer: ChangeObserver | undefined;
   private inTransaction = false;
