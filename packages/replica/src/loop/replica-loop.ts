@@ -317,6 +317,7 @@ export class ReplicaLoop<Result, Failure, Author> {
       !this.admission.isThrottled() &&
       !this.role.isTransferring() &&
       !this.role.isLeaderDisconnected() &&
+      (this.role.isLeader || !this.ticker.isReconnecting()) &&
       !this.isSyncingTerm()
     )
       this.proposer.proposeAll(this.deps.node);

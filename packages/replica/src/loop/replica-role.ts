@@ -123,7 +123,7 @@ export class ReplicaRole implements RoleStatus {
    * Returns whether this member has been connected since `sinceMs` without a break: a leader to a quorum, a follower to
    * its leader.
    */
-  private isConnectedSince(sinceMs: number): boolean {
+  isConnectedSince(sinceMs: number): boolean {
     return this.isLeader ? this.reachesQuorum(sinceMs) : this.isActiveSince(this.leader, sinceMs);
   }
 

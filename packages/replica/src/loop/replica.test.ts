@@ -26,6 +26,34 @@ test('proposals wait while the disk is behind and are proposed once it has caugh
   replica.stop();
 });
 
+test('after a long suspension, a proposal waits until the connection to the leader is steady', async () => {
+  for (const [suspendedMs, unsteadyMs, waitMs] of [
+    [2000, 0, 0],
+    [6000, 0, 250],
+    [6000, 400, 650],
+  ] as const) {
+    const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
+    const { clock, sent } = setup;
+    const heartbeat = () =>
+      replica.receive(createMessage({ type: MessageType.MsgHeartbeat, from: 2n, to: 1n, term: 5 }));
+    replica.start();
+    await clock.settleAsync();
+    clock.skip(suspendedMs);
+    const resumedMs = clock.nowMs();
+    replica.network = { ...replica.network, activeSince: () => Math.min(clock.nowMs() - 1, resumedMs + unsteadyMs) };
+    heartbeat();
+    await clock.advanceAsync(0);
+    replica.propose(4, new Uint8Array(3), { applied() {}, failed() {} });
+    for (let i = 0; i < 90 && !sent.some(({ type }) => type === MessageType.MsgProp); i++) {
+      heartbeat();
+      await clock.advanceAsync(heartbeatMs);
+    }
+    const tookMs = clock.nowMs() - resumedMs;
+    assert.ok(tookMs >= waitMs && tookMs <= waitMs + 2 * heartbeatMs, `${tookMs} instead of ${waitMs} ms`);
+    replica.stop();
+  }
+});
+
 test('a proposal waits while a follower has lost its leader, for three election timeouts at most', async () => {
   for (const returns of [true, false]) {
     const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);

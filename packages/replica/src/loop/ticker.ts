@@ -35,6 +35,11 @@ export interface TickerDeps {
 
 /** A member that is alone sends no heartbeats, so it ticks this many times less often while its log is at rest. */
 const restIntervals = 5;
+/** Peers close a stream after five seconds of silence, which may begin up to two seconds before a suspension. */
+const suspendedMsMin = 3_000;
+/** After a suspension, the connection to the leader must last this long before the member trusts it. */
+const steadyMs = 250;
+const reconnectMsMax = 2_000;
 
 /** Advances raft's logical clock once in each heartbeat interval. */
 export class Ticker {
@@ -51,6 +56,7 @@ export class Ticker {
   private timer: Timer | undefined;
   /** The present pause is this much longer than a heartbeat interval. */
   private restMs = 0;
+  private resumedMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: TickerDeps, options: ReplicaOptions) {
     this.deps = deps;
@@ -85,6 +91,20 @@ export class Ticker {
     this.timer = undefined;
   }
 
+  /**
+   * Tells whether a message to the leader may be lost because this process was suspended. The leader has closed several
+   * connections meanwhile, and each looks open until this member has read it.
+   */
+  isReconnecting(): boolean {
+    const nowMs = this.deps.clock.nowMs();
+    const runningMs = this.isSuspension(nowMs - this.lastTickMs - this.restMs) ? 0 : nowMs - this.resumedMs;
+    return runningMs < steadyMs || (runningMs < reconnectMsMax && !this.deps.role.isConnectedSince(nowMs - steadyMs));
+  }
+
+  private isSuspension(intervalMs: number): boolean {
+    return intervalMs - this.options.heartbeatMs >= suspendedMsMin;
+  }
+
   synced(tookMs: number, waitMs: number): void {
     this.meter.synced(tookMs - waitMs, waitMs);
     this.elections.synced(this.deps.clock.nowMs(), tookMs);
@@ -107,6 +127,7 @@ export class Ticker {
     const nowMs = this.deps.clock.nowMs();
     const elapsedMs = nowMs - this.lastTickMs;
     this.meter.ticked(elapsedMs - restMs);
+    if (this.isSuspension(elapsedMs - restMs)) this.resumedMs = nowMs;
     this.watchdog.rested(restMs);
     this.lastTickMs = nowMs;
     try {
