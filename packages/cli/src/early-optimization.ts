@@ -10,7 +10,7 @@ import { maySetFlag, type Runtime } from './v8-flags.ts';
 const thresholds = {
   '--invocation-count-for-maglev': 100,
   '--minimum-invocations-after-ic-update': 20,
-  '--invocation-count-for-turbofan': 10_000,
+  '--invocation-count-for-turbofan': 30_000,
 };
 
 /** These are the versions of Node.js 24 to 26. */

@@ -10,7 +10,7 @@ const triggerFlag = '--incremental-marking-hard-trigger';
 const v8WithTrigger = /^1[1-4]\./;
 
 const grownBytesMax = 24 * 1024 * 1024;
-/** A full collection takes about 2 ms for each MiB of the heap, so the early ones take at most 1% of the time. */
+/** The time of a full collection grows with the heap, so the pause before an early one does too. */
 const pauseMsPerMebibyte = 200;
 
 /**
