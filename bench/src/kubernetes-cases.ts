@@ -46,7 +46,7 @@ async function measure(load: Load, phase: Phase, members: readonly Server[]) {
 }
 
 async function runPhases(load: Load, members: readonly Server[]): Promise<Figure[]> {
-  // Large batches leave the code for single writes cold. The light phases run that code.
+  // The light phases have many small batches, so that V8 also optimizes the code that runs once for each batch.
   for (const warmUp of [undefined, 'full', 'light', 'light', 'compact'] as const) await load.run(warmUp);
   await setTimeout(settleMs);
   const paced = await measure(load, 'paced', members);

@@ -39,6 +39,7 @@ const restIntervals = 5;
 const suspendedMsMin = 3_000;
 /** After a suspension, the connection to the leader must last this long before the member trusts it. */
 const steadyMs = 250;
+/** The member waits at most this long for such a connection. */
 const reconnectMsMax = 2_000;
 
 /** Advances raft's logical clock once in each heartbeat interval. */
@@ -92,8 +93,8 @@ export class Ticker {
   }
 
   /**
-   * Tells whether a message to the leader may be lost because this process was suspended. The leader has closed several
-   * connections meanwhile, and each looks open until this member has read it.
+   * Tells whether a message to the leader may be lost because this process was suspended. The leader may have closed
+   * connections meanwhile, and each connection looks open until this member has read its end.
    */
   isReconnecting(): boolean {
     const nowMs = this.deps.clock.nowMs();

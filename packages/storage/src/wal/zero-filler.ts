@@ -5,7 +5,7 @@ const pageBytes = 4096;
 const zeros = new Uint8Array(pieceBytes);
 /** If the writes are longer on average, writing every byte twice costs more than it saves. */
 const shortWriteBytes = 8 * 1024;
-/** The average follows about this number of writes. A quiet log with fewer writes does not pay for the filling. */
+/** The moving average covers about this many writes. The filling begins only after as many writes. */
 const recentWrites = 16;
 
 /**
