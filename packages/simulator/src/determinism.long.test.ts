@@ -4,9 +4,7 @@ import { drawScenario } from './faults/draw-scenario.ts';
 import { makeSimulationDeps } from './node/simulation-deps.ts';
 import { runScenario } from './run.ts';
 
-test('the same seed gives the same trace byte for byte, and another seed another trace', {
-  timeout: 300_000,
-}, async () => {
+test('the same seed gives the same trace byte for byte, and another seed another trace', async () => {
   const hashes = new Set<string>();
   const seeds = Number(process.env.QUORATE_ROUNDS ?? 2);
   for (let seed = 1; seed <= seeds; seed++) {
