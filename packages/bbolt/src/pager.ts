@@ -92,7 +92,7 @@ export class Pager implements Pages {
   close(): void {
     this.isClosed = true;
     this.cache.clear();
-    this.prefetcher.isCold = false;
+    this.prefetcher.close();
     this.scratchPage = undefined;
     this.onDamage = undefined;
   }
