@@ -11,7 +11,7 @@ const v8WithTrigger = /^1[1-4]\./;
 
 const grownBytesMax = 24 * 1024 * 1024;
 /** The time of a full collection grows with the heap, so the pause before an early one does too. */
-const pauseMsPerMebibyte = 200;
+const pauseMsPerMebibyte = 120;
 
 /**
  * Starts a full collection early if buffers have piled up, and full collections are rare. A buffer that waits for a
