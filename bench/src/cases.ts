@@ -29,12 +29,19 @@ interface CaseCommon {
   readonly isSecure?: boolean;
 }
 
+/** A load whose cluster runs through all rounds. */
+export interface LastingLoad {
+  runRound(): Promise<readonly Figure[]>;
+  stop(): void;
+}
+
 /** A case for a single member, for servers that it starts itself, or for a cluster of three members. */
 export type Case = CaseCommon &
   (
     | { readonly run: (server: Server) => Promise<readonly Figure[]> }
     | { readonly runKind: (kind: ServerKind) => Promise<readonly Figure[]> }
     | { readonly runCluster: (cluster: ServerCluster) => Promise<readonly Figure[]> }
+    | { readonly startLoad: (cluster: ServerCluster) => LastingLoad }
   );
 
 const value256 = new Uint8Array(256).fill(0x78);

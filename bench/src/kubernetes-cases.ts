@@ -14,7 +14,7 @@ type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash';
 type Load = ReturnType<typeof startLoad>;
 
 const sampleMs = 500;
-/** The followers get this time to finish the compaction of the warm-up. */
+/** The followers get this time to finish a compaction. */
 const settleMs = 2000;
 
 export function startLoad(members: readonly Server[], flags: readonly string[]) {
@@ -45,9 +45,18 @@ async function measure(load: Load, phase: Phase, members: readonly Server[]) {
   return { ...result, cpuMs, mainThreadMs: Math.max(...used('mainThreadMs')), memoryMiB: memoryBytes / 2 ** 20 };
 }
 
-async function runPhases(load: Load, members: readonly Server[]): Promise<Figure[]> {
-  // The light phases have many small batches, so that V8 also optimizes the code that runs once for each batch.
-  for (const warmUp of [undefined, 'full', 'light', 'light', 'compact'] as const) await load.run(warmUp);
+/**
+ * Members run for months, but V8 needs minutes of load to optimize their code. The light phases have many small
+ * batches, so that it also optimizes the code that runs once for each batch.
+ */
+async function warmUp(load: Load): Promise<void> {
+  for (const phase of [undefined, 'full', 'light', 'light', 'light', 'light', 'full'] as const) await load.run(phase);
+}
+
+async function runRound(load: Load, members: readonly Server[]): Promise<Figure[]> {
+  // This cluster has been idle, and the cluster of the previous round may still work in the background.
+  await load.run('light');
+  await load.run('compact');
   await setTimeout(settleMs);
   const paced = await measure(load, 'paced', members);
   const full = await measure(load, 'full', members);
@@ -72,13 +81,19 @@ export function kubernetesCases(settings: readonly string[]): Case[] {
   const caseOf = (name: string, meaning: string, ...own: string[]): Case => ({
     name,
     meaning: `three members under the load of Kubernetes${meaning}`,
-    async runCluster({ members }) {
+    startLoad({ members }) {
       const load = startLoad(
         members,
         [...own, ...settings].map((setting) => `--${setting}`),
       );
-      const figures = await runPhases(load, members).finally(load.stop);
-      return figures.map((figure) => ({ ...figure, name: `${name} ${figure.name}` }));
+      const warm = warmUp(load);
+      return {
+        async runRound() {
+          await warm;
+          return (await runRound(load, members)).map((figure) => ({ ...figure, name: `${name} ${figure.name}` }));
+        },
+        stop: load.stop,
+      };
     },
   });
   return [

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { measureBackup } from './backup.ts';
-import { type Case, cases, type Figure } from './cases.ts';
+import { type Case, cases } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
 import { coldDiskCase } from './cold-disk.ts';
@@ -16,8 +16,9 @@ import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { manyKeysCases } from './many-keys.ts';
 import { compareQuietMembers, quietCases } from './quiet-member.ts';
 import { compareReplicas } from './replica/compare.ts';
-import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
-import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
+import { formatRow, heading, type Row, rowsBelowGoal } from './rows.ts';
+import { runCase } from './run-case.ts';
+import { etcdCommand, findProgram, type ServerKind } from './servers.ts';
 import { compareSlowMembers, troubles } from './slow-member.ts';
 import { compareTools } from './tools.ts';
 import { measureTransfer } from './transfer.ts';
@@ -52,8 +53,6 @@ const { values: options } = parseArgs({
   },
 });
 
-const clusterSize = 3;
-
 /** Returns the cases that `--case` selects. */
 function choose<Named extends { readonly name: string }>(all: readonly Named[]): Named[] {
   const isChosen = ({ name }: Named) =>
@@ -61,27 +60,6 @@ function choose<Named extends { readonly name: string }>(all: readonly Named[]):
   const chosen = all.filter(isChosen);
   if (chosen.length === 0) throw new Error(`unknown case; cases are: ${all.map(({ name }) => name).join(', ')}`);
   return chosen;
-}
-
-async function runOnce(testCase: Case, kind: ServerKind): Promise<readonly Figure[]> {
-  if ('runKind' in testCase) return testCase.runKind(kind);
-  const serverOptions = { isSecure: testCase.isSecure === true };
-  if ('run' in testCase) {
-    const server = await startServer(kind, serverOptions);
-    return testCase.run(server).finally(() => server.stop());
-  }
-  const cluster = await startCluster(kind, clusterSize, serverOptions);
-  return testCase.runCluster(cluster).finally(() => cluster.stop());
-}
-
-async function runCase(testCase: Case, kinds: readonly ServerKind[], rounds: number): Promise<Row[]> {
-  const samples = new Samples();
-  const chosen: ServerKind[] = testCase.quorateOnly ? kinds.filter((one) => one === 'quorate') : [...kinds];
-  if (options.floor && testCase.hasFloor) chosen.push('floor');
-  for (let round = 0; round < rounds; round++) {
-    for (const kind of chosen) for (const figure of await runOnce(testCase, kind)) samples.add(kind, figure);
-  }
-  return samples.rows();
 }
 
 async function main(): Promise<void> {
@@ -183,7 +161,7 @@ async function compareServers(
   console.log(heading());
   const rows: Row[] = [];
   for (const testCase of chosen) {
-    for (const row of await runCase(testCase, kinds, rounds)) {
+    for (const row of await runCase(testCase, options.floor ? [...kinds, 'floor'] : kinds, rounds)) {
       rows.push(row);
       console.log(formatRow(row));
     }
