@@ -1,8 +1,6 @@
-import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { observeCollections } from './collections.ts';
 import { maySetFlag } from './v8-flags.ts';
-
-type Collection = PerformanceEntry & { readonly detail: { readonly kind: number } };
 
 /** With the value 1, V8 begins to mark the heap in the background as soon as the old generation has grown a little. */
 const triggerFlag = '--incremental-marking-hard-trigger';
@@ -22,16 +20,16 @@ export function collectOldBuffers(): void {
   let lowestBytes = Number.POSITIVE_INFINITY;
   let lastFullMs = 0;
   let wasDue = false;
-  new PerformanceObserver((list) => {
+  observeCollections((collections) => {
     const { external_memory: bytes, used_heap_size: heapBytes } = getHeapStatistics();
     let pauseMs = 0;
-    for (const { detail, startTime } of list.getEntries() as Collection[]) {
-      if (detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR) [lowestBytes, lastFullMs] = [bytes, startTime];
-      pauseMs = startTime - lastFullMs;
+    for (const { isFull, startMs } of collections) {
+      if (isFull) [lowestBytes, lastFullMs] = [bytes, startMs];
+      pauseMs = startMs - lastFullMs;
     }
     lowestBytes = Math.min(lowestBytes, bytes);
     const isDue = bytes - lowestBytes > grownBytesMax && pauseMs > (heapBytes / 2 ** 20) * pauseMsPerMebibyte;
     if (isDue !== wasDue) setFlagsFromString(`${triggerFlag}=${isDue ? 1 : 0}`);
     wasDue = isDue;
-  }).observe({ entryTypes: ['gc'] });
+  });
 }

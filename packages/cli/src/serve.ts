@@ -12,6 +12,7 @@ import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { optimizeEarly } from './early-optimization.ts';
 import { collectOldBuffers } from './old-buffers.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
+import { keepOptimizedCode } from './optimized-code.ts';
 import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
 import { systemErrorText } from './system-error.ts';
@@ -89,6 +90,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     optimizeEarly();
     if (!Number.isFinite(limitBytes)) limitYoungGeneration();
     collectOldBuffers();
+    keepOptimizedCode(limitBytes);
     return 0;
   } catch (error) {
     if (!(logger instanceof StartLog)) logStartFailure(outcome, error);

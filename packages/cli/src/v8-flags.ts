@@ -6,5 +6,5 @@ export type Runtime = Pick<NodeJS.Process, 'versions' | 'execArgv'>;
  */
 export function maySetFlag({ versions, execArgv }: Runtime, v8Versions: RegExp, name: string): boolean {
   if (versions.bun !== undefined || versions.deno !== undefined || !v8Versions.test(versions.v8)) return false;
-  return !execArgv.some((argument) => argument.replaceAll('_', '-').replace(/=.*/, '') === name);
+  return !execArgv.some((argument) => argument.replaceAll('_', '-').replace(/(?<=^--)no-|=.*/g, '') === name);
 }

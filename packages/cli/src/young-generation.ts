@@ -1,5 +1,5 @@
-import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { observeCollections } from './collections.ts';
 import { maySetFlag } from './v8-flags.ts';
 
 const growthFlag = '--semi-space-growth-factor';
@@ -26,15 +26,15 @@ export function limitYoungGeneration(semiSpaceBytesMax = Number.POSITIVE_INFINIT
   let lastMs = Number.NEGATIVE_INFINITY;
   let frequentCollections = 0;
   setFlagsFromString(`${growthFlag}=1`);
-  new PerformanceObserver((list) => {
-    for (const { startTime } of list.getEntries()) {
-      frequentCollections = startTime - lastMs < frequentMs ? frequentCollections + 1 : 0;
-      lastMs = startTime;
+  observeCollections((collections) => {
+    for (const { startMs } of collections) {
+      frequentCollections = startMs - lastMs < frequentMs ? frequentCollections + 1 : 0;
+      lastMs = startMs;
     }
     const factor = mayDouble(frequentCollections, semiSpaceBytesMax) ? 2 : 1;
     // The flag is set every time, because V8 resets it when a worker thread starts.
     setFlagsFromString(`${growthFlag}=${factor}`);
-  }).observe({ entryTypes: ['gc'] });
+  });
 }
 
 function mayDouble(frequentCollections: number, semiSpaceBytesMax: number): boolean {
