@@ -37,6 +37,7 @@ export async function runCase(testCase: Case, kinds: readonly ServerKind[], roun
     for (let round = 1; round <= rounds; round++) {
       for (const { kind, results } of runs) {
         for (const figure of (await results.next()).value ?? []) samples.add(kind, figure);
+        // A cluster that has finished must not take processor time from the next one.
         if (round === rounds) await results.return(undefined);
       }
     }

@@ -6,14 +6,14 @@ const flagName = 'memory-reducer-favors-memory';
 /** This is the version of Node.js 24. */
 export const v8WithFlag = /^13\.6\./;
 
-/** Node.js itself takes about a third of this. */
+/** Limits the resident memory beyond the objects and buffers. It includes the code of Node.js itself. */
 const spareBytesMax = 192 * 1024 * 1024;
 
 /**
  * After a few quiet seconds, V8 runs two collections that return free memory to the system. They also drop the hidden
  * class of each kind of object that no longer exists, and with it the optimized code of requests and commits. The next
- * load then takes a fourth more processor time. So these collections are ordinary ones, unless the process has much
- * more memory than its objects and buffers use.
+ * load then takes a quarter more processor time. So this function makes V8 keep the free memory and the hidden classes,
+ * unless the process has much more memory than its objects and buffers use.
  */
 export function keepOptimizedCode(memoryLimitBytes: number): void {
   if (!maySetFlag(process, v8WithFlag, `--${flagName}`)) return;
