@@ -19,7 +19,7 @@ const zeros = new Uint8Array(1_500_000);
 /** An admission before a log that applies `bytesPerMs`, and then needs `latencyMs` for each result. */
 function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) {
   const clock = new ManualClock();
-  const log = { bytesPerMs: 50_000, latencyMs: 2, isLosing: false, hasLeader: true, busyUntilMs: 0 };
+  const log = { bytesPerMs: 50_000, latencyMs: 2, isLosing: false, hasLeader: true, isAlone: false, busyUntilMs: 0 };
   const encode = (_kind: number, request: Uint8Array, idHigh: number, idLow: number) => {
     const nowMs = clock.nowMs();
     const label = request[0] ?? 0;
@@ -48,6 +48,7 @@ function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) 
         { ...defaultLimits, ...options },
       ),
       isApplying: () => false,
+      isAlone: () => log.isAlone,
       onWork: () => void (log.hasLeader && proposer.proposeAll(node)),
     },
     { ...defaultLimits, electionMs, ...options },
@@ -88,6 +89,46 @@ test('a small client waits for a fraction of the queue of a greedy client, which
   assert.ok(Math.max(...small.latenciesMs) < 25, `${Math.max(...small.latenciesMs)} ms`);
   assert.ok((greedy.latenciesMs.at(-1) ?? 0) > 190);
   assert.ok(greedy.bytes > 0.98 * log.bytesPerMs * 1_000);
+});
+
+/** Runs only large writes on a member without peers, whose log applies 5 MB in 100 ms. */
+function startBulk(options: Partial<ReplicaLimits> = {}) {
+  const setup = makeAdmission(options);
+  setup.log.isAlone = true;
+  setup.send({}, 10);
+  setup.clock.advance(5);
+  setup.startClient(100, large);
+  const megabytesAfter = (ms: number) => {
+    setup.clock.advance(ms);
+    return Math.round(setup.admission.status.windowBytes / 1e6);
+  };
+  return { ...setup, megabytesAfter };
+}
+
+test('large writes get a window of 100 ms, but only within the memory and until another member joins', () => {
+  const { log, megabytesAfter } = startBulk();
+  assert.equal(megabytesAfter(500), 5);
+  log.isAlone = false;
+  assert.equal(megabytesAfter(10), 1);
+  assert.equal(startBulk({ queuedBytesMax: 32e6 }).megabytesAfter(500), 2);
+});
+
+test('a short write, a write without a connection and a waiting read each narrow the window for a minute', () => {
+  const { admission, send, megabytesAfter } = startBulk();
+  for (const call of [() => send({}, 60_000), () => send(undefined, 10), () => admission.readQueued()]) {
+    assert.equal(megabytesAfter(2_000), 5);
+    call();
+    assert.deepEqual([megabytesAfter(0), megabytesAfter(59_000)], [1, 1]);
+  }
+});
+
+test('only the first write of a small client waits for a wide window', () => {
+  const { clock, startClient } = startBulk();
+  clock.advance(500);
+  const { latenciesMs } = startClient(1, 256);
+  clock.advance(1_000);
+  const [firstMs = 0, ...laterMs] = latenciesMs;
+  assert.ok(firstMs > 90 && firstMs < 110 && Math.max(...laterMs) < 25, String(latenciesMs));
 });
 
 test('requests that are larger than the window overlap, although a small request had a much shorter latency', () => {

@@ -19,11 +19,14 @@ export interface AdmissionDeps<Result, Failure, Author> {
   readonly overload: Overload;
   /** Tells whether long entries are being applied. */
   readonly isApplying: () => boolean;
+  /** Tells whether the cluster has no other member, so that this member sees all calls that wait for the log. */
+  readonly isAlone: () => boolean;
   /** The proposer has a new proposal for raft, or raft may receive proposals again. */
   readonly onWork: () => void;
 }
 
-export type AdmissionOptions = Pick<ReplicaOptions, 'electionMs'> & Pick<ReplicaLimits, 'windowBytesMin'>;
+export type AdmissionOptions = Pick<ReplicaOptions, 'electionMs'> &
+  Pick<ReplicaLimits, 'windowBytesMin' | 'queuedBytesMax'>;
 
 /** The state of the admission, for metrics. */
 export interface AdmissionStatus {
@@ -49,6 +52,10 @@ interface DelayedRequest<Result, Failure, Author> {
 const spareShare = 1 / 8;
 /** A request is small up to this share of the least size of the window. */
 const smallShare = 1 / 64;
+/** A request from this share of the least size of the window on is bulk data, which needs no short queue. */
+const bulkShare = 1 / 8;
+/** A wide window takes at most this share of the bytes that the proposer may queue. */
+const wideShare = 1 / 16;
 
 /**
  * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
@@ -75,7 +82,9 @@ export class Admission<Result, Failure, Author> {
     this.options = options;
     this.proposer = deps.proposer;
     this.turnTime = new TurnTime(deps.clock);
-    this.window = new ProposalWindow(options.windowBytesMin);
+    this.window = new ProposalWindow(options.windowBytesMin, () =>
+      deps.isAlone() ? options.queuedBytesMax * wideShare : 0,
+    );
   }
 
   get status(): AdmissionStatus {
@@ -85,6 +94,7 @@ export class Admission<Result, Failure, Author> {
 
   /** Proposes a request at once. With `term`, raft receives it only while this member is the leader in that term. */
   add(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author, term?: number): void {
+    this.window.narrow();
     if (
       this.accepts(call, kind) &&
       this.hasRoom(call, request.length) &&
@@ -106,6 +116,7 @@ export class Admission<Result, Failure, Author> {
     const { delayed, options } = this;
     const nowMs = this.turnTime.nowMs();
     const bytes = request.length + extraBytes;
+    if (request.length < options.windowBytesMin * bulkShare) this.window.narrow();
     if ((delayed.length === 0 && !this.window.isFull) || this.passes(connection, bytes)) {
       this.admit(kind, request, bytes, call, author, nowMs, nowMs);
       return;
@@ -156,6 +167,11 @@ export class Admission<Result, Failure, Author> {
       (error: unknown) => logger.debug('proposals are held for good', { error: String(error) }),
     );
     return true;
+  }
+
+  /** A linearizable read has to wait. */
+  readQueued(): void {
+    this.window.narrow();
   }
 
   /** Admits the requests for which the applied entries have made room. */

@@ -21,6 +21,10 @@ const remeasureMs = 10_000;
  * During that measurement, the window has this share of its least size. Otherwise its own queue would count as latency.
  */
 const measuringShare = 1 / 4;
+/** A wide window holds the bytes that are applied in this time. */
+const wideMs = 100;
+/** The window stays narrow for this time after the last call that needed a short queue. */
+const narrowMs = 60_000;
 
 /**
  * Limits the bytes that are proposed and not applied. The log is a queue that nothing can overtake, so every write and
@@ -29,9 +33,14 @@ const measuringShare = 1 / 4;
  * The size is a little more than twice the bandwidth-delay product, which is the rate of the applied bytes times the
  * shortest latency. So a distant member or a slow sync enlarges the window, and a queue does not. The factor allows for
  * an entry that waits for the sync in flight before its own sync begins. TCP's BBR sizes its window in the same way.
+ *
+ * Such a narrow window costs more syncs. So the window is wide while no call needs a short queue.
  */
 export class ProposalWindow {
-  sizeBytes: number;
+  private narrowBytes: number;
+  private wideBytes = 0;
+  private narrowUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly wideBytesMax: () => number;
   private inFlightBytes = 0;
   private extraBytes = 0;
   private readonly bytesMin: number;
@@ -44,9 +53,20 @@ export class ProposalWindow {
   /** Only groups from this time on count for the size. */
   private measuredSinceMs = Number.NEGATIVE_INFINITY;
 
-  constructor(bytesMin: number) {
+  constructor(bytesMin: number, wideBytesMax: () => number) {
     this.bytesMin = bytesMin;
-    this.sizeBytes = bytesMin;
+    this.narrowBytes = bytesMin;
+    this.wideBytesMax = wideBytesMax;
+  }
+
+  get sizeBytes(): number {
+    return Math.max(this.narrowBytes, this.wideBytes);
+  }
+
+  /** A call needs a short queue. That matters only if it has proposals to wait for. */
+  narrow(): void {
+    this.wideBytes = 0;
+    if (this.newest !== undefined) this.narrowUntilMs = this.newest.admittedMs + narrowMs;
   }
 
   /** A window that is not full takes a proposal of any size. */
@@ -100,7 +120,8 @@ export class ProposalWindow {
 
   private resize({ admittedMs, bytes, inFlightBytes }: Group, nowMs: number): void {
     if (nowMs - this.measuredSinceMs >= remeasureMs) {
-      this.sizeBytes = this.bytesMin * measuringShare;
+      this.narrowBytes = this.bytesMin * measuringShare;
+      this.wideBytes = 0;
       this.latencyMsMin = Number.POSITIVE_INFINITY;
       this.groupBytesMax = 0;
       this.measuredSinceMs = nowMs;
@@ -109,8 +130,10 @@ export class ProposalWindow {
     if (admittedMs < this.measuredSinceMs || latencyMs <= 0) return;
     this.latencyMsMin = Math.min(this.latencyMsMin, latencyMs);
     this.groupBytesMax = Math.max(this.groupBytesMax, bytes);
-    const productBytes = (inFlightBytes / latencyMs) * this.latencyMsMin;
-    this.sizeBytes = Math.max(
+    const bytesPerMs = inFlightBytes / latencyMs;
+    if (nowMs >= this.narrowUntilMs) this.wideBytes = Math.min(bytesPerMs * wideMs, this.wideBytesMax());
+    const productBytes = bytesPerMs * this.latencyMsMin;
+    this.narrowBytes = Math.max(
       this.bytesMin,
       pipelineStages * this.groupBytesMax,
       2 * productBytes + this.bytesMin * measuringShare,

@@ -97,7 +97,8 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.overload = overload;
     const isApplying = () => this.applying.isBusy;
     const onWork = () => this.schedule();
-    this.admission = new Admission({ ...deps, overload, isApplying, onWork }, { ...options, ...this.limits });
+    const isAlone = () => this.role.isAlone;
+    this.admission = new Admission({ ...deps, overload, isApplying, isAlone, onWork }, { ...options, ...this.limits });
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
     this.reads = new PendingReads({
       timeoutMs: options.readTimeoutMs,

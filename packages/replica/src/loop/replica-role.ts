@@ -52,6 +52,11 @@ export class ReplicaRole implements RoleStatus {
     return this.current.isLeader;
   }
 
+  /** Tells whether this member leads a cluster without other voters and without learners. */
+  get isAlone(): boolean {
+    return this.isSoleVotingLeader && this.confState.learners.length === 0;
+  }
+
   get term(): number {
     return this.current.term;
   }

@@ -227,6 +227,7 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
       read.failed(this.failures.overloaded);
       return;
     }
+    this.admission.readQueued();
     this.reads.add(read, this.ticker.lastTickMs);
     this.schedule();
   }

@@ -73,8 +73,7 @@ export class Ticker {
   start(): void {
     const { clock, role, syncSinceMs } = this.deps;
     const { heartbeatMs } = this.options;
-    const isAlone = role.isSoleVotingLeader && role.confState.learners.length === 0;
-    this.restMs = isAlone && syncSinceMs() === undefined ? (restIntervals - 1) * heartbeatMs : 0;
+    this.restMs = role.isAlone && syncSinceMs() === undefined ? (restIntervals - 1) * heartbeatMs : 0;
     this.timer = clock.setTimer(heartbeatMs + this.restMs, () => this.tick());
   }
 
