@@ -2,7 +2,7 @@ import { type Clock, type DiskFile, timeIo } from '@quorate/base';
 import { appendJoined } from './page-buffers.ts';
 
 /** Limits how many bytes and buffers one write call gets. */
-const writeBytesMax = 1024 * 1024;
+const writeBytesMax = 4 * 1024 * 1024;
 const writeBuffersMax = 256;
 /**
  * Each awaited write costs a turn of the event loop, and the free pages after a compaction are scattered. So a commit
