@@ -1,6 +1,9 @@
 import { constants, fdatasync, fsyncSync, mkdirSync, openSync, readSync, write, writeSync, writev } from 'node:fs';
+import { crc32c, pageChecksum } from '@quorate/base';
 
 const segmentBytes = 64_000_000;
+/** etcd keeps five segments, so no member can write over an old one earlier. */
+const logBytes = 5 * segmentBytes;
 const page = Buffer.alloc(4096);
 
 const orThrow = (next: () => void) => (error: Error | null) => {
@@ -8,8 +11,15 @@ const orThrow = (next: () => void) => (error: Error | null) => {
   next();
 };
 
+/** Computes the checksums of the pages with these bytes, but leaves out the rest of the last page. */
+function sumPages(bytes: Uint8Array): void {
+  const end = bytes.length - (bytes.length % 128);
+  for (let at = 0; at < end; at += page.length) pageChecksum(bytes, at, Math.min(page.length, end - at));
+}
+
 /**
  * Makes the writes and syncs of a member: a log with one sync for a batch, and a database with two syncs for a commit.
+ * It computes the checksums of both files, but does not store them.
  */
 export class Files {
   private readonly log: number;
@@ -37,10 +47,13 @@ export class Files {
 
   /** The log begins again when it is full, so that no second file must be prepared. */
   append(entries: readonly Buffer[], done: () => void): void {
-    const bytes = Buffer.concat(entries);
-    if (this.logPosition + bytes.length > segmentBytes) this.logPosition = 0;
-    write(this.log, bytes, 0, bytes.length, this.logPosition, orThrow(done));
-    this.logPosition += bytes.length;
+    if (this.logPosition >= logBytes) this.logPosition = 0;
+    const position = this.logPosition;
+    for (const entry of entries) {
+      crc32c(0, entry);
+      this.logPosition += entry.length;
+    }
+    writev(this.log, entries, position, orThrow(done));
   }
 
   /** Returns the position of the entry in the database. */
@@ -57,6 +70,7 @@ export class Files {
     const entry = this.unwritten.get(position);
     if (entry !== undefined) return entry.subarray(start, start + target.length);
     readSync(this.database, target, 0, target.length, position + start);
+    sumPages(target);
     return target;
   }
 
@@ -74,6 +88,7 @@ export class Files {
     };
     const sync = (then: () => void) => orThrow(() => fdatasync(database, orThrow(then)));
     const writeMeta = () => write(database, page, 0, page.length, 0, sync(next));
+    applied.forEach(sumPages);
     writev(database, applied, this.databasePosition, sync(writeMeta));
     for (const { length } of applied) this.databasePosition += length;
     this.applied = [];

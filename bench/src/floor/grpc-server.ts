@@ -3,7 +3,7 @@ import { clientPrefaceText, type HeaderField, HpackDecoder } from '@quorate/tran
 
 /** Sends a message of a call. The last one ends it with the status OK. */
 export type Respond = (message: Uint8Array, isLast: boolean) => void;
-export type Handler = (path: string, request: Buffer, respond: Respond) => void;
+export type Handler = (path: string, parts: readonly Buffer[], respond: Respond) => void;
 
 const Frame = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 } as const;
 const endStream = 1;
@@ -27,7 +27,8 @@ interface Call {
   readonly path: string;
   readonly respond: Respond;
   readonly unsent: Buffer[];
-  received: Buffer;
+  readonly received: Buffer[];
+  missingBytes: number;
   window: number;
   isLast: boolean;
 }
@@ -77,13 +78,14 @@ export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void 
       call.isLast = isLast;
       sendData(call, stream);
     };
-    const call: Call = { path, respond, unsent: [], received: empty, window: 0, isLast: false };
+    const call: Call = { path, respond, unsent: [], received: [], missingBytes: 0, window: 0, isLast: false };
     calls.set(stream, call);
   };
   const receive = (call: Call, payload: Buffer) => {
-    const bytes = call.received === empty ? payload : Buffer.concat([call.received, payload]);
-    call.received = bytes.length < messageHeaderBytes + bytes.readUInt32BE(1) ? bytes : empty;
-    if (call.received === empty) handle(call.path, bytes.subarray(messageHeaderBytes), call.respond);
+    if (call.missingBytes === 0) call.missingBytes = messageHeaderBytes + payload.readUInt32BE(1);
+    call.missingBytes -= payload.length;
+    call.received.push(call.received.length === 0 ? payload.subarray(messageHeaderBytes) : payload);
+    if (call.missingBytes === 0) handle(call.path, call.received.splice(0), call.respond);
     receivedBytes += payload.length;
     if (receivedBytes < windowBytes / 2) return;
     send(Frame.windowUpdate, 0, 0, uint32(receivedBytes));

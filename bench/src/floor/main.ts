@@ -1,5 +1,5 @@
-// The least that a member on Node.js must do for the main loads: the same messages, writes and syncs, and nothing
-// else.
+// The least that a member on Node.js must do for the main loads: the same messages, writes, checksums and syncs, and
+// nothing else.
 
 import { createServer, type Socket } from 'node:net';
 import { parseArgs } from 'node:util';
@@ -52,13 +52,16 @@ const replication = new Replication(own, files, (entry) => {
   if (entry[entryLengthBytes] === own) waiting.shift()?.(response, true);
 });
 
-const handle: Handler = (path, request, respond) => {
+const handle: Handler = (path, parts, respond) => {
   if (paths.includes(path)) {
-    const entry = Buffer.concat([Uint8Array.of(0, 0, 0, 0, own, paths.indexOf(path)), request]);
+    const entry = Buffer.concat([Uint8Array.of(0, 0, 0, 0, own, paths.indexOf(path)), ...parts]);
     entry.writeUInt32BE(entry.length);
     waiting.push(respond);
     replication.propose(entry);
-  } else if (path === '/etcdserverpb.KV/Range') {
+    return;
+  }
+  const request = Buffer.concat(parts);
+  if (path === '/etcdserverpb.KV/Range') {
     const range = pb.RangeRequest.decode(request);
     replication.read(() =>
       respond(pb.RangeResponse.encode((isObjectKey(range.key) ? objects : store).range(range)), true),

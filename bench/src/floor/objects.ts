@@ -13,8 +13,8 @@ type Stored = Readonly<Record<'position' | 'start' | 'length' | 'version' | 'mod
 export const isObjectKey = (key: Uint8Array | undefined): boolean => key?.[0] === 0x2f;
 
 /**
- * Serves the load of Kubernetes. It reads each previous or listed value from the file with one call. It has no pages,
- * checksums, history or compaction, and takes each comparison as true.
+ * Serves the load of Kubernetes. It reads each previous or listed value from the file with one call. It has no tree,
+ * history or compaction, and takes each comparison as true.
  */
 export class Objects {
   private readonly files: Files;
