@@ -89,7 +89,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     saveCompileCache();
     optimizeEarly();
     if (!Number.isFinite(limitBytes)) limitYoungGeneration();
-    collectOldBuffers();
+    collectOldBuffers(limitBytes);
     keepOptimizedCode(limitBytes);
     return 0;
   } catch (error) {
