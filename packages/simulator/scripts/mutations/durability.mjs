@@ -63,13 +63,13 @@ export const durability = [
     edits: [
       edit(
         'apply/applier.js',
-        'const result = this.put(putEntry.call);\n            this.hadValidText = true;\n            this.advance(entry.index, entry.term, data);',
-        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call);\n            this.hadValidText = true;',
+        'this.hadValidText = true;\n            this.advance(entry.index, entry.term, data);',
+        'this.hadValidText = true;',
       ),
       edit(
         'apply/applier.js',
-        'this.unfinished = { entry, steps',
-        'this.advance(entry.index, entry.term);\n        this.unfinished = { entry, steps',
+        'const result = this.isUnrestricted()',
+        'this.advance(entry.index, entry.term);\n        const result = this.isUnrestricted()',
       ),
       edit(
         'apply/applier.js',

@@ -5,7 +5,7 @@ import { KeyValueList } from '../mvcc/key-value-list.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
 import { ResponseSize } from '../mvcc/response-size.ts';
 import type { MvccStore } from '../mvcc/store.ts';
-import { previousOf, writeTxn } from '../mvcc/txn.ts';
+import { encodePutResponse, previousOf, writeTxn } from '../mvcc/txn.ts';
 import { isAutopilot } from './autopilot-identity.ts';
 import { type Divergence, DivergenceFinder, divergenceBy } from './divergence.ts';
 import { EntryChecks, type EntryChecksDeps } from './entry-checks.ts';
@@ -130,9 +130,8 @@ export class Applier {
       return undefined;
     }
     const { putEntry } = this;
-    // A put that an alarm or a permission may forbid, or that returns a value, takes the general path.
-    if (this.isUnrestricted() && putEntry.read(data) && !putEntry.call.prevKv) {
-      const result = this.put(putEntry.call);
+    const result = this.isUnrestricted() ? this.applyPlainPut(data) : undefined;
+    if (result !== undefined) {
       this.hadValidText = true;
       this.advance(entry.index, entry.term, data);
       return { idHigh: putEntry.idHigh, idLow: putEntry.idLow, result };
@@ -141,6 +140,24 @@ export class Applier {
     return this.resume(this.unfinished, slice);
   }
 
+  /** Applies a put, or a guarded put that succeeds, if it returns no value. Returns undefined for all other entries. */
+  private applyPlainPut(data: Uint8Array): ApplyResult | undefined {
+    const { putEntry, store } = this;
+    const { call, guard } = putEntry;
+    if (putEntry.read(data)) return call.prevKv ? undefined : this.put(call);
+    if (!putEntry.readGuarded(data) || call.prevKv) return undefined;
+    const id = store.index.find(data, guard.keyStart, guard.keyEnd);
+    const modRevision = id !== 0 && store.index.isLive(id) ? store.index.main(id) : 0;
+    if (modRevision !== guard.modRevision || store.checkPut(call) !== undefined) return undefined;
+    const result = this.put(call);
+    if (result.kind !== 'put') return result;
+    const { revision } = result;
+    const isAwaited = this.deps.isAwaited?.(putEntry.idHigh, putEntry.idLow) ?? true;
+    const responses = isAwaited ? [encodePutResponse(revision)] : [];
+    return { kind: 'txn', revision, succeeded: true, responses, size: this.responseSize(isAwaited) };
+  }
+
+  /** Tells whether no alarm and no permission can forbid a write. */
   private isUnrestricted(): boolean {
     const { alarms } = this.deps;
     return !this.auth.isEnabled && !alarms.hasNoSpace && !alarms.hasCorrupt;

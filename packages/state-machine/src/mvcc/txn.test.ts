@@ -20,23 +20,3 @@ test('transactions, range deletes and single-key deletes also run in one synchro
   store.deleteKeys(['c', 'none']);
   assert.deepEqual([store.currentRevision, store.keyCount], [4, 0]);
 });
-
-test('a put with one compare has the same result as with two equal compares', async () => {
-  const { Compare, CompareResult, PutRequest, RequestOp, TxnRequest } = etcdserverpb;
-  const [key, value] = [latin1ToBytes('a'), latin1ToBytes('v')];
-  const puts = [{ ignoreValue: true }, { value, lease: 7n }, { value }, { value, prevKv: true }, { ignoreValue: true }];
-  async function resultsWith(compares: number) {
-    const { store } = await TestMachine.open(new NodeClock());
-    return puts.flatMap((fields) =>
-      [CompareResult.EQUAL, CompareResult.LESS].map((result) => {
-        const compare = new Array(compares).fill(Compare.create({ key, result, version: 9 }));
-        const success = [RequestOp.create({ requestPut: PutRequest.create({ key, ...fields }) })];
-        const response = runTxn(store, TxnRequest.create({ compare, success, failure: [putOp('b', 'v')] }));
-        return { response, stored: store.keyValueAt('a', store.currentRevision) };
-      }),
-    );
-  }
-  const results = await resultsWith(1);
-  assert.equal(results[1]?.response, 'ErrGRPCKeyNotFound');
-  assert.deepEqual(results, await resultsWith(2));
-});

@@ -75,40 +75,16 @@ export function* writeTxn(
   size: ResponseSize,
 ): Steps<TxnResult | ErrorSymbol> {
   const run = startRun(store, false, size);
-  const put = guardedPut(run, request);
-  const result = put === undefined ? yield* writePath(run, request) : writePut(run, put);
-  if (typeof result === 'string') return result;
+  const path = yield* choosePath(run, request);
+  const error = yield* precheck(run, path.operations);
+  if (error !== undefined) return error;
+  store.begin();
+  const result = yield* execute(run, path);
   assert(run.error === undefined, 'a range of a transaction that writes is refused after its check');
   const remainingSteps = store.end();
   countTxn(store, request, result);
   if (remainingSteps !== undefined) yield* remainingSteps;
   return result;
-}
-
-/** Returns the put if it is the only operation, and the only compare holds. Kubernetes writes in this way. */
-function guardedPut(run: TxnRun, { compare, success }: etcdserverpb.TxnRequest): etcdserverpb.PutRequest | undefined {
-  if (compare.length !== 1 || success.length !== 1) return undefined;
-  const guard = compare[0] as etcdserverpb.Compare;
-  const put = success[0]?.requestPut;
-  return put !== undefined && guard.rangeEnd.length === 0 && holdsForKey(run, guard) ? put : undefined;
-}
-
-/** Begins a transaction of the store and executes the chosen operations, unless their check fails. */
-function* writePath(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<TxnResult | ErrorSymbol> {
-  const path = yield* choosePath(run, request);
-  const error = yield* precheck(run, path.operations);
-  if (error !== undefined) return error;
-  run.store.begin();
-  return yield* execute(run, path);
-}
-
-/** Does the same for a single put, without the cost of steps. */
-function writePut(run: TxnRun, put: etcdserverpb.PutRequest): TxnResult | ErrorSymbol {
-  const error = run.store.checkPutRequest(put);
-  if (error !== undefined) return error;
-  run.store.begin();
-  const response = executePut(run, put);
-  return { succeeded: true, responses: response === undefined ? [] : [response] };
 }
 
 /**
@@ -323,8 +299,12 @@ function executePut(run: TxnRun, request: etcdserverpb.PutRequest): Encoded | un
   const { store, size } = run;
   const previous = request.prevKv ? previousOf(store, request.key, size) : undefined;
   store.putRequest(request.prevKv ? { ...request, prevKv: false } : request);
-  if (size.isDiscarded) return undefined;
-  const head = etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(store.readRevision), prevKv: undefined });
+  return size.isDiscarded ? undefined : encodePutResponse(store.readRevision, previous);
+}
+
+/** Encodes the ResponseOp of a put. */
+export function encodePutResponse(revision: number, previous?: Encoded): Encoded {
+  const head = etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(revision), prevKv: undefined });
   return encodeField(2, previous === undefined ? [head] : [head, previous]);
 }
 
