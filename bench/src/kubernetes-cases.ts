@@ -1,5 +1,6 @@
 // The main benchmark. conformance/go/kubeload makes the load.
 import { spawn } from 'node:child_process';
+import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -33,7 +34,19 @@ export function startLoad(members: readonly Server[], flags: readonly string[]) 
   };
 }
 
+/** Some kernels drop unused pages of files within a minute, but not the pages that etcd has mapped. */
+async function loadIntoCache(path: string): Promise<void> {
+  const file = await open(path);
+  const buffer = Buffer.allocUnsafe(2 ** 20);
+  try {
+    while ((await file.read(buffer, 0, buffer.length)).bytesRead > 0);
+  } finally {
+    await file.close();
+  }
+}
+
 async function measure(load: Load, phase: Phase, members: readonly Server[]) {
+  for (const { databaseFile } of members) await loadIntoCache(databaseFile);
   const before = members.map((member) => member.usage());
   let memoryBytes = 0;
   const sampler = setInterval(() => {
@@ -41,8 +54,15 @@ async function measure(load: Load, phase: Phase, members: readonly Server[]) {
   }, sampleMs);
   const result = await load.run(phase).finally(() => clearInterval(sampler));
   const used = (key: keyof Usage) => members.map((member, i) => member.usage()[key] - (before[i]?.[key] ?? 0));
-  const cpuMs = used('cpuMs').reduce((sum, ms) => sum + ms);
-  return { ...result, cpuMs, mainThreadMs: Math.max(...used('mainThreadMs')), memoryMiB: memoryBytes / 2 ** 20 };
+  const total = (key: keyof Usage) => used(key).reduce((sum, value) => sum + value);
+  const mainThreadMs = Math.max(...used('mainThreadMs'));
+  return {
+    ...result,
+    cpuMs: total('cpuMs'),
+    mainThreadMs,
+    readMB: total('readBytes') / 1e6,
+    memoryMiB: memoryBytes / 2 ** 20,
+  };
 }
 
 /**
@@ -68,11 +88,13 @@ async function runRound(load: Load, members: readonly Server[]): Promise<Figure[
     { name: 'full cpu', value: (full.cpuMs * 1000) / full.writes, unit: 'µs' },
     ...(members[0]?.kind === 'etcd' ? [] : [thread]),
     { name: 'full memory', value: full.memoryMiB, unit: 'MiB' },
+    { name: 'full disk reads', value: full.readMB, unit: 'MB' },
     { name: 'paced cpu', value: paced.cpuMs, unit: 'ms', goal: 1.5 },
     { name: 'paced p50', value: paced.p50, unit: 'ms', goal: 1.2 },
     { name: 'paced p99', value: paced.p99, unit: 'ms', goal: 2 },
     { name: 'paced list', value: paced.listMs, unit: 'ms', goal: 1.5 },
     { name: 'paced memory', value: paced.memoryMiB, unit: 'MiB' },
+    { name: 'paced disk reads', value: paced.readMB, unit: 'MB' },
   ];
 }
 

@@ -6,6 +6,8 @@ export interface Usage {
   readonly mainThreadMs: number;
   /** Bytes that the kernel wrote, or will write, to a disk for the process. */
   readonly writtenBytes: number;
+  /** Bytes that the kernel read from a disk for the process. */
+  readonly readBytes: number;
   readonly peakBytes: number;
   /** The present memory without mapped files. */
   readonly anonymousBytes: number;
@@ -27,6 +29,7 @@ export function readUsage(pid: number): Usage {
     cpuMs: cpuMsOf(read('stat')),
     mainThreadMs: cpuMsOf(read(`task/${pid}/stat`)),
     writtenBytes: field('write_bytes'),
+    readBytes: field('read_bytes'),
     peakBytes: field('VmHWM') * 1024,
     anonymousBytes: field('RssAnon') * 1024,
   };

@@ -36,6 +36,7 @@ export interface Server {
   readonly startMs: number;
   /** The certificate that clients must trust, if the server uses TLS. */
   readonly authorityFile: string | undefined;
+  readonly databaseFile: string;
   usage(): Usage;
   /** Returns the resident memory in bytes. */
   residentBytes(): number;
@@ -134,6 +135,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
     url: server.clientUrl,
     metricsUrl,
     authorityFile: isSecure ? `${member.dataDir}/fixtures/client/cert.pem` : undefined,
+    databaseFile: `${member.dataDir}/${kind === 'floor' ? 'db' : 'member/snap/db'}`,
     startMs: performance.now() - startedAt,
     usage: () => readUsage(server.child.pid),
     residentBytes: () => residentBytes(server.child.pid),
