@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
+import { FrameFlag, FrameType, Http2Code, SettingId } from '../http2/constants.ts';
 import { frame, unaryRequest } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 
 /** grpc-go calls this payload `bdpPing`. */
 const bandwidthPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
-function connect() {
-  const harness = ServerHarness.start();
+function connect(peerSettings: readonly number[] = []) {
+  const harness = ServerHarness.start({}, peerSettings);
   let streamId = -1;
   /** Returns the payloads of the acknowledgements since the last call. */
   const acknowledged = () =>
@@ -48,6 +48,11 @@ test('a held acknowledgement is sent with the response that completes 32 KiB', (
   const { ping, echo } = connect();
   assert.deepEqual([echo(16_000), ping(), echo(16_000), echo(1000)], [[], [], [], once]);
   assert.deepEqual([echo(16_000), ping()], [[], []]);
+});
+
+test('a client with a larger window gets the acknowledgement after half of that window', () => {
+  const { ping, echo } = connect([SettingId.initialWindowSize, 100_000]);
+  assert.deepEqual([echo(16_000), ping(), echo(16_000), echo(16_000), echo(3000)], [[], [], [], [], once]);
 });
 
 test('a bandwidth ping after long responses is acknowledged at once', () => {

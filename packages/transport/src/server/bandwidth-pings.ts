@@ -1,6 +1,7 @@
 import { equalBytes } from '@quorate/base';
 import { sendPing } from '../http2/frame-writer.ts';
 import type { Output } from '../http2/output.ts';
+import type { PeerSettings } from '../http2/peer-settings.ts';
 
 /**
  * The payload of the pings with which grpc-go measures the bandwidth-delay product. Its keepalive pings have another
@@ -9,10 +10,10 @@ import type { Output } from '../http2/output.ts';
 const bandwidthPing = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 /**
- * The client enlarges its window only if two thirds of 64 KiB, or more, arrive between its ping and the
+ * The client enlarges its window only if two thirds of that window, or more, arrive between its ping and the
  * acknowledgement.
  */
-const quietBytesMax = 32 * 1024;
+const quietWindowShare = 1 / 2;
 
 /**
  * Delays the acknowledgement of a bandwidth ping while the connection sends too little for the measurement to have an
@@ -21,11 +22,13 @@ const quietBytesMax = 32 * 1024;
  */
 export class BandwidthPings {
   private readonly output: Output;
+  private readonly settings: PeerSettings;
   private isHolding = false;
   /** The size of all output at the last acknowledgement. */
   private acknowledgedAtBytes = 0;
 
-  constructor(output: Output) {
+  constructor(output: Output, settings: PeerSettings) {
+    this.settings = settings;
     this.output = output;
   }
 
@@ -38,6 +41,7 @@ export class BandwidthPings {
 
   /** True if the connection has sent enough for the client to need its measurement. */
   get isDue(): boolean {
+    const quietBytesMax = this.settings.initialWindowBytes * quietWindowShare;
     return this.isHolding && this.outputBytes - this.acknowledgedAtBytes > quietBytesMax;
   }
 

@@ -112,7 +112,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   private readonly heads = new HeadCache();
   private readonly responses = new ResponseHeaders();
   private readonly pings: PingPolicy;
-  private readonly bandwidthPings = new BandwidthPings(this.output);
+  private readonly bandwidthPings = new BandwidthPings(this.output, this.settings);
   private readonly onEnded: (connection: ServerConnection) => void;
   private prefaceBytes = 0;
   /** The total length of the large header blocks of active calls. */
