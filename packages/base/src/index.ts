@@ -39,6 +39,7 @@ export { type LimitName, lastRefusalMetric, limitRemedies, Refusals, type Refusa
 export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';
 export { type SlowMember, slowMembersOf } from './slow-members.ts';
+export { joined, type MaybeSplit, SplitBytes } from './split-bytes.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';
 export { TurnQueue } from './turn-queue.ts';

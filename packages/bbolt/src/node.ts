@@ -1,4 +1,4 @@
-import { writeUint16LE, writeUint32LE, writeUint64LE } from '@quorate/base';
+import { joined, type MaybeSplit, SplitBytes, writeUint16LE, writeUint32LE, writeUint64LE } from '@quorate/base';
 import {
   bucketElementFlag,
   compareSpans,
@@ -23,7 +23,7 @@ export class Node {
   readonly keyStarts: number[] = [];
   readonly keyLengths: number[] = [];
   /** The following four arrays are used in a leaf only. */
-  readonly valueSources: Uint8Array[] = [];
+  readonly valueSources: MaybeSplit[] = [];
   readonly valueStarts: number[] = [];
   readonly valueLengths: number[] = [];
   readonly flags: number[] = [];
@@ -82,7 +82,7 @@ export class Node {
   }
 
   valueSource(index: number): Uint8Array {
-    return this.valueSources[index] as Uint8Array;
+    return joined(this.valueSources[index] as MaybeSplit);
   }
 
   valueStart(index: number): number {
@@ -127,7 +127,7 @@ export class Node {
     keySource: Uint8Array,
     keyStart: number,
     keyLength: number,
-    valueSource: Uint8Array,
+    valueSource: MaybeSplit,
     valueStart: number,
     valueLength: number,
     flags: number,
@@ -188,7 +188,7 @@ export class Node {
     keySource: Uint8Array,
     keyStart: number,
     keyLength: number,
-    value: Uint8Array,
+    value: MaybeSplit,
     flags: number,
   ): void {
     if (index === this.count) {
@@ -205,7 +205,7 @@ export class Node {
     this.bytes += elementBytes + keyLength + value.length;
   }
 
-  setValue(index: number, value: Uint8Array, flags: number): void {
+  setValue(index: number, value: MaybeSplit, flags: number): void {
     this.bytes += value.length - this.valueLength(index);
     if (value.length < this.valueLength(index)) this.shrunk = true;
     this.valueSources[index] = value;
@@ -292,20 +292,24 @@ export class Node {
     target.fill(0, dataEnd, limit);
   }
 
-  /** Writes the page of a leaf that contains only this element, up to its value, which {@link value} returns. */
-  encodeWithoutValue(index: number, id: number, overflow: number, target: Uint8Array): void {
+  /** Writes the page of a leaf that contains only this element, up to the part that {@link valueBody} returns. */
+  encodeWithoutBody(index: number, id: number, overflow: number, target: Uint8Array): void {
     const length = this.keyLength(index);
     this.encodeHeader(1, id, overflow, target, 0);
     writeUint32LE(this.flags[index] as number, target, pageHeaderBytes);
     writeUint32LE(elementBytes, target, pageHeaderBytes + 4);
     writeUint32LE(length, target, pageHeaderBytes + 8);
     writeUint32LE(this.valueLength(index), target, pageHeaderBytes + 12);
-    copySpan(this.keySource(index), this.keyStart(index), length, target, pageHeaderBytes + elementBytes);
+    const end = copySpan(this.keySource(index), this.keyStart(index), length, target, pageHeaderBytes + elementBytes);
+    const source = this.valueSources[index];
+    if (source instanceof SplitBytes) target.set(source.head, end);
   }
 
-  value(index: number): Uint8Array {
-    const start = this.valueStarts[index] as number;
-    return (this.valueSources[index] as Uint8Array).subarray(start, start + this.valueLength(index));
+  /** Returns the value, or the body of a split value. */
+  valueBody(index: number): Uint8Array {
+    const source = this.valueSources[index] as MaybeSplit;
+    const start = this.valueStart(index);
+    return source instanceof SplitBytes ? source.body : source.subarray(start, start + this.valueLength(index));
   }
 
   private encodeHeader(count: number, id: number, overflow: number, target: Uint8Array, position: number): void {
@@ -330,7 +334,7 @@ export class Node {
   }
 
   private encodeLeaf(begin: number, end: number, target: Uint8Array, elements: number, data: number): number {
-    const { keySources, keyStarts, keyLengths, valueSources, valueStarts, valueLengths, flags } = this;
+    const { keySources, keyStarts, keyLengths, valueStarts, valueLengths, flags } = this;
     let element = elements;
     let at = data;
     // The span that still has to be copied. Adjacent pairs of the same source are copied in one call.
@@ -342,7 +346,7 @@ export class Node {
       const valueLength = valueLengths[i] as number;
       const keySource = keySources[i] as Uint8Array;
       const keyStart = keyStarts[i] as number;
-      const valueSource = valueSources[i] as Uint8Array;
+      const valueSource = this.valueSource(i);
       const valueStart = valueStarts[i] as number;
       const position = at + (runEnd - runStart);
       writeUint32LE(flags[i] as number, target, element);

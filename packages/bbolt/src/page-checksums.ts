@@ -13,11 +13,13 @@ export class PageChecksums {
   /** The sum of a term for each used slot. The stamp of the commit has the same number. */
   digest = 0;
   private sums: Uint32Array;
+  private readonly edgeSlot: Uint8Array;
 
   constructor(pageSize: number, highWaterMark: number) {
     this.pageSize = pageSize;
     this.used = new PageSet(highWaterMark);
     this.sums = new Uint32Array(highWaterMark);
+    this.edgeSlot = new Uint8Array(pageSize);
   }
 
   get(id: number): number {
@@ -49,18 +51,17 @@ export class PageChecksums {
       return bytes.length / pageSize;
     }
     const slots = Math.ceil((bytes.length + value.length) / pageSize);
-    // Only the slots at both ends of the value need a copy.
-    const head = new Uint8Array(Math.ceil(bytes.length / pageSize) * pageSize);
-    head.set(bytes);
-    head.set(value.subarray(0, head.length - bytes.length), bytes.length);
-    this.compute(id, head);
-    const rest = value.subarray(head.length - bytes.length);
-    const wholeBytes = rest.length - (rest.length % pageSize);
-    this.compute(id + head.length / pageSize, rest.subarray(0, wholeBytes));
-    if (wholeBytes === rest.length) return slots;
-    const tail = new Uint8Array(pageSize);
-    tail.set(rest.subarray(wholeBytes));
-    this.compute(id + slots - 1, tail);
+    for (let slot = 0; slot < slots; slot++) {
+      const start = slot * pageSize - bytes.length;
+      if (start >= 0 && start + pageSize <= value.length) this.set(id + slot, pageChecksum(value, start, pageSize));
+      else {
+        // Only the slots at both ends of the value need a copy.
+        const head = bytes.subarray(slot * pageSize, (slot + 1) * pageSize);
+        this.edgeSlot.fill(0).set(head);
+        this.edgeSlot.set(value.subarray(Math.max(0, start), Math.max(0, start + pageSize)), head.length);
+        this.compute(id + slot, this.edgeSlot);
+      }
+    }
     return slots;
   }
 

@@ -173,9 +173,9 @@ export class Spill {
     const slots = Math.max(1, Math.ceil((begin === end ? pageHeaderBytes : node.sizeOf(begin, end)) / pageSize));
     const id = this.owner.allocate(slots);
     if (node.isLeaf && end - begin === 1 && node.valueLength(begin) >= sharedBytesMin) {
-      const value = node.value(begin);
+      const value = node.valueBody(begin);
       const bytes = this.pageBuffers.take(node.sizeOf(begin, end) - value.length);
-      node.encodeWithoutValue(begin, id, slots - 1, bytes);
+      node.encodeWithoutBody(begin, id, slots - 1, bytes);
       this.pages.push({ id, bytes, value });
       return id;
     }

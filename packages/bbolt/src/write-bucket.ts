@@ -1,4 +1,4 @@
-import { latin1FromBytes } from '@quorate/base';
+import { latin1FromBytes, type MaybeSplit } from '@quorate/base';
 import { type BucketPages, type ElementVisitor, type ReadableBucket, walk } from './bucket.ts';
 import { bucketHeaderBytes, decodeBucketHeader, writeBucketHeader } from './bucket-header.ts';
 import { viewOf } from './bytes.ts';
@@ -127,7 +127,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
   }
 
   /** Does the same as {@link put}, for a key inside `source`, which must not change afterwards. */
-  putSpan(source: Uint8Array, start: number, length: number, value: Uint8Array): void {
+  putSpan(source: Uint8Array, start: number, length: number, value: MaybeSplit): void {
     this.pages.checkOpen();
     if (length === 0) throw bboltError('bbolt/key-required', 'key required');
     if (length > keyBytesMax) throw bboltError('bbolt/key-too-large', 'key too large');
@@ -291,7 +291,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     return this.node === undefined && this.inlinePage !== undefined ? this.inlinePage.bytes.length : 0;
   }
 
-  private putElement(source: Uint8Array, start: number, length: number, value: Uint8Array, flags: number): void {
+  private putElement(source: Uint8Array, start: number, length: number, value: MaybeSplit, flags: number): void {
     const last = this.lastLeaf;
     if (last !== undefined && isAfterLastKey(last, source, start, length)) {
       last.pushLeaf(source, start, length, value, 0, value.length, flags);

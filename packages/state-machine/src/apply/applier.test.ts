@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, membershippb } from '@quorate/api';
-import { InvariantError, latin1FromBytes, latin1ToBytes, silentLogger, utf8ToBytes } from '@quorate/base';
+import { InvariantError, latin1FromBytes, latin1ToBytes, SplitBytes, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createMemoryBackend } from '@quorate/storage';
+import { bytesOf } from '../mvcc/index.ts';
 import { autopilotIdentity } from './autopilot-identity.ts';
 import { TestMachine } from './testing/test-machine.ts';
+import type { ApplyResult } from './types.ts';
 
 const clock = new NodeClock();
 const { InternalRaftRequest, PutRequest, Request, RequestHeader } = etcdserverpb;
@@ -21,6 +23,11 @@ function putEntry(
   );
 }
 
+/** Leaves out the reference to the store. */
+function responseOf(result: ApplyResult | undefined) {
+  return result?.kind === 'put' ? { ...result, previous: result.previous && bytesOf(result.previous.field) } : result;
+}
+
 test('a put has the same effect whether the fast path or the generated codec decodes its entry', async () => {
   const ids = [1n, 127n, 128n, 0xffff_ffffn, 0x1_0000_0000n, 0x8123_4567_89ab_cdefn, 0xffff_ffff_ffff_ffffn];
   const inits: Partial<etcdserverpb.PutRequest>[] = [
@@ -28,6 +35,8 @@ test('a put has the same effect whether the fast path or the generated codec dec
     { value: latin1ToBytes('') },
     { key: latin1ToBytes('x'.repeat(300)), value: latin1ToBytes('y'.repeat(70_000)) },
     { lease: 5n },
+    { lease: 5n, value: latin1ToBytes('y'.repeat(70_000)) },
+    { ignoreLease: true, value: latin1ToBytes('z'.repeat(70_000)) },
     { lease: -5n, prevKv: true },
     { prevKv: true, ignoreLease: true },
     { value: latin1ToBytes(''), ignoreValue: true, prevKv: true },
@@ -39,7 +48,7 @@ test('a put has the same effect whether the fast path or the generated codec dec
       const byHand = machines[0]?.applyBytes(putEntry(id, init), id);
       // An entry whose header has a user name is decoded by the generated codec.
       const byCodec = machines[1]?.applyBytes(putEntry(id, init, { username: 'u' }), id);
-      assert.deepEqual(byHand, byCodec);
+      assert.deepEqual(responseOf(byHand), responseOf(byCodec));
     }
   }
   const [first, second] = machines.map((machine) => {
@@ -51,6 +60,19 @@ test('a put has the same effect whether the fast path or the generated codec dec
     return records;
   });
   assert.deepEqual(first, second);
+});
+
+test('a long value stays in its entry, unless that would keep much other memory', async (t) => {
+  const machine = await TestMachine.open(clock);
+  const { mock } = t.mock.method(machine.backend, 'putRevision');
+  const entry = putEntry(1n, { value: new Uint8Array(50_000) }).slice();
+  const batch = new Uint8Array(2 * entry.length);
+  batch.set(entry);
+  machine.applyBytes(entry, 1n);
+  machine.applyBytes(batch.subarray(0, entry.length), 1n);
+  const [shared, copied] = mock.calls.map((call) => call.arguments[3]);
+  assert.ok(shared instanceof SplitBytes && shared.body.buffer === entry.buffer);
+  assert.ok(copied instanceof Uint8Array && copied.buffer !== batch.buffer);
 });
 
 test('a put in an unusual but valid encoding is applied', async () => {

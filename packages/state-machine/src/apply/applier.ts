@@ -30,6 +30,8 @@ export interface ApplierDeps extends EntryChecksDeps {
   readonly membership: MembershipStateMachine;
   readonly quota: Quota;
   readonly logger: Logger;
+  /** The data of an entry never changes, so the store may keep a long value without a copy. */
+  readonly sharesEntryData?: boolean;
   /** A write whose response is larger is applied, and its result is an error. */
   readonly responseBytesMax?: number;
   /** The applier calls it with each entry that a release of etcd in this cluster may apply differently. */
@@ -144,6 +146,7 @@ export class Applier {
   private applyPlainPut(data: Uint8Array): ApplyResult | undefined {
     const { putEntry, store } = this;
     const { call, guard } = putEntry;
+    call.isImmutable = this.deps.sharesEntryData === true;
     if (putEntry.read(data)) return call.prevKv ? undefined : this.put(call);
     if (!putEntry.readGuarded(data) || call.prevKv) return undefined;
     const id = store.index.find(data, guard.keyStart, guard.keyEnd);

@@ -10,7 +10,7 @@ import {
   writeVarint,
   writeVarint64,
 } from '@quorate/api';
-import { allocateUnsafe } from '@quorate/base';
+import { allocateUnsafe, SplitBytes } from '@quorate/base';
 
 /**
  * Decodes the mvccpb.KeyValue that the store keeps and sends. The encoding is canonical, so that all members compute
@@ -81,6 +81,7 @@ export class KeyValueFields {
 const slabBytes = 256 * 1024;
 /** Larger records have memory of their own, so that they do not waste the rest of a slab. */
 const sharedBytesMax = 16 * 1024;
+const sharedFillMin = 0.9;
 
 /**
  * Encodes KeyValues into slabs of 256 KiB and returns views of them. A view keeps its slab in memory. The backend
@@ -108,19 +109,22 @@ export class KeyValueEncoder {
     const valueLength = valueEnd - valueStart;
     this.reserve(recordLengthOf(keyEnd - keyStart, create, mod, version, valueLength, lease));
     const { target } = this;
-    let at = writeBytes(0x0a, key, keyStart, keyEnd, target, this.start);
-    target[at++] = 0x10;
-    at = writeVarint(create, target, at);
-    target[at++] = 0x18;
-    at = writeVarint(mod, target, at);
-    target[at++] = 0x20;
-    at = writeVarint(version, target, at);
+    let at = writeRevisions(create, mod, version, target, writeBytes(0x0a, key, keyStart, keyEnd, target, this.start));
     if (valueLength > 0) at = writeBytes(0x2a, value, valueStart, valueEnd, target, at);
     if (lease !== 0n) {
       target[at++] = 0x30;
       at = writeVarint64(lease, target, at);
     }
     return this.finish(at);
+  }
+
+  /** Encodes a KeyValue without a lease, and does not copy its value. */
+  putShared(key: Uint8Array, create: number, mod: number, version: number, value: Uint8Array): SplitBytes {
+    this.reserve(recordLengthOf(key.length, create, mod, version, value.length, 0n) - value.length);
+    const { target } = this;
+    const at = writeRevisions(create, mod, version, target, writeBytes(0x0a, key, 0, key.length, target, this.start));
+    target[at] = 0x2a;
+    return new SplitBytes(this.finish(writeVarint(value.length, target, at + 1)), value);
   }
 
   /** Encodes the stored record of a tombstone, which has only the key. */
@@ -177,6 +181,20 @@ export function recordLengthOf(
   if (valueLength > 0) size += 1 + varintLength(valueLength) + valueLength;
   if (lease !== 0n) size += 1 + varintLength64(lease);
   return size;
+}
+
+/** A shared value keeps all memory of its source, so it must fill most of that memory. */
+export function isWorthSharing(source: Uint8Array, valueLength: number): boolean {
+  return valueLength > sharedBytesMax && valueLength > source.buffer.byteLength * sharedFillMin;
+}
+
+function writeRevisions(create: number, mod: number, version: number, target: Uint8Array, position: number): number {
+  target[position] = 0x10;
+  let at = writeVarint(create, target, position + 1);
+  target[at] = 0x18;
+  at = writeVarint(mod, target, at + 1);
+  target[at] = 0x20;
+  return writeVarint(version, target, at + 1);
 }
 
 function writeBytes(

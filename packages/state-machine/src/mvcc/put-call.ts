@@ -3,7 +3,7 @@ import { emptyBytes } from '@quorate/base';
 
 /**
  * Holds the arguments of a put. Key and value are byte ranges, so that the store can read them directly from a log
- * entry. The store copies what it keeps.
+ * entry. The store copies what it keeps, unless the value is immutable.
  */
 export class PutCall {
   key: Uint8Array = emptyBytes;
@@ -16,6 +16,8 @@ export class PutCall {
   prevKv = false;
   ignoreValue = false;
   ignoreLease = false;
+  /** No code changes the bytes of the value later. */
+  isImmutable = false;
 
   /** Sets the fields from a decoded request. */
   set(request: etcdserverpb.PutRequest): this {
@@ -29,6 +31,7 @@ export class PutCall {
     this.prevKv = request.prevKv;
     this.ignoreValue = request.ignoreValue;
     this.ignoreLease = request.ignoreLease;
+    this.isImmutable = false;
     return this;
   }
 }

@@ -27,10 +27,11 @@ import {
 } from './contract.ts';
 import { intervalEnd } from './interval.ts';
 import { KeyIndex } from './key-index/index.ts';
-import { KeyValueEncoder, KeyValueFields } from './key-value.ts';
+import { isWorthSharing, KeyValueEncoder, KeyValueFields } from './key-value.ts';
 import { PageCounts } from './page-counts.ts';
 import { type Pins, readerIdleMsMax } from './pins.ts';
 import { PutCall } from './put-call.ts';
+import { putEvent } from './put-event.ts';
 import { bytesPerKey, isPlainGet, type KeyReceiver, RangeReader, type RangeResult } from './range-reader.ts';
 import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
@@ -291,17 +292,16 @@ export class MvccStore implements History, StoreState {
         version = index.version(id);
       }
     }
-    const record = encoder.put(key, keyStart, keyEnd, create, main, version, value, valueStart, valueEnd, lease);
+    const isShared =
+      call.isImmutable && !call.ignoreValue && lease === 0n && isWorthSharing(value, valueEnd - valueStart);
+    const record = isShared
+      ? encoder.putShared(key.subarray(keyStart, keyEnd), create, main, version, value.subarray(valueStart, valueEnd))
+      : encoder.put(key, keyStart, keyEnd, create, main, version, value, valueStart, valueEnd, lease);
     this.backend.putRevision(main, sub, false, record);
     this.superseded.count(id, main, false, record.length);
     this.metrics.countPut(keyEnd - keyStart + valueEnd - valueStart);
     if (lease !== oldLease) this.replaceLease(id, oldLease, lease);
-    this.events?.push({
-      type: EventType.put,
-      key: latin1FromBytes(key, keyStart, keyEnd),
-      keyValue: record,
-      isCreate: !exists,
-    });
+    this.events?.push(putEvent(latin1FromBytes(key, keyStart, keyEnd), record, !exists));
     return call.prevKv ? prevKv : undefined;
   }
 

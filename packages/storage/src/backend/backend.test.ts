@@ -11,6 +11,7 @@ import {
   nextTurn,
   type Random,
   SeededRandom,
+  SplitBytes,
 } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
@@ -258,6 +259,34 @@ test('opening and scanning a large file report their progress, and opening reads
     assert.ok(Math.abs(share - main / 10_000) < 0.2, `the share before revision ${main} is ${share}`);
   }
   await backend.close();
+});
+
+test('split values are stored whole and with right checksums, whether or not a read joins them', async () => {
+  const disk = new MemoryDisk();
+  const backend = await open(disk, { checksums: true });
+  const values: Uint8Array[] = [];
+  const splits: SplitBytes[] = [];
+  // The value of a leaf with one record begins at byte 49.
+  for (const headBytes of [1, 40, 4096 - 49, 9000]) {
+    for (const size of [10_000, 17_000, 40_960 - 50, 40_960 - 49, 40_960 - 48]) {
+      for (const isRead of [false, true]) {
+        const value = Uint8Array.from({ length: size }, (_, i) => (i + values.length) % 251);
+        const split = new SplitBytes(value.slice(0, headBytes), value.slice(headBytes));
+        backend.putRevision(values.push(value), 0, false, split);
+        if (isRead) assert.deepEqual(backend.getRevision(values.length, 0), value);
+        else if (size > 40_000) splits.push(split);
+      }
+    }
+  }
+  await backend.close();
+  assert.ok(
+    splits.every(({ head }) => head.length > 0),
+    'the commit has copied a long value',
+  );
+  const fail = (cause: unknown) => assert.fail(String(cause));
+  const reopened = await open(disk, { checksums: true, onDamage: fail, onMended: fail });
+  for (const [i, value] of values.entries()) assert.deepEqual(reopened.getRevision(i + 1, 0), value);
+  await reopened.close();
 });
 
 test('a scan of committed records agrees with a range, for values of any size', async () => {

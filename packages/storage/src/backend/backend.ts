@@ -1,3 +1,4 @@
+import type { MaybeSplit } from '@quorate/base';
 import type { CommitMark, KeepOptions, ScrubStep, StoredValue } from '@quorate/bbolt';
 import type { PlainBucketId } from './bucket-id.ts';
 
@@ -123,7 +124,7 @@ export interface Backend extends BackendReader {
   delete(bucket: PlainBucketId, key: Uint8Array): void;
 
   /** Writes a record of bucket `key` and takes ownership of `value`. This is cheapest when revisions ascend. */
-  putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
+  putRevision(main: number, sub: number, tombstone: boolean, value: MaybeSplit): void;
   /** Does nothing when the record is missing. */
   deleteRevision(main: number, sub: number, tombstone: boolean): void;
 

@@ -1,3 +1,4 @@
+import type { MaybeSplit } from '@quorate/base';
 import { bucketNames, type PlainBucketId } from './bucket-id.ts';
 import { PackedValues } from './packed-values.ts';
 import { RevisionRun, revisionCode } from './revision-run.ts';
@@ -40,7 +41,7 @@ export class Batch {
     return this.of(bucket).get(key);
   }
 
-  putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
+  putRevision(main: number, sub: number, tombstone: boolean, value: MaybeSplit): void {
     this.count(value.length);
     this.addedBytes += value.length + recordBytes;
     const code = revisionCode(sub, tombstone);

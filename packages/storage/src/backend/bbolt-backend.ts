@@ -7,6 +7,7 @@ import {
   hasCode,
   type Logger,
   latin1FromBytes,
+  type MaybeSplit,
   type Metrics,
   noMetrics,
   silentLogger,
@@ -216,7 +217,7 @@ class BboltBackend implements Backend {
     this.schedulePlainCommit(bucket);
   }
 
-  putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
+  putRevision(main: number, sub: number, tombstone: boolean, value: MaybeSplit): void {
     this.writable().putRevision(main, sub, tombstone, value);
     this.scheduleCommit();
   }

@@ -1,4 +1,4 @@
-import { assert, type Clock, CodedError, Deferred, type Disk, latin1FromBytes } from '@quorate/base';
+import { assert, type Clock, CodedError, Deferred, type Disk, latin1FromBytes, type MaybeSplit } from '@quorate/base';
 import type {
   Backend,
   BackendErrorCode,
@@ -76,7 +76,7 @@ class MemoryBackend implements Backend {
     this.openContent().range(bucket, start, end, limit, visit);
   }
 
-  putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void {
+  putRevision(main: number, sub: number, tombstone: boolean, value: MaybeSplit): void {
     this.openContent().revisions.put(main, revisionCode(sub, tombstone), value);
   }
 

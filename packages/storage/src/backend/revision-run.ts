@@ -1,4 +1,4 @@
-import { assert } from '@quorate/base';
+import { assert, joined, type MaybeSplit } from '@quorate/base';
 import { type PackedValues, packedBytesMax } from './packed-values.ts';
 
 const initialCapacity = 64;
@@ -22,7 +22,7 @@ export class RevisionRun {
   /** See {@link revisionCode}. */
   codes = new Int32Array(initialCapacity);
   /** A number is a place in {@link packed}. */
-  private values: (Uint8Array | number | undefined)[] = [];
+  private values: (MaybeSplit | number | undefined)[] = [];
   private readonly packed: PackedValues | undefined;
   /** Counts the bytes of all values. */
   valueBytes = 0;
@@ -48,11 +48,16 @@ export class RevisionRun {
   }
 
   valueAt(position: number): Uint8Array | undefined {
+    const value = this.unjoinedAt(position);
+    return value && joined(value);
+  }
+
+  unjoinedAt(position: number): MaybeSplit | undefined {
     const value = this.values[position];
     return typeof value === 'number' ? this.packed?.get(value) : value;
   }
 
-  put(main: number, code: number, value: Uint8Array): void {
+  put(main: number, code: number, value: MaybeSplit): void {
     assert(main >= 0 && Number.isSafeInteger(main) && code >= 0 && code < 0x4000_0000, 'revision out of bounds');
     this.valueBytes += value.length;
     const length = this.values.length;
@@ -66,7 +71,7 @@ export class RevisionRun {
       this.mains[length] = main;
       this.codes[length] = code;
       const isPacked = code >= packedSubMin * 2 && value.length <= packedBytesMax && this.packed !== undefined;
-      this.values.push(isPacked ? this.packed.add(value) : value);
+      this.values.push(isPacked ? this.packed.add(joined(value)) : value);
       return;
     }
     this.insert(main, code, value);
@@ -75,7 +80,7 @@ export class RevisionRun {
   /** @returns whether the record existed. */
   remove(main: number, code: number): boolean {
     const at = this.indexOf(main, code);
-    const value = at < 0 ? undefined : this.valueAt(at);
+    const value = at < 0 ? undefined : this.unjoinedAt(at);
     if (value === undefined) return false;
     this.values[at] = undefined;
     this.holes += 1;
@@ -135,7 +140,7 @@ export class RevisionRun {
     return at < length && mains[at] === main && codes[at] === code ? at : -1;
   }
 
-  private insert(main: number, code: number, value: Uint8Array): void {
+  private insert(main: number, code: number, value: MaybeSplit): void {
     const at = this.lowerBound(main, code);
     const length = this.values.length;
     if (at < length && this.mains[at] === main && this.codes[at] === code) {

@@ -63,7 +63,7 @@ async function writeRevisions(
   const { revisions } = batch;
   let position = keys.length;
   for (let i = 0; i < revisions.length; i++) {
-    const value = revisions.valueAt(i);
+    const value = revisions.unjoinedAt(i);
     if (value === undefined) continue;
     if (isFull()) await spill();
     if (position + tombstoneKeyBytes > keys.length) {

@@ -62,6 +62,7 @@ export class TestMachine {
           setDowngrade: (enabled, version) => membership.push(`downgrade ${enabled} ${version}`),
         },
         quota,
+        sharesEntryData: true,
         clusterVersion,
         onDivergence: (divergence) => this.divergences.push(divergence),
         logger: silentLogger,
