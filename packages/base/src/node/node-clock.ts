@@ -2,6 +2,7 @@ import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import type { Clock, Timer, Timing } from '@quorate/base';
 import { ApproximateTimers } from './approximate-timers.ts';
+import { loopTurns } from './loop-turns.ts';
 import { timeThreadPool } from './time-io.ts';
 import { usesV8 } from './uses-v8.ts';
 
@@ -36,6 +37,7 @@ export class NodeClock implements Clock {
     const run = (): void => {
       const nowMs = performance.now();
       if (nowMs - dueMs >= lateMsMin) this.onLateTimer(dueMs);
+      loopTurns.resume();
       callback();
       this.approximate.run(nowMs);
     };
@@ -51,6 +53,7 @@ export class NodeClock implements Clock {
   }
 
   defer(callback: () => void): void {
+    loopTurns.resume();
     setImmediate(callback);
   }
 }

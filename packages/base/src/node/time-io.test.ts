@@ -42,6 +42,12 @@ test('the time in which a result waits for a blocked event loop does not count',
   assert.ok(longestMs - tookMs >= 99, `${tookMs} of ${longestMs} ms`);
 });
 
+test('a block between the wait of the event loop and the result does not count', async () => {
+  const startMs = performance.now();
+  const tookMs = await timeThreadPool(promisify(pbkdf2)('', '', 20_000, 32, 'sha256').then(() => block(100)));
+  assert.ok(performance.now() - startMs - tookMs >= 95, `${tookMs} ms`);
+});
+
 test('a slow operation shows although the event loop is never idle', () =>
   holdsOnce(async () => {
     const { tookMs, turnEndsMs } = await measure(200_000, 1);

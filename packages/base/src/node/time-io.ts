@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { loopTurns } from './loop-turns.ts';
+import { loopTurns, shortTurnsMs } from './loop-turns.ts';
 
 /**
  * Measures an operation of the thread pool. Node.js does not tell when it has ended, and a busy event loop runs its
@@ -11,11 +11,14 @@ export async function timeThreadPool(operation: Promise<unknown>): Promise<numbe
   const startMs = performance.now();
   const idleMs = nodeTiming.idleTime;
   loopTurns.acquire();
+  loopTurns.operationBegan(startMs, idleMs);
   try {
     await operation;
   } finally {
     loopTurns.release();
   }
-  const wasWaiting = nodeTiming.idleTime > Math.max(idleMs, loopTurns.idleMs);
-  return Math.max(0, (wasWaiting ? performance.now() : loopTurns.polledMs) - startMs);
+  const waitedMs = nodeTiming.idleTime - Math.max(idleMs, loopTurns.idleMs);
+  if (waitedMs <= 0) return Math.max(0, loopTurns.polledMs - startMs);
+  // A long turn may have followed the wait.
+  return Math.min(performance.now(), Math.max(startMs, loopTurns.endMs) + waitedMs + shortTurnsMs) - startMs;
 }

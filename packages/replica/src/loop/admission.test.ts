@@ -49,6 +49,7 @@ function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) 
       ),
       isApplying: () => false,
       isAlone: () => log.isAlone,
+      onRequest: () => {},
       onWork: () => void (log.hasLeader && proposer.proposeAll(node)),
     },
     { ...defaultLimits, electionMs, ...options },

@@ -23,6 +23,8 @@ export interface AdmissionDeps<Result, Failure, Author> {
   readonly isAlone: () => boolean;
   /** The proposer has a new proposal for raft, or raft may receive proposals again. */
   readonly onWork: () => void;
+  /** Replaces {@link onWork} for the request of a connection that has not waited. */
+  readonly onRequest: () => void;
 }
 
 export type AdmissionOptions = Pick<ReplicaOptions, 'electionMs'> &
@@ -52,7 +54,7 @@ interface DelayedRequest<Result, Failure, Author> {
 const spareShare = 1 / 8;
 /** A request is small up to this share of the least size of the window. */
 const smallShare = 1 / 64;
-/** A request from this share of the least size of the window on is bulk data, which needs no short queue. */
+/** Bulk data needs no short queue. A request is bulk data if it has at least this share of `windowBytesMin`. */
 const bulkShare = 1 / 8;
 /** A wide window takes at most this share of the bytes that the proposer may queue. */
 const wideShare = 1 / 16;
@@ -118,7 +120,7 @@ export class Admission<Result, Failure, Author> {
     const bytes = request.length + extraBytes;
     if (request.length < options.windowBytesMin * bulkShare) this.window.narrow();
     if ((delayed.length === 0 && !this.window.isFull) || this.passes(connection, bytes)) {
-      this.admit(kind, request, bytes, call, author, nowMs, nowMs);
+      if (this.admit(kind, request, bytes, call, author, nowMs, nowMs)) this.deps.onRequest();
       return;
     }
     const isFull = this.deps.overload.refusesDelay(delayed.length, this.delayedBytes + request.length);
@@ -231,7 +233,10 @@ export class Admission<Result, Failure, Author> {
     return true;
   }
 
-  /** @param sinceMs the time at which the timeout of the request began */
+  /**
+   * @param sinceMs the time at which the timeout of the request began
+   * @returns false if the call has failed
+   */
   private admit(
     kind: number,
     request: Uint8Array,
@@ -240,10 +245,10 @@ export class Admission<Result, Failure, Author> {
     author: Author | undefined,
     sinceMs: number,
     nowMs: number,
-  ): void {
-    if (!this.hasRoom(call, request.length) || !this.proposer.add(kind, request, call, sinceMs, author)) return;
+  ): boolean {
+    if (!this.hasRoom(call, request.length) || !this.proposer.add(kind, request, call, sinceMs, author)) return false;
     this.window.add(this.proposer.endSequence, request.length, nowMs, bytes - request.length);
-    this.deps.onWork();
+    return true;
   }
 
   private admitDelayed(nowMs: number): void {
@@ -254,7 +259,7 @@ export class Admission<Result, Failure, Author> {
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
-      else this.admit(kind, request, bytes, call, author, sinceMs, nowMs);
+      else if (this.admit(kind, request, bytes, call, author, sinceMs, nowMs)) this.deps.onWork();
       this.copies.release(request);
     }
     if (!window.isFull) this.passedBytes = 0;

@@ -82,6 +82,8 @@ export interface ReplicaDeps<Result, Failure, Author> {
   readonly onRoleChange: (status: RoleStatus) => void;
   /** Writes the buffered responses to the sockets. The replica calls it after each batch of results. */
   readonly flushResponses?: () => void;
+  /** The replica will call {@link flushResponses} before it returns. */
+  readonly announceFlush?: () => void;
 }
 
 export interface ReplicaOptions {

@@ -1,4 +1,12 @@
-import { type Message, MessageType, type RawNode, type Ready, type Snapshot, toConfState } from '@quorate/raft';
+import {
+  type Entry,
+  type Message,
+  MessageType,
+  type RawNode,
+  type Ready,
+  type Snapshot,
+  toConfState,
+} from '@quorate/raft';
 import type { PeerTransport } from '@quorate/rafthttp';
 import { Admission } from './admission.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -82,6 +90,8 @@ export class ReplicaLoop<Result, Failure, Author> {
   protected confirmed: ConfirmedIndex = { index: 0, atMs: Number.NEGATIVE_INFINITY };
   /** The next turn asks the leader for a read index, even if no read is queued. */
   protected needsReadIndex = false;
+  /** The number of entries that were last committed together. */
+  private lastBatchEntries = 0;
   private readonly nextTurn = () => this.turn();
 
   constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
@@ -97,8 +107,12 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.overload = overload;
     const isApplying = () => this.applying.isBusy;
     const onWork = () => this.schedule();
+    const onRequest = () => this.scheduleProposal();
     const isAlone = () => this.role.isAlone;
-    this.admission = new Admission({ ...deps, overload, isApplying, isAlone, onWork }, { ...options, ...this.limits });
+    this.admission = new Admission(
+      { ...deps, overload, isApplying, isAlone, onWork, onRequest },
+      { ...options, ...this.limits },
+    );
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
     this.reads = new PendingReads({
       timeoutMs: options.readTimeoutMs,
@@ -229,12 +243,8 @@ export class ReplicaLoop<Result, Failure, Author> {
   /** Queues a message from another member. Returns false when the message was dropped. */
   receive(message: Message): boolean {
     if (this.state === 'stopped' || !this.inbox.add(message)) return false;
-    // Proposals gain from a larger batch. Any other message waits only for those that were read together with it.
-    if (message.type === MessageType.MsgProp || this.state !== 'idle') this.schedule();
-    else {
-      this.state = 'scheduled';
-      void resolved.then(this.nextTurn);
-    }
+    if (message.type === MessageType.MsgProp) this.scheduleProposal();
+    else this.scheduleAfterRead();
     return true;
   }
 
@@ -265,6 +275,19 @@ export class ReplicaLoop<Result, Failure, Author> {
     if (this.state !== 'idle') return;
     this.state = 'scheduled';
     this.deps.clock.defer(this.nextTurn);
+  }
+
+  /** The turn waits only for the messages and requests that were read together. */
+  private scheduleAfterRead(): void {
+    if (this.state !== 'idle') return;
+    this.state = 'scheduled';
+    void resolved.then(this.nextTurn);
+  }
+
+  /** A proposal waits for those of other connections, unless proposals arrive one at a time. */
+  private scheduleProposal(): void {
+    if (this.lastBatchEntries === 1 && this.commitIndex === this.deps.node.lastIndex()) this.scheduleAfterRead();
+    else this.schedule();
   }
 
   /** Fails the calls that have timed out, and asks for a read index again if a response is overdue. */
@@ -358,10 +381,17 @@ export class ReplicaLoop<Result, Failure, Author> {
     }
     this.storeInMemory(ready);
     this.writer.write(ready, afterSync);
-    this.applying.add(ready.committedEntries);
+    if (ready.committedEntries.length > 0 || ready.readStates.length > 0) this.apply(ready.committedEntries);
     if (afterApply === undefined) return;
     if (this.applying.isBusy) this.applying.afterApplied(() => this.withNode((node) => node.step(afterApply)));
     else this.deps.node.step(afterApply);
+  }
+
+  /** Also completes the reads whose index is applied. */
+  private apply(entries: readonly Entry[]): void {
+    if (entries.length > 0) this.lastBatchEntries = entries.length;
+    if (!this.applying.isBusy) this.deps.announceFlush?.();
+    this.applying.add(entries);
   }
 
   private send(messages: readonly Message[]): void {
@@ -438,8 +468,11 @@ export class ReplicaLoop<Result, Failure, Author> {
   }
 
   private fail(error: unknown): void {
-    if (this.state === 'stopped') return;
-    this.stop();
-    this.deps.onFatal(error);
+    if (this.state !== 'stopped') {
+      this.stop();
+      this.deps.onFatal(error);
+    }
+    // The failure may have prevented an announced flush.
+    this.deps.flushResponses?.();
   }
 }

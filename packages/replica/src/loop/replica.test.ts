@@ -26,6 +26,26 @@ test('proposals wait while the disk is behind and are proposed once it has caugh
   replica.stop();
 });
 
+test('a proposal waits for the end of the turn only after a batch of several entries', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  const appendedAtOnce = async (count: number) => {
+    const { lastIndex } = replica;
+    for (let i = 0; i < count; i++)
+      replica.propose(4, new Uint8Array(3), { applied() {}, failed() {} }, undefined, { id: i });
+    await Promise.resolve();
+    const appended = replica.lastIndex - lastIndex;
+    await setup.clock.settleAsync();
+    return appended;
+  };
+  await appendedAtOnce(1);
+  const counts: number[] = [];
+  for (const count of [1, 3, 3, 1, 1]) counts.push(await appendedAtOnce(count));
+  assert.deepEqual(counts, [1, 3, 0, 0, 1]);
+  replica.stop();
+});
+
 test('after a long suspension, a proposal waits until the connection to the leader is steady', async () => {
   for (const [suspendedMs, unsteadyMs, waitMs] of [
     [2000, 0, 0],

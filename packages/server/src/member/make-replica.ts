@@ -92,6 +92,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       snapshotter,
       proposer,
       flushResponses,
+      announceFlush: context.announceFlush,
       onFatal,
       log: wal,
       machine: deps.onApplied === undefined ? machine : observeStateMachine(machine, deps.onApplied),
@@ -172,6 +173,7 @@ function makeApplier(
   };
   return new Applier(
     {
+      sharesEntryData: true,
       store: state.store,
       alarms: state.alarms,
       leases: state.lessor,

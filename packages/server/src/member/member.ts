@@ -106,6 +106,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
         for (const handler of appliedHandlers) handler(this.parts.machine, this.parts.replica);
       },
       flushResponses,
+      announceFlush: () => this.server?.announceFlush(),
       requestTimeoutMs: requestTimeoutMs(config),
     });
     const appliedHandlers = this.parts.all.flatMap((part) => part.entriesApplied?.bind(part) ?? []);

@@ -20,4 +20,6 @@ export interface PartContext {
   readonly notifyApplied: () => void;
   /** Writes the buffered responses to the sockets. */
   readonly flushResponses: () => void;
+  /** The caller will call {@link flushResponses} before it returns. */
+  readonly announceFlush: () => void;
 }

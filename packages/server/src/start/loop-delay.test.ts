@@ -60,7 +60,7 @@ async function longestDelayMs(trouble: string): Promise<number> {
     const clock = new NodeClock();
     let scrape, seconds;
     const gauge = () => ({ set: (value) => (seconds = value) });
-    monitorLoopDelay({ gauge, histogram: () => ({ observe() {} }), onScrape: (callback) => (scrape = callback) }, clock);
+    monitorLoopDelay({ gauge, histogram: () => ({ observe() {} }), onScrape: (callback) => (scrape = callback) }, clock, true);
     const report = () => clock.defer(() => (scrape(), console.log(String(seconds * 1000))));
     ${trouble}`;
   return Number((await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script])).stdout);
@@ -69,6 +69,14 @@ async function longestDelayMs(trouble: string): Promise<number> {
 test('the metric shows a blocked event loop', async () => {
   const block = 'for (const endMs = clock.nowMs() + 100; clock.nowMs() < endMs; );';
   assert.ok((await longestDelayMs(`clock.defer(() => { ${block} report(); });`)) >= 89);
+});
+
+test('the metric shows a block after frequent disk operations', async () => {
+  const delayMs = await longestDelayMs(`
+    for (let i = 0; i < 20; i++) await clock.timeIo(new Promise((resolve) => setTimeout(resolve, 1)));
+    for (const endMs = clock.nowMs() + 100; clock.nowMs() < endMs; );
+    clock.setTimer(30, report);`);
+  assert.ok(delayMs >= 89, `${delayMs} ms`);
 });
 
 test('the metric shows that the idle process was suspended', {

@@ -18,15 +18,16 @@ interface Delays {
 /**
  * Measures how late a timer of 10 ms would run, which is how long a request may wait for other work on the event loop.
  * The histogram counts since the start, and the quantiles show the time since the last scrape.
+ * @param ownsProcess no other program shares the event loop
  * @returns a function that stops the measurement
  */
-export function monitorLoopDelay(registry: MetricsRegistry, clock: NodeClock): () => void {
+export function monitorLoopDelay(registry: MetricsRegistry, clock: NodeClock, ownsProcess = false): () => void {
   const waits = registry.histogram(
     'quorate_event_loop_wait_seconds',
     'The time that a request waits for the event loop, with one sample for every 10 ms.',
     exponentialBounds(0.001, 2, 14),
   );
-  const { delays, stop } = usesV8 ? observeTurns(clock, waits) : runTimer();
+  const { delays, stop } = usesV8 ? observeTurns(clock, waits, ownsProcess) : runTimer();
   const quantiles = [0.5, 0.99, 0.999, 1] as const;
   const name = 'quorate_event_loop_delay_seconds';
   const help =
@@ -99,7 +100,11 @@ export class ComputedDelays implements Delays {
 }
 
 /** A real timer would wake an idle member a hundred times a second. */
-function observeTurns(clock: NodeClock, waits: Histogram): { delays: Delays; stop: () => void } {
+function observeTurns(
+  clock: NodeClock,
+  waits: Histogram,
+  mayMergeTurns: boolean,
+): { delays: Delays; stop: () => void } {
   const { nodeTiming } = performance;
   let endMs = clock.nowMs();
   let idleMs = nodeTiming.idleTime;
@@ -120,7 +125,8 @@ function observeTurns(clock: NodeClock, waits: Histogram): { delays: Delays; sto
     delays.addSuspension(wokeMs - dueMs);
     wokeMs = Number.NEGATIVE_INFINITY;
   };
-  return { delays, stop: loopTurns.listen(() => observe(loopTurns.endMs, loopTurns.idleMs)) };
+  const onReading = () => observe(loopTurns.endMs, loopTurns.idleMs);
+  return { delays, stop: loopTurns.listen(onReading, mayMergeTurns) };
 }
 
 function runTimer(): { delays: Delays; stop: () => void } {

@@ -136,7 +136,7 @@ async function openAndServe(
     await peersClosed;
   });
   logger.info('bootstrap successfully', { 'local-member-id': member.memberId, 'cluster-id': member.clusterId });
-  startProcessMetrics(platform, cleanup);
+  startProcessMetrics(platform, cleanup, options.ownsProcess === true);
   const recentCalls = config.recentCalls ? new RecentCalls(platform.clock) : undefined;
   const auditLog = audit === undefined ? undefined : makeAuditLog(platform, member, audit);
   // Tracing is the innermost wrapper, because the services use its call objects to create spans.
@@ -186,8 +186,8 @@ async function startWithPeerPorts(member: Member, { urls }: PeerServer): Promise
     await member.publishPeerUrls(withBoundPorts(advertisePeerUrls, urls).map(({ href }) => href));
 }
 
-function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: CleanupStack): void {
-  cleanup.add(monitorLoopDelay(metrics, clock), (stop) => stop());
+function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: CleanupStack, ownsProcess: boolean): void {
+  cleanup.add(monitorLoopDelay(metrics, clock, ownsProcess), (stop) => stop());
   if (usesV8) cleanup.add(monitorHeap(metrics), (stop) => stop());
   registerProcessMetrics(metrics);
   registerAbsentParts(metrics);

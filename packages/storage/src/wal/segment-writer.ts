@@ -93,14 +93,18 @@ export class SegmentWriter {
     return { name: (this.segments.at(-1) as OpenSegment).name, position: this.position };
   }
 
-  private async writeRecords(records: readonly Uint8Array[], sync: boolean): Promise<void> {
-    if (records.length === 0) return;
+  private writeRecords(records: readonly Uint8Array[], sync: boolean): Promise<void> | undefined {
+    if (records.length === 0) return undefined;
     const { position } = this;
     for (const { length } of records) this.position += length;
     const pendingZeros = this.filler?.reserve(position, this.position);
-    if (pendingZeros !== undefined) await pendingZeros;
+    if (pendingZeros === undefined) return this.writeAt(position, records, sync);
+    return pendingZeros.then(() => this.writeAt(position, records, sync));
+  }
+
+  private writeAt(position: number, records: readonly Uint8Array[], sync: boolean): Promise<void> {
     if (!sync || this.options.unsafeNoSync) return this.file.write(records, position);
-    await this.timeSync(this.file.writeAndDatasync(records, position));
+    return this.timeSync(this.file.writeAndDatasync(records, position));
   }
 
   private async timeSync(sync: Promise<void>): Promise<void> {

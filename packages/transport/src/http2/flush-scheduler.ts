@@ -11,6 +11,7 @@ export class FlushScheduler {
   /** An empty array for the next batch. */
   private spare: Flushable[] = [];
   private scheduled = false;
+  private isFlushAnnounced = false;
   private readonly clock: Clock;
   private readonly run: () => void;
 
@@ -25,13 +26,19 @@ export class FlushScheduler {
   /** Schedules a flush. The caller adds a connection at most once between two flushes. */
   add(connection: Flushable): void {
     this.pending.push(connection);
-    if (this.scheduled) return;
+    if (this.scheduled || this.isFlushAnnounced) return;
     this.scheduled = true;
     this.clock.defer(this.run);
   }
 
+  /** The caller will call {@link flush} before it returns, so output until then needs no scheduled flush. */
+  announceFlush(): void {
+    this.isFlushAnnounced = true;
+  }
+
   /** Flushes now instead of at the end of the turn. */
   flush(): void {
+    this.isFlushAnnounced = false;
     const batch = this.pending;
     this.pending = this.spare;
     for (let i = 0; i < batch.length; i++) (batch[i] as Flushable).flush();

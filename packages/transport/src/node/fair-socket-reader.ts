@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers';
 import { copyBytes, Fifo } from '@quorate/base';
+import { loopTurns } from '@quorate/base/node';
 import { readIntoSharedBuffer } from './shared-read-buffer.ts';
 
 /** If the data of a socket takes longer than this to process, the socket waits before it is read again. */
@@ -23,22 +24,29 @@ const waitingShort = new Fifo<() => void>();
 const waitingNew = new Fifo<() => void>();
 /** Sockets with short data have waited without a break since this time. */
 let backlogStartMs = 0;
-/** The time at which the first data of this turn arrived; undefined before that. */
+/** The time from which this turn is measured; undefined before that. */
 let turnStartMs: number | undefined;
+/** The time that data has taken since the last measured turn. Measuring a turn costs as much as a short request. */
+let unmeasuredMs = 0;
 
-/** Tells whether the turn has time left, and begins it if necessary. */
-function hasTime(nowMs: number): boolean {
-  if (turnStartMs !== undefined) return nowMs - turnStartMs <= turnMsMax;
+/** Begins to measure this turn, unless it is measured already. */
+function beginTurn(nowMs: number): void {
+  if (turnStartMs !== undefined) return;
   turnStartMs = nowMs;
+  loopTurns.resume();
   setImmediate(endTurn);
-  return true;
+}
+
+function hasTime(nowMs: number): boolean {
+  return turnStartMs === undefined || nowMs - turnStartMs <= turnMsMax;
 }
 
 /** Continues with the waiting tasks: one in each turn, and more if they take little time. */
 function endTurn(): void {
   turnStartMs = undefined;
+  unmeasuredMs = 0;
   if (waiting.length + waitingShort.length + waitingNew.length === 0) return;
-  hasTime(performance.now());
+  beginTurn(performance.now());
   runFor(waitingShort, turnMsMax / 2);
   runFor(waitingNew, partMs);
   runFor(waiting, longProcessingMs);
@@ -52,7 +60,9 @@ function runFor(queue: Fifo<() => void>, ms: number): void {
 
 /** Runs the task now if this turn has time left, or else in one of the next turns. */
 export function runFairly(task: () => void): void {
-  if (hasTime(performance.now())) task();
+  const nowMs = performance.now();
+  beginTurn(nowMs);
+  if (hasTime(nowMs)) task();
   else waiting.push(task);
 }
 
@@ -98,6 +108,8 @@ export class FairSocketReader {
     if (part !== bytes) this.held = copyBytes(bytes, part.length);
     this.onData(part);
     const tookMs = performance.now() - startMs;
+    unmeasuredMs += tookMs;
+    if (unmeasuredMs >= longProcessingMs) beginTurn(startMs);
     if (tookMs > 2 * partMs) this.partBytes = Math.max(shortDataBytes, Math.floor((part.length * partMs) / tookMs));
     else if (tookMs < partMs / 2) this.partBytes *= 2;
     if (part !== bytes) this.wait();
@@ -127,6 +139,7 @@ export class FairSocketReader {
     this.isWaiting = true;
     this.socket.pause();
     queue.push(this.onTurn);
+    beginTurn(performance.now());
   }
 
   /** Processes the held data and reads the socket again. */

@@ -185,6 +185,11 @@ export class GrpcServer {
     return this.shared.streamBytes.queued > this.options.allStreamBytesMax || this.responseMemory.isTight;
   }
 
+  /** Saves a callback at the end of the turn. The caller must call {@link flush} before it returns. */
+  announceFlush(): void {
+    this.flusher.announceFlush();
+  }
+
   /** Sends the buffered output of all connections now instead of at the end of the turn. */
   flush(): void {
     this.flusher.flush();
