@@ -3,10 +3,9 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin, SourceMap } from 'node:module';
-import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { build, transform } from 'esbuild';
 import { root } from './checkout.mjs';
-import { withConstantBindings } from './constant-bindings.mjs';
 import { sourceOf } from './portable.mjs';
 
 /** esbuild omits the unused parts of a package only if it reads its ES modules. */
@@ -131,20 +130,6 @@ function positionTable(sourceMap, bundled, folder) {
 }
 
 /**
- * Returns the specifier of each shared chunk with sources of the workspace, and the number of its import statements.
- * @param {import('esbuild').Metafile} metafile
- */
-function ownChunksOf({ outputs }) {
-  /** @type {Map<string, number>} */
-  const chunks = new Map();
-  for (const [path, { entryPoint, inputs, imports }] of Object.entries(outputs)) {
-    if (entryPoint === undefined && Object.keys(inputs).some((input) => input.startsWith('packages/')))
-      chunks.set(`./${basename(path)}`, imports.filter(({ kind }) => kind === 'import-statement').length);
-  }
-  return chunks;
-}
-
-/**
  * @typedef {object} Bundle
  * @property {Map<string, Buffer>} files the contents by path; each module has a file `.positions` beside it
  * @property {string[]} inputs the bundled files, relative to the root
@@ -177,15 +162,10 @@ export async function bundleModules(folder, entryPoints, imported = [], plugins 
     },
     imported,
   );
-  // The libraries keep plain modules, from which the bundler of a program can omit the unused parts.
-  const ownChunks = 'main' in entryPoints ? ownChunksOf(metafile) : new Map();
   /** @type {Map<string, Buffer>} */
   const files = new Map();
   for (const { path, contents, text } of outputFiles) {
-    const importCount = ownChunks.get(`./${basename(path)}`);
-    if (importCount !== undefined)
-      files.set(path, Buffer.from(withConstantBindings(text, importCount, new Set(ownChunks.keys()))));
-    else if (path.endsWith('.js')) files.set(path, Buffer.from(contents));
+    if (path.endsWith('.js')) files.set(path, Buffer.from(contents));
     else {
       const bundled = path.slice(0, -'.map'.length);
       const file = outputFiles.find((candidate) => candidate.path === bundled);
