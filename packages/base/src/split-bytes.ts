@@ -13,6 +13,7 @@ export class SplitBytes {
   }
 }
 
+/** Bytes in one array, or in two parts. */
 export type MaybeSplit = Uint8Array | SplitBytes;
 
 /** Returns the bytes in one array. That array replaces the parts, so that they are copied only once. */

@@ -1,3 +1,4 @@
+export { type MaybeSplit, SplitBytes } from '@quorate/base';
 export { Bucket, type ElementVisitor, type ReadableBucket } from './bucket.ts';
 export type { CheckReport } from './check.ts';
 export { checksumPathOf, readSavedIndex } from './checksum-records.ts';

@@ -13,7 +13,7 @@ interface TurnListener {
 
 /**
  * Reads the clocks of the event loop after the poll of each turn, as long as it has a user. That needs a callback in
- * each turn, which takes 4% of the processor time under a light load of writes. So the readings pause between frequent
+ * each turn, which is expensive if the turn has no other immediate. So the readings pause between frequent
  * disk operations, as long as the turns are short.
  */
 export class LoopTurns {
