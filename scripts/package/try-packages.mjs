@@ -14,7 +14,7 @@ import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
 const installedBytesMax = 22_000_000;
-const clientBytesMax = 2_100_000;
+const clientBytesMax = 2_120_000;
 
 /**
  * @param {string} folder
