@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { clearImmediate, setImmediate } from 'node:timers';
 
-/** Turns are short while they take less than this time together. */
+/** Turns that together take less than this time may count as one turn. */
 export const shortTurnsMs = 3;
 /** Operations are frequent while they begin within this time of each other. */
 const frequentMs = 20;
@@ -51,6 +51,7 @@ export class LoopTurns {
   }
 
   /**
+   * Calls the listener after each reading.
    * @param mayMergeTurns several short turns may count as one. All long work must then call {@link resume}.
    * @returns a function that removes the listener
    */
@@ -65,7 +66,7 @@ export class LoopTurns {
     };
   }
 
-  /** A disk operation begins at these clocks. During a pause, they serve as a reading. */
+  /** Reports the start of a disk operation. During a pause, its time and idle time serve as a reading. */
   operationBegan(nowMs: number, idleMs: number): void {
     const elapsedMs = nowMs - this.operationMs;
     const waitedMs = idleMs - this.operationIdleMs;

@@ -387,7 +387,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     else this.deps.node.step(afterApply);
   }
 
-  /** Also completes the reads whose index is applied. */
+  /** Applies the entries, and completes the reads whose index is applied. */
   private apply(entries: readonly Entry[]): void {
     if (entries.length > 0) this.lastBatchEntries = entries.length;
     if (!this.applying.isBusy) this.deps.announceFlush?.();

@@ -26,7 +26,7 @@ const waitingNew = new Fifo<() => void>();
 let backlogStartMs = 0;
 /** The time from which this turn is measured; undefined before that. */
 let turnStartMs: number | undefined;
-/** The time that data has taken since the last measured turn. Measuring a turn costs as much as a short request. */
+/** The time that data has taken since the last measured turn. Each measured turn costs an immediate. */
 let unmeasuredMs = 0;
 
 /** Begins to measure this turn, unless it is measured already. */

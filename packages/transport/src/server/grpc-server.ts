@@ -185,7 +185,7 @@ export class GrpcServer {
     return this.shared.streamBytes.queued > this.options.allStreamBytesMax || this.responseMemory.isTight;
   }
 
-  /** Saves a callback at the end of the turn. The caller must call {@link flush} before it returns. */
+  /** Stops scheduling flushes until the next flush. The caller must call {@link flush} before it returns. */
   announceFlush(): void {
     this.flusher.announceFlush();
   }
