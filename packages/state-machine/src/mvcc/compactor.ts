@@ -1,5 +1,6 @@
 import { delay, latin1ToBytes, nextTurn } from '@quorate/base';
 import { BucketId, encodeRevisionKey, isDamagedPage, MetaKey, type RevisionHole } from '@quorate/storage';
+import { BackgroundSlices, type LongWork } from './background-slices.ts';
 import type { CompactionHash } from './compaction-hashes.ts';
 import { DroppedList, type RevisionVisitor } from './dropped-list.ts';
 import { hashForCompaction } from './hash.ts';
@@ -22,6 +23,8 @@ export interface CompactorOptions {
 const deletionsPerCommitMax = 16_000;
 /** Without writes, a commit deletes only this share of `commitBytes`, which takes less memory. */
 const quietShare = 1 / 16;
+/** Limits the pauses that a compaction makes for writes before it deletes, because a client may wait for its end. */
+const pausedMsMax = 1000;
 
 interface Job {
   readonly revision: number;
@@ -116,12 +119,13 @@ export class Compactor {
     const bytes = superseded.compactedBytes - this.coveredBytes;
     this.coveredBytes += bytes;
     await backend.commit();
-    const { hashes, holes } = await this.readRecords(revision, jobs);
+    const work = { slices: new BackgroundSlices(this.store, pausedMsMax), isCancelled: () => this.stopped };
+    const { hashes, holes } = await this.readRecords(revision, jobs, work);
     await this.waitForReaders(revision);
     const dropped = this.postponed ?? new DroppedList();
     this.postponed = undefined;
     const indexStartedMs = clock.nowMs();
-    await this.compactIndex(revision, dropped);
+    await this.compactIndex(revision, dropped, work);
     this.recordBytes = bytes / Math.max(dropped.count, 1);
     const deleteStartedMs = clock.nowMs();
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
@@ -141,11 +145,11 @@ export class Compactor {
   }
 
   /** A commit fails if it deletes a record of a damaged page. So the compaction reads all its records first. */
-  private async readRecords(revision: number, jobs: readonly Job[]) {
+  private async readRecords(revision: number, jobs: readonly Job[], work: LongWork) {
     try {
-      const hashes = await this.hashJobs(jobs);
+      const hashes = await this.hashJobs(jobs, work);
       if (hashes.at(-1)?.hashRevision !== revision && this.store.backend.protection !== undefined)
-        await hashForCompaction(this.store, revision, 0, () => this.stopped);
+        await hashForCompaction(this.store, revision, 0, work);
       return { hashes, holes: [] };
     } catch (error) {
       const { protection } = this.store.backend;
@@ -195,11 +199,11 @@ export class Compactor {
     return undefined;
   }
 
-  private async hashJobs(jobs: readonly Job[]): Promise<CompactionHash[]> {
+  private async hashJobs(jobs: readonly Job[], work: LongWork): Promise<CompactionHash[]> {
     const hashes: CompactionHash[] = [];
     for (const { revision, hashFrom } of jobs) {
       if (hashFrom === undefined || this.stopped) continue;
-      const hash = await hashForCompaction(this.store, revision, hashFrom, () => this.stopped);
+      const hash = await hashForCompaction(this.store, revision, hashFrom, work);
       if (hash !== undefined) hashes.push({ ...hash, compactRevision: hashFrom, hashRevision: revision });
     }
     return hashes;
@@ -211,18 +215,20 @@ export class Compactor {
     if (readers > 0) logger.warn('compaction broke off slow readers', { 'compact-revision': revision, readers });
   }
 
-  private async compactIndex(revision: number, dropped: DroppedList): Promise<void> {
-    const { slices, index, onKeyRemoved } = this.store;
+  private async compactIndex(revision: number, dropped: DroppedList, { slices }: LongWork): Promise<void> {
+    const { index, onKeyRemoved } = this.store;
     let isReleased = true;
     let id = 1;
-    await slices.finish((slice) => {
-      while ((id !== 0 || !isReleased) && !this.stopped) {
-        if (isReleased) id = index.compactIds(id, idsPerClockCheck, revision, dropped, onKeyRemoved);
-        isReleased = index.releaseDropped(blocksPerClockCheck, dropped);
-        if (slice.isOver()) return (id === 0 && isReleased) || this.stopped;
-      }
-      return true;
-    });
+    const hasWork = () => (id !== 0 || !isReleased) && !this.stopped;
+    while (hasWork()) {
+      await slices.run((slice) => {
+        while (hasWork()) {
+          if (isReleased) id = index.compactIds(id, idsPerClockCheck, revision, dropped, onKeyRemoved);
+          isReleased = index.releaseDropped(blocksPerClockCheck, dropped);
+          if (slice.isOver()) return;
+        }
+      });
+    }
   }
 
   /**

@@ -1,6 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { crc32c, joinCrc32c, latin1ToBytes } from '@quorate/base';
 import { writeRevisionKey } from '@quorate/storage';
+import { BackgroundSlices, type LongWork } from './background-slices.ts';
 import type { KeyHashResult } from './compaction-hashes.ts';
 import { firstKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
@@ -28,22 +29,22 @@ export async function hashKeys(store: StoreState, revision: number): Promise<Key
 
 /**
  * Computes the hash that a compaction at `revision` stores. `compactRevision` is the previous compacted revision. Call
- * it before the compaction removes anything from the index. Returns undefined when `isStopped` returns true.
+ * it before the compaction removes anything from the index. Returns undefined when the work is cancelled.
  */
 export async function hashForCompaction(
   store: StoreState,
   revision: number,
   compactRevision: number,
-  isStopped: () => boolean,
+  work: LongWork,
 ): Promise<Hashes | undefined> {
   const { compactionHashes, index, superseded } = store;
   const { digests } = compactionHashes;
   compactionHashes.digests = undefined;
   const isWorthIt = index.keyCount <= store.digestsMax && superseded.allLiveBytes >= index.liveCount * digestedBytesMin;
   if (!isWorthIt || hasDamage(store) || !(await hasKeyAt(store, revision)))
-    return hashInBothModes(store, revision, compactRevision, true, isStopped);
+    return hashInBothModes(store, revision, compactRevision, true, work);
   const [known, next] = [digests?.revision === compactRevision ? digests : undefined, new RecordDigests(revision)];
-  const hash = await hashRecords(store, revision, compactRevision, false, isStopped, { known, next });
+  const hash = await hashRecords(store, revision, compactRevision, false, work, { known, next });
   if (hash === undefined) return undefined;
   compactionHashes.digests = next;
   return { hash };
@@ -68,7 +69,8 @@ async function hashAtRevision(store: StoreState, revision: number): Promise<KeyH
   const pin = store.pins.add(compactRevision);
   const startedMs = store.clock.nowMs();
   try {
-    const hashes = await hashInBothModes(store, hashRevision, compactRevision, false, () => pin.isBroken);
+    const work = { slices: new BackgroundSlices(store, 0), isCancelled: () => pin.isBroken };
+    const hashes = await hashInBothModes(store, hashRevision, compactRevision, false, work);
     return hashes === undefined ? 'ErrGRPCCompacted' : { ...hashes, compactRevision, hashRevision, currentRevision };
   } finally {
     store.pins.release(pin);
@@ -82,16 +84,16 @@ async function hashInBothModes(
   revision: number,
   compactRevision: number,
   inCompaction: boolean,
-  isCancelled: () => boolean,
+  work: LongWork,
 ): Promise<Hashes | undefined> {
   const isEmpty = !(await hasKeyAt(store, revision));
   // Only a compaction counts a tombstone at its own revision as a remaining record.
   const hashesDiffer = isEmpty && hasTombstoneAt(store, revision);
   const keepsAll = isEmpty && !(hashesDiffer && inCompaction);
-  const hash = await hashRecords(store, revision, compactRevision, keepsAll, isCancelled);
+  const hash = await hashRecords(store, revision, compactRevision, keepsAll, work);
   if (hash === undefined) return undefined;
   if (!hashesDiffer) return { hash };
-  const otherHash = await hashRecords(store, revision, compactRevision, !keepsAll, isCancelled);
+  const otherHash = await hashRecords(store, revision, compactRevision, !keepsAll, work);
   return otherHash === undefined ? undefined : { hash, otherHash };
 }
 
@@ -100,13 +102,13 @@ async function hashRecords(
   hashRevision: number,
   compactRevision: number,
   keepsAll: boolean,
-  isCancelled: () => boolean,
+  work: LongWork,
   digests?: { readonly known: RecordDigests | undefined; readonly next: RecordDigests },
 ): Promise<number | undefined> {
   const { index, fields } = store;
   const recordKey = new Uint8Array(18);
   let crc = crc32c(0, latin1ToBytes('key'));
-  if (digests?.known !== undefined) crc = await digests.known.moveTo(digests.next, store, crc, isCancelled);
+  if (digests?.known !== undefined) crc = await digests.known.moveTo(digests.next, store, crc, work);
   /** Returns the id of the key if the record is its state, and otherwise 0. */
   const idIfState = (main: number, sub: number, record: Uint8Array): number => {
     fields.read(record);
@@ -115,8 +117,8 @@ async function hashRecords(
     const exists = id !== 0 && index.findAt(id, keepsAll ? compactRevision : hashRevision);
     return exists && index.foundMain === main && index.foundSub === sub ? id : 0;
   };
-  const span = { from: digests?.known?.revision ?? 0, to: hashRevision + 1, isCancelled };
-  await scanRecords(store, span, (main, sub, tombstone, record) => {
+  const span = { from: digests?.known?.revision ?? 0, to: hashRevision + 1 };
+  await scanRecords(store, span, work, (main, sub, tombstone, record) => {
     const isOld = main <= compactRevision;
     const id = !tombstone && (isOld || digests !== undefined) ? idIfState(main, sub, record) : 0;
     if (isOld && id === 0) return;
@@ -126,7 +128,7 @@ async function hashRecords(
     if (isKept) digests.next.add(main, sub, id, sum, length + record.length);
     crc = isKept ? joinCrc32c(crc, sum, length + record.length) : sum;
   });
-  return isCancelled() ? undefined : crc;
+  return work.isCancelled() ? undefined : crc;
 }
 
 function hasTombstoneAt(store: StoreState, revision: number): boolean {

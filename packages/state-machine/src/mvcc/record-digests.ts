@@ -1,11 +1,11 @@
-import { joinCrc32c, type SliceScheduler } from '@quorate/base';
+import { joinCrc32c } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
+import type { LongWork } from './background-slices.ts';
 import type { KeyIndex } from './key-index/index.ts';
 
 interface Store {
   readonly backend: Backend;
   readonly index: KeyIndex;
-  readonly slices: SliceScheduler;
 }
 
 /** The numbers of a record. The checksum and the length include its revision key. */
@@ -41,8 +41,8 @@ export class RecordDigests {
    * Moves the records that the next compaction keeps to its digests, and continues `crc` with them. It reads the pages
    * of the other records, because a commit would fail on a damaged one.
    */
-  async moveTo(next: RecordDigests, store: Store, crc: number, isCancelled: () => boolean): Promise<number> {
-    const { backend, index, slices } = store;
+  async moveTo(next: RecordDigests, store: Store, crc: number, { slices, isCancelled }: LongWork): Promise<number> {
+    const { backend, index } = store;
     let [result, left] = [crc, this.count];
     let dropped: [main: number, sub: number][] = [];
     let isPrefetched = false;

@@ -1,3 +1,4 @@
+import type { LongWork } from './background-slices.ts';
 import type { StoreState } from './store-state.ts';
 
 /** The scan reads the clock after this many bytes. A record counts with 1 KiB more. */
@@ -5,8 +6,9 @@ const bytesPerClockCheck = 64 * 1024;
 
 /** Visits the records of the revisions [from, to) in slices. While the file is cold, it loads their pages first. */
 export async function scanRecords(
-  { backend, slices }: StoreState,
-  { from, to, isCancelled }: { readonly from: number; readonly to: number; readonly isCancelled: () => boolean },
+  { backend }: StoreState,
+  { from, to }: { readonly from: number; readonly to: number },
+  { slices, isCancelled }: LongWork,
   visit: (main: number, sub: number, tombstone: boolean, record: Uint8Array) => void,
 ): Promise<void> {
   let next: [main: number, sub: number] | undefined = [from, 0];

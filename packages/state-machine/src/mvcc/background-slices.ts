@@ -1,0 +1,67 @@
+import { type Clock, delay, Slice, type SliceScheduler } from '@quorate/base';
+
+interface Store {
+  readonly clock: Clock;
+  readonly slices: Pick<SliceScheduler, 'run'>;
+  readonly currentRevision: number;
+}
+
+/** The slices of a piece of long work, and the condition that ends it early. */
+export interface LongWork {
+  readonly slices: Pick<SliceScheduler, 'run'>;
+  readonly isCancelled: () => boolean;
+}
+
+const sliceMsMin = 0.7;
+const pauseMs = 3;
+/** The store counts as written to for this time after a change. */
+const writingMs = 100;
+
+/**
+ * Gives one piece of background work its slices. A write needs about ten turns of the event loops, and all members
+ * compact at the same time. So a write would wait for ten slices.
+ *
+ * A slice is therefore only as long as the other work before it, which still lets the work finish on a busy member.
+ * While clients write, a pause after each slice also frees the processor for the threads that sync the log.
+ */
+export class BackgroundSlices {
+  private readonly store: Store;
+  private revision: number;
+  private writtenMs = Number.NEGATIVE_INFINITY;
+  private pauseMsLeft: number;
+  private mustPause = false;
+
+  /** @param pausedMsMax limits the total time of the pauses */
+  constructor(store: Store, pausedMsMax: number) {
+    this.pauseMsLeft = pausedMsMax;
+    this.store = store;
+    this.revision = store.currentRevision;
+  }
+
+  /** Calls `work` once, in a later turn. */
+  async run<Result>(work: (slice: Slice) => Result): Promise<Result> {
+    const { clock, slices } = this.store;
+    if (this.mustPause) await this.pause();
+    const askedMs = clock.nowMs();
+    return slices.run(({ endMs }) => {
+      const nowMs = clock.nowMs();
+      const slice = new Slice(clock, Math.min(endMs, nowMs + Math.max(sliceMsMin, nowMs - askedMs)));
+      const result = work(slice);
+      this.mustPause = this.pauseMsLeft > 0 && this.isWrittenTo(nowMs) && slice.isOver();
+      return result;
+    });
+  }
+
+  private async pause(): Promise<void> {
+    const { clock } = this.store;
+    const startMs = clock.nowMs();
+    await delay(clock, pauseMs);
+    this.pauseMsLeft -= clock.nowMs() - startMs;
+  }
+
+  private isWrittenTo(nowMs: number): boolean {
+    if (this.revision !== this.store.currentRevision) this.writtenMs = nowMs;
+    this.revision = this.store.currentRevision;
+    return nowMs - this.writtenMs < writingMs;
+  }
+}
