@@ -5,12 +5,12 @@ import { maySetFlag, type Runtime } from './v8-flags.ts';
  * By default a function runs 400 to 900 times before Maglev compiles it, and TurboFan follows after 3,000 calls. A
  * member with a few hundred requests a second then spends its first seconds in slow code, and the next ones in the
  * expensive compiler. A lower first threshold makes the requests of the first second wait for the compilation of a
- * thousand functions.
+ * thousand functions. A much higher last threshold leaves the code of a single write without TurboFan for many minutes.
  */
 const thresholds = {
   '--invocation-count-for-maglev': 100,
   '--minimum-invocations-after-ic-update': 20,
-  '--invocation-count-for-turbofan': 30_000,
+  '--invocation-count-for-turbofan': 8000,
 };
 
 /** These are the versions of Node.js 24 to 26. */
