@@ -3,6 +3,7 @@ import { createServer as createSecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { TlsOptions } from 'node:tls';
 import type { Refusals } from '@quorate/base';
+import { loopTurns } from '@quorate/base/node';
 import { type HeadProblem, headProblem, originTarget } from '@quorate/transport';
 import { IdleConnections } from './idle-connections.ts';
 import { addressOrUnix } from './net-byte-stream.ts';
@@ -59,6 +60,7 @@ export function createHttpServer(settings: HttpServerSettings): HttpServer {
   );
   const lastRequests = new LastRequests();
   const onRequest = (message: IncomingMessage, response: ServerResponse) => {
+    loopTurns.resume();
     const { socket } = message;
     if (lastRequests.ignores(socket)) return;
     idle.requestBegan(socket);
