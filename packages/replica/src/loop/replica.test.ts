@@ -211,6 +211,19 @@ test('an error in a tick is reported as fatal once and not thrown', async () => 
   assert.equal(setup.fatal.length, 1);
 });
 
+test('an announced flush also follows an entry that fails', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  const broken = new Error('broken');
+  setup.onApply = () => {
+    if (setup.isFlushAnnounced) throw broken;
+  };
+  replica.propose(4, new Uint8Array(3), { applied() {}, failed() {} });
+  await setup.clock.settleAsync();
+  assert.deepEqual([setup.fatal, setup.isFlushAnnounced], [[broken], false]);
+});
+
 test('when applying and the disk both fail, the first error is reported and no rejection is unhandled', async () => {
   const { setup, replica } = makeReplica();
   replica.start();

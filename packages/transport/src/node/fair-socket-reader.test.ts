@@ -55,3 +55,27 @@ test('sockets whose data takes long to process take turns, and a paused socket s
   await Promise.all(done);
   for (const own of turns) assert.equal(new Set(own).size, own.length);
 });
+
+test('many sockets with short requests do not fill one turn', async (t) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const clients: Socket[] = [];
+  const ended: Promise<unknown>[] = [];
+  let [inTurn, inTurnMax, received] = [0, 0, 0];
+  for (let i = 0; i < 100; i++) {
+    clients.push(connect((server.address() as AddressInfo).port, '127.0.0.1'));
+    const [accepted] = (await once(server, 'connection')) as [Socket];
+    ended.push(once(accepted, 'close'));
+    new FairSocketReader(accepted).read(() => {
+      if (inTurn++ === 0) setImmediate(() => (inTurn = 0));
+      inTurnMax = Math.max(inTurnMax, inTurn);
+      received++;
+      for (const startMs = performance.now(); performance.now() - startMs < 1; );
+    }, 1024);
+  }
+  for (const client of clients) client.end('x');
+  await Promise.all(ended);
+  assert.equal(received, clients.length);
+  assert.ok(inTurnMax < 50, `${inTurnMax} requests in one turn`);
+});

@@ -58,6 +58,7 @@ export function makeReplica(
     isConnected: true,
     caughtUp: undefined as Promise<void> | undefined,
     onApply: () => {},
+    isFlushAnnounced: false,
     sync: () => Promise.resolve(),
     sent: [] as Message[],
     isSavingOwnSnapshot: false,
@@ -103,6 +104,12 @@ export function makeReplica(
       metrics: noReplicaMetrics,
       onFatal: (error) => setup.fatal.push(error),
       onRoleChange() {},
+      announceFlush() {
+        setup.isFlushAnnounced = true;
+      },
+      flushResponses() {
+        setup.isFlushAnnounced = false;
+      },
       snapshotter: {
         saveReceived: () => setup.saveSnapshot(),
         get isSaving() {
