@@ -32,7 +32,7 @@ export class Samples {
     return [...this.byName.values()].map(({ figure: { name, unit, goal, substitute }, byKind }) => {
       const etcd = median(byKind.get('etcd') ?? []);
       const quorate = median(byKind.get('quorate') ?? []);
-      const hasBoth = etcd !== undefined && quorate !== undefined && etcd + quorate > 0;
+      const hasBoth = etcd !== undefined && quorate !== undefined && (unit === 'per second' ? etcd : quorate) > 0;
       const ratio = hasBoth ? (unit === 'per second' ? quorate / etcd : etcd / quorate) : undefined;
       return { name, unit, etcd, quorate, floor: median(byKind.get('floor') ?? []), ratio, goal, substitute };
     });
