@@ -313,9 +313,10 @@ export class RawNode {
     raft.messages = [];
     raft.messagesAfterAppend = [];
     raft.log.unstable.acceptInProgress();
-    const last = ready.committedEntries.at(-1);
-    if (last !== undefined) {
-      raft.log.acceptApplying(last.index, this.applyingSize(ready.committedEntries), this.allowsUnstable);
+    const { committedEntries } = ready;
+    if (committedEntries.length > 0) {
+      const last = committedEntries[committedEntries.length - 1] as Entry;
+      raft.log.acceptApplying(last.index, this.applyingSize(committedEntries), this.allowsUnstable);
     }
     raft.trace('Ready');
   }

@@ -127,7 +127,7 @@ function handleAppended(raft: RaftState, message: Message): void {
 
 /** Handles the report that committed entries are applied. */
 function handleApplied(raft: RaftState, message: Message): void {
-  const last = message.entries.at(-1);
+  const last = message.entries[message.entries.length - 1];
   if (last === undefined) return;
   const limited = raft.settings.maxCommittedSizePerReady !== Number.POSITIVE_INFINITY;
   raft.appliedTo(last.index, limited ? entriesSize(message.entries) : 0);

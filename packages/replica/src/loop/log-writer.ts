@@ -79,7 +79,8 @@ export class LogWriter {
     this.syncSinceMs = sinceMs;
     const waitedMs = log.loopWaitMs ?? 0;
     const finish = () => {
-      const [tookMs, waitMs] = [clock.nowMs() - sinceMs, (log.loopWaitMs ?? 0) - waitedMs];
+      const tookMs = clock.nowMs() - sinceMs;
+      const waitMs = (log.loopWaitMs ?? 0) - waitedMs;
       this.unsyncedBytes -= batch.bytes;
       this.startSync();
       deliver(batch.messages);

@@ -22,7 +22,11 @@ export class SentProposals {
   /** Frees the batches that end before this sequence. */
   dropBefore(sequence: number): void {
     const { batches } = this;
-    while ((batches.peek()?.sequences.at(-1) ?? Number.POSITIVE_INFINITY) < sequence) batches.shift();
+    while (batches.length > 0) {
+      const { sequences } = batches.peek() as Batch;
+      if ((sequences[sequences.length - 1] as number) >= sequence) return;
+      batches.shift();
+    }
   }
 
   /** Removes all proposals, and returns the entries that may be proposed again from this sequence on. */

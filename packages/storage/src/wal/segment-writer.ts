@@ -86,7 +86,7 @@ export class SegmentWriter {
     }
     this.filler?.fillAhead();
     this.pipeline.advance(this.position);
-    this.writtenEnd = this.end();
+    this.writtenEnd = cuts.length === 0 ? { name: this.writtenEnd.name, position: this.position } : this.end();
   }
 
   private end(): SegmentWriter['writtenEnd'] {

@@ -309,7 +309,8 @@ export class Wal {
     const count = entries.length;
     if (!hasState && count === 0) return;
     const { encoder } = this;
-    const startMs = this.deps.clock.nowMs();
+    // A hard state alone takes less time than its measurement.
+    const startMs = count > 0 ? this.deps.clock.nowMs() : 0;
     this.markSync();
     if (count > 0) this.appendEntries(entries);
     if (hasState) {
@@ -318,7 +319,7 @@ export class Wal {
       this.state = hardState;
     }
     if (this.offset >= this.segmentBytes) this.cut();
-    this.encodeSeconds.observe((this.deps.clock.nowMs() - startMs) / 1000);
+    if (count > 0) this.encodeSeconds.observe((this.deps.clock.nowMs() - startMs) / 1000);
   }
 
   /** A slab is written only after the slab before it is durable. */
