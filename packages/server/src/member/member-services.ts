@@ -112,14 +112,16 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     moveLeader: (to) => parts.moveLeader(to),
     downgrades: new Downgrades({ cluster: state.cluster, proposals: replica, reads: replica, logger: member.logger }),
     clusterVersion: () => state.cluster.version,
-    defragment: () =>
-      defragment({
+    defragment: async () => {
+      await state.store.hurryCompaction();
+      await defragment({
         logger: member.logger,
         backend: state.backend,
         serving: parts.serving,
         stopsServing: config.featureGates.get('StopGRPCServiceOnDefrag') === true,
         isStopping: () => member.streams.isClosed,
-      }),
+      });
+    },
     sha256: parts.sha256,
   });
 }

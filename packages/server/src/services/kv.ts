@@ -28,7 +28,9 @@ export function registerKeyValue(server: GrpcServer, member: MemberContext, sour
   server.registerUnary(methods.Put.path, (call, bytes) => servePut(call, bytes, member, source));
   server.registerUnary(methods.DeleteRange.path, (call, bytes) => serveDeleteRange(call, bytes, member, source));
   server.registerUnary(methods.Txn.path, (call, bytes) => serveTxn(call, bytes, member, source));
-  serveMethod(server, member, methods.Compact, (call, request, bytes) => serveCompact(call, request, bytes, member));
+  serveMethod(server, member, methods.Compact, (call, request, bytes) =>
+    serveCompact(call, request, bytes, member, source),
+  );
 }
 
 function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
@@ -107,9 +109,10 @@ function serveCompact(
   request: etcdserverpb.CompactionRequest,
   bytes: Uint8Array,
   member: MemberContext,
+  source: KeyValueSource,
 ): void {
   member.spans?.begin(call, 'compact', request, compactAttributes);
-  const outcome = new CompactOutcome(call, { member, physical: request.physical });
+  const outcome = new CompactOutcome(call, { member, source, physical: request.physical });
   const { access } = member;
   const proposal = canonicalEncoding(etcdserverpb.CompactionRequest, request, bytes);
   access.propose(call, RequestField.compaction, proposal, outcome, access.checkAdmin);
@@ -117,12 +120,14 @@ function serveCompact(
 
 interface CompactContext {
   readonly member: MemberContext;
+  readonly source: KeyValueSource;
   readonly physical: boolean;
 }
 
 class CompactOutcome extends CallOutcome<UnaryCall, CompactContext> {
   /** Like etcd, the member rejects a physical compaction only after the earlier compactions have finished. */
   override applied(result: ApplyResult): void {
+    if (this.context.physical) void this.context.source.store.hurryCompaction();
     const complete = () => super.applied(result);
     if (result.kind === 'error' && this.context.physical && result.physical) result.physical.then(complete, complete);
     else complete();

@@ -3,13 +3,14 @@ import { test } from 'node:test';
 import { type Clock, SliceScheduler } from '@quorate/base';
 import { BackgroundSlices } from './background-slices.ts';
 
-/** Runs a hundred slices, and uses each one up. Other work takes `otherMs` in each turn. */
-async function runSlices({ otherMs = 0, writtenSlices = 0, pausedMsMax = 1000 }) {
+/** Runs a thousand slices, and uses each one up. Other work takes `otherMs` in each turn. */
+async function runSlices({ otherMs = 0, writtenSlices = 0, mayPause = true }) {
   let [nowMs, pausedMs] = [0, 0];
-  const after = (ms: number, callback: () => void) => {
-    nowMs += ms;
-    queueMicrotask(callback);
-  };
+  const after = (ms: number, callback: () => void) =>
+    queueMicrotask(() => {
+      nowMs += ms;
+      callback();
+    });
   const clock: Clock = {
     nowMs: () => nowMs,
     wallMs: () => 0,
@@ -21,9 +22,9 @@ async function runSlices({ otherMs = 0, writtenSlices = 0, pausedMsMax = 1000 })
     },
   };
   const store = { clock, slices: new SliceScheduler(clock), currentRevision: 1 };
-  const slices = new BackgroundSlices(store, pausedMsMax);
+  const slices = new BackgroundSlices(store, () => mayPause);
   let longestMs = 0;
-  for (let i = 0; i < 100; i++) {
+  for (let i = 0; i < 1000; i++) {
     if (i < writtenSlices) store.currentRevision++;
     await slices.run(({ endMs }) => {
       longestMs = Math.max(longestMs, endMs - nowMs);
@@ -40,8 +41,7 @@ test('a background slice is as long as the other work, up to the slice of the sc
 });
 
 test('background work pauses only while clients write, and only up to its limit', async () => {
-  assert.deepEqual(await runSlices({ writtenSlices: 100 }), { longestMs: 0.7, pausedMs: 297 });
+  assert.deepEqual(await runSlices({ writtenSlices: 1000 }), { longestMs: 0.7, pausedMs: 2001 });
   assert.equal((await runSlices({ writtenSlices: 1 })).pausedMs, 84);
-  assert.equal((await runSlices({ writtenSlices: 100, pausedMsMax: 20 })).pausedMs, 21);
-  assert.equal((await runSlices({ writtenSlices: 100, pausedMsMax: 0 })).pausedMs, 0);
+  assert.equal((await runSlices({ writtenSlices: 1000, mayPause: false })).pausedMs, 0);
 });

@@ -14,6 +14,7 @@ export interface LongWork {
 
 const sliceMsMin = 0.7;
 const pauseMs = 3;
+const pausedMsMax = 2000;
 /** The store counts as written to for this time after a change. */
 const writingMs = 100;
 
@@ -25,43 +26,48 @@ const writingMs = 100;
  * While clients write, a pause after each slice also frees the processor for the threads that sync the log.
  */
 export class BackgroundSlices {
+  /** The total time of the pauses. */
+  pausedMs = 0;
   private readonly store: Store;
+  private readonly mayPause: () => boolean;
   private revision: number;
   private writtenMs = Number.NEGATIVE_INFINITY;
-  private pauseMsLeft: number;
   private mustPause = false;
 
-  /** @param pausedMsMax limits the total time of the pauses */
-  constructor(store: Store, pausedMsMax: number) {
-    this.pauseMsLeft = pausedMsMax;
+  constructor(store: Store, mayPause: () => boolean) {
     this.store = store;
+    this.mayPause = mayPause;
     this.revision = store.currentRevision;
   }
 
   /** Calls `work` once, in a later turn. */
   async run<Result>(work: (slice: Slice) => Result): Promise<Result> {
     const { clock, slices } = this.store;
-    if (this.mustPause) await this.pause();
+    if (this.mustPause) await this.waitFor(delay(clock, pauseMs));
     const askedMs = clock.nowMs();
     return slices.run(({ endMs }) => {
       const nowMs = clock.nowMs();
       const slice = new Slice(clock, Math.min(endMs, nowMs + Math.max(sliceMsMin, nowMs - askedMs)));
       const result = work(slice);
-      this.mustPause = this.pauseMsLeft > 0 && this.isWrittenTo(nowMs) && slice.isOver();
+      this.mustPause = this.yieldsToWrites() && slice.isOver();
       return result;
     });
   }
 
-  private async pause(): Promise<void> {
-    const { clock } = this.store;
-    const startMs = clock.nowMs();
-    await delay(clock, pauseMs);
-    this.pauseMsLeft -= clock.nowMs() - startMs;
+  /** Tells whether clients write, and the work may pause for them. */
+  yieldsToWrites(): boolean {
+    const { clock, currentRevision } = this.store;
+    const nowMs = clock.nowMs();
+    if (this.revision !== currentRevision) this.writtenMs = nowMs;
+    this.revision = currentRevision;
+    return nowMs - this.writtenMs < writingMs && this.pausedMs < pausedMsMax && this.mayPause();
   }
 
-  private isWrittenTo(nowMs: number): boolean {
-    if (this.revision !== this.store.currentRevision) this.writtenMs = nowMs;
-    this.revision = this.store.currentRevision;
-    return nowMs - this.writtenMs < writingMs;
+  /** Counts the wait as a pause. */
+  async waitFor(event: Promise<void>): Promise<void> {
+    const { clock } = this.store;
+    const startMs = clock.nowMs();
+    await event;
+    this.pausedMs += clock.nowMs() - startMs;
   }
 }

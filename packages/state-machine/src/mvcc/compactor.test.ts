@@ -99,6 +99,32 @@ test('a commit deletes more than twice as much as the writes supersede, up to th
   assert.equal(await deletionsAhead(t, 'k'.repeat(1000), 10_000, 1_500_000, 2000), 4000);
 });
 
+/** Compacts 900 records of 8 KB while a client writes. Returns the deletions of each commit that has any. */
+async function commitsBesideWrites(t: TestContext, putsPerCommit: number, hurriesAt?: number): Promise<number[]> {
+  const clock = new CountingClock();
+  t.mock.method(clock, 'nowMs', () => 0);
+  const store = await open(clock, 1000);
+  const write = (count: number) => Array.from({ length: count }, () => put(store, 'k'.repeat(8000)));
+  write(901);
+  const deletions = t.mock.method(store.backend, 'deleteRevision').mock;
+  const counts: number[] = [];
+  t.mock.method(store.backend, 'commit', async () => {
+    if (deletions.callCount() > 0) counts.push(deletions.callCount());
+    deletions.resetCalls();
+    write(putsPerCommit);
+    if (counts.length === hurriesAt) void store.hurryCompaction();
+  });
+  await store.compact(store.currentRevision).physical;
+  return counts;
+}
+
+test('beside writes, long records are deleted in small commits until a caller waits or the history grows', async (t) => {
+  assert.deepEqual(await commitsBesideWrites(t, 0), [900]);
+  assert.equal((await commitsBesideWrites(t, 1)).length, 14);
+  assert.equal((await commitsBesideWrites(t, 1, 2)).length, 3);
+  assert.equal((await commitsBesideWrites(t, 60)).length, 4);
+});
+
 test('a key with very many revisions is compacted in slices', async () => {
   const clock = new CountingClock();
   const store = await open(clock, 1000);

@@ -1,4 +1,4 @@
-import { delay, latin1ToBytes, nextTurn } from '@quorate/base';
+import { delay, latin1ToBytes, nextTurn, withTimeout } from '@quorate/base';
 import { BucketId, encodeRevisionKey, isDamagedPage, MetaKey, type RevisionHole } from '@quorate/storage';
 import { BackgroundSlices, type LongWork } from './background-slices.ts';
 import type { CompactionHash } from './compaction-hashes.ts';
@@ -23,8 +23,9 @@ export interface CompactorOptions {
 const deletionsPerCommitMax = 16_000;
 /** Without writes, a commit deletes only this share of `commitBytes`, which takes less memory. */
 const quietShare = 1 / 16;
-/** Limits the pauses that a compaction makes for writes before it deletes, because a client may wait for its end. */
-const pausedMsMax = 1000;
+/** The pauses of a compaction end when the writes have added this share to the history that it deletes. */
+const grownShareMax = 1 / 4;
+const smallCommit = { bytes: 512 * 1024, pauseMs: 25 };
 
 interface Job {
   readonly revision: number;
@@ -65,6 +66,9 @@ export class Compactor {
   private readonly queue: Job[] = [];
   private running: Promise<void> | undefined;
   private stopped = false;
+  /** A caller waits for the running compactions, so they do not pause for writes. */
+  private isHurried = false;
+  private slices: BackgroundSlices | undefined;
   /** The revisions that the index has dropped, and that a compaction could not delete because of a damaged page. */
   private postponed: DroppedList | undefined;
   /** The mean size of the records that the running compaction deletes. */
@@ -96,6 +100,18 @@ export class Compactor {
     return this.running ?? Promise.resolve();
   }
 
+  /**
+   * Ends the pauses that the running compactions make for writes.
+   * @returns a promise that resolves when the compactions have ended, or have made up for their pauses
+   */
+  async hurry(): Promise<void> {
+    if (this.running === undefined) return;
+    this.isHurried = true;
+    const pausedMs = this.slices?.pausedMs ?? 0;
+    // `schedule` reports a failure.
+    if (pausedMs > 0) await withTimeout(this.store.clock, pausedMs, this.running, () => {}).catch(() => {});
+  }
+
   stop(): void {
     this.stopped = true;
   }
@@ -110,6 +126,8 @@ export class Compactor {
       }
     } finally {
       this.running = undefined;
+      this.slices = undefined;
+      this.isHurried = false;
     }
   }
 
@@ -118,8 +136,11 @@ export class Compactor {
     const startedMs = clock.nowMs();
     const bytes = superseded.compactedBytes - this.coveredBytes;
     this.coveredBytes += bytes;
+    const totalBytesMax = superseded.totalBytes + bytes * grownShareMax;
+    const slices = new BackgroundSlices(this.store, () => !this.isHurried && superseded.totalBytes <= totalBytesMax);
+    this.slices = slices;
     await backend.commit();
-    const work = { slices: new BackgroundSlices(this.store, pausedMsMax), isCancelled: () => this.stopped };
+    const work = { slices, isCancelled: () => this.stopped };
     const { hashes, holes } = await this.readRecords(revision, jobs, work);
     await this.waitForReaders(revision);
     const dropped = this.postponed ?? new DroppedList();
@@ -131,7 +152,9 @@ export class Compactor {
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
     const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
     const remove: RevisionVisitor = (main, sub, isTombstone) => backend.deleteRevision(main, sub, isTombstone);
-    if (remaining === undefined || !(await this.deleteAll(remaining, remove, revision))) return;
+    if (remaining === undefined) return;
+    await this.deleteBetweenWrites(remaining, remove, slices);
+    if (!(await this.deleteAll(remaining, remove, revision))) return;
     for (const hash of hashes) this.store.compactionHashes.add(hash);
     metrics.compactedRevisions.add(dropped.count);
     metrics.compactionMs.observe(clock.nowMs() - deleteStartedMs);
@@ -229,6 +252,15 @@ export class Compactor {
         }
       });
     }
+  }
+
+  /** Deletes long records in small commits, because the sync of a large commit delays the syncs of the log. */
+  private async deleteBetweenWrites(dropped: DroppedList, remove: RevisionVisitor, slices: BackgroundSlices) {
+    const { backend, clock } = this.store;
+    const count = Math.ceil(smallCommit.bytes / this.recordBytes);
+    if (count >= this.options.batch) return;
+    while (!this.stopped && slices.yieldsToWrites() && dropped.removeNext(count, remove) === count)
+      await slices.waitFor(backend.commit().then(() => delay(clock, smallCommit.pauseMs)));
   }
 
   /**

@@ -555,8 +555,14 @@ export class MvccStore implements History, StoreState {
     return equalBytes(scheduled, finished);
   }
 
-  /** See {@link Compactor.whenIdle}. */
+  /** See {@link Compactor.hurry}. */
+  hurryCompaction(): Promise<void> {
+    return this.compactor.hurry();
+  }
+
+  /** Hurries the compaction, and waits for {@link Compactor.whenIdle}. */
   whenCompacted(): Promise<void> {
+    void this.compactor.hurry();
     return this.compactor.whenIdle();
   }
 
