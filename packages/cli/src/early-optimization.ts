@@ -11,10 +11,6 @@ const thresholds = {
   '--invocation-count-for-maglev': 100,
   '--minimum-invocations-after-ic-update': 20,
   '--invocation-count-for-turbofan': 8000,
-  // A single write runs through many short functions, which are no longer in the processor's cache.
-  '--max-inlined-bytecode-size': 900,
-  '--max-inlined-bytecode-size-cumulative': 2500,
-  '--min-inlining-frequency': 0.05,
 };
 
 /** These are the versions of Node.js 24 to 26. */
