@@ -57,6 +57,8 @@ const blocksPerClockCheck = 64;
  * Apart from the hash (see `RecordDigests`) it does not read the remaining records. Its cost depends on the deleted
  * revisions and the number of keys.
  *
+ * While clients write, step 5 begins with {@link deleteBetweenWrites}.
+ *
  * If the hash meets a damaged page, {@link deleteAroundHoles} comes before step 5.
  */
 export class Compactor {
