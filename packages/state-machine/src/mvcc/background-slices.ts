@@ -15,7 +15,7 @@ export interface LongWork {
 const sliceMsMin = 0.7;
 const pauseMs = 3;
 const pausedMsMax = 2000;
-/** The store counts as written to for this time after a change. */
+/** The work pauses only within this time after it has seen a write. */
 const writingMs = 100;
 
 /**

@@ -104,7 +104,7 @@ export class Compactor {
 
   /**
    * Ends the pauses that the running compactions make for writes.
-   * @returns a promise that resolves when the compactions have ended, or have made up for their pauses
+   * @returns a promise that resolves when the compactions have ended, or after as much time as they have paused
    */
   async hurry(): Promise<void> {
     if (this.running === undefined) return;
