@@ -261,8 +261,9 @@ export class Compactor {
     const { backend, clock } = this.store;
     const count = Math.ceil(smallCommit.bytes / this.recordBytes);
     if (count >= this.options.batch) return;
+    const pauseMs = Math.max(smallCommit.pauseMs, this.options.pauseMs);
     while (!this.stopped && slices.yieldsToWrites() && dropped.removeNext(count, remove) === count)
-      await slices.waitFor(backend.commit().then(() => delay(clock, smallCommit.pauseMs)));
+      await slices.waitFor(backend.commit().then(() => delay(clock, pauseMs)));
   }
 
   /**
