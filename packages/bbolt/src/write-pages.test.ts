@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DiskFile, MemoryDisk } from '@quorate/base';
+import { Deferred, type DiskFile, MemoryDisk } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { writePages } from './write-pages.ts';
 
@@ -40,4 +40,30 @@ test('scattered pages need few turns of the event loop, and the first write runs
 
 test('a failed write is reported only when the other writes have ended', async () => {
   assert.equal((await writeInTurns(200)).outcome, 'failed with 0 running');
+});
+
+/** Writes four pages of 4 MiB. The first sync ends with `firstSync`, and all other calls end at once. */
+function writeLargeCommit(firstSync: Promise<void>) {
+  const calls: string[] = [];
+  const write: DiskFile['write'] = async () => void calls.push('write');
+  const datasync = async () => (calls.push('sync') === 2 ? firstSync : undefined);
+  const bytes = new Uint8Array(4 * 1024 * 1024);
+  const pages = [0, 1, 2, 3].map((i) => ({ id: (i * bytes.length) / pageSize, bytes }));
+  const clock = new ManualClock();
+  return { calls, clock, written: writePages(clock, { write, datasync } as DiskFile, pageSize, pages) };
+}
+
+test('a large commit syncs while it writes, and after its last write', async () => {
+  const { calls, written } = writeLargeCommit(Promise.resolve());
+  await written;
+  assert.match(calls.join(' '), /^write sync .* sync .*write sync$/);
+});
+
+test('a slow sync delays no write of a large commit, and its failure fails the commit', async () => {
+  const firstSync = new Deferred();
+  const { calls, clock, written } = writeLargeCommit(firstSync.promise);
+  await clock.turnAsync();
+  assert.equal(calls.join(' '), 'write sync write write write sync');
+  firstSync.reject(new Error('lost'));
+  await assert.rejects(written, /lost/);
 });

@@ -6,11 +6,16 @@ const writeBytesMax = 4 * 1024 * 1024;
 const writeBuffersMax = 256;
 /**
  * Each awaited write costs a turn of the event loop, and the free pages after a compaction are scattered. So a commit
- * with many writes starts several at once. The first ones run alone, because a disk that hangs must not occupy all
+ * with many writes starts several at once. Its first write runs alone, because a disk that hangs must not occupy all
  * threads of the pool.
  */
-const serialWrites = 16;
+const serialWritesMax = 16;
 const parallelWritesMax = 64;
+/**
+ * While the device writes the pages of a sync, the log waits for it. So a large commit begins a sync after this many
+ * bytes, and goes on writing meanwhile.
+ */
+const unsyncedBytesMax = 4 * 1024 * 1024;
 
 /** A page that a commit writes. */
 export interface NewPage {
@@ -32,28 +37,45 @@ export async function writePages(
   pages: readonly NewPage[],
 ): Promise<number> {
   if (pages.length === 0) return 0;
-  let diskMs = 0;
-  let started: Promise<void>[] = [];
-  let [calls, startedBytes] = [0, 0];
-  const finish = async () => {
-    // The caller reuses the pages and may close the file, so all writes must end before a failure is reported.
-    diskMs += await timeIo(clock, started.length === 1 ? (started[0] as Promise<void>) : Promise.allSettled(started));
-    if (started.length > 1) await Promise.all(started);
-    [started, startedBytes] = [[], 0];
+  const runs = runsOf(pages, pageSize);
+  const syncs: Promise<void>[] = [];
+  let writes: Promise<void>[] = [];
+  let [diskMs, writingBytes, unsyncedBytes, isSyncing] = [0, 0, 0, false];
+  const onSynced = () => {
+    isSyncing = false;
   };
-  for (const { chunks, position, size } of runsOf(pages, pageSize)) {
-    started.push(file.write(chunks, position));
-    startedBytes += size;
-    if (++calls <= serialWrites || started.length === parallelWritesMax || startedBytes >= writeBytesMax)
-      await finish();
+  try {
+    for (const run of runs) {
+      if (unsyncedBytes >= unsyncedBytesMax && !isSyncing) {
+        [unsyncedBytes, isSyncing] = [0, true];
+        const sync = file.datasync();
+        // The wait for all syncs reports a failure.
+        sync.then(onSynced, () => {});
+        syncs.push(sync);
+      }
+      writes.push(file.write(run.chunks, run.position));
+      writingBytes += run.size;
+      const mustWait = runs.length <= serialWritesMax || run === runs[0] || run === runs[runs.length - 1];
+      if (!mustWait && writes.length < parallelWritesMax && writingBytes < writeBytesMax) continue;
+      diskMs += await timeIo(clock, Promise.all(writes));
+      unsyncedBytes += writingBytes;
+      [writes, writingBytes] = [[], 0];
+    }
+    syncs.push(file.datasync());
+    return diskMs + (await timeIo(clock, Promise.all(syncs)));
+  } catch (error) {
+    // The caller reuses the pages and may close the file, so all calls must end before a failure is reported.
+    await Promise.allSettled([...writes, ...syncs]);
+    throw error;
   }
-  if (started.length > 0) await finish();
-  return diskMs + (await timeIo(clock, file.datasync()));
 }
 
+const byId = (a: NewPage, b: NewPage): number => a.id - b.id;
+
 /** Joins adjacent pages. */
-function* runsOf(pages: readonly NewPage[], pageSize: number) {
-  const sorted = [...pages].sort((a, b) => a.id - b.id);
+function runsOf(pages: readonly NewPage[], pageSize: number) {
+  const runs: { chunks: Uint8Array[]; position: number; size: number }[] = [];
+  const sorted = [...pages].sort(byId);
   const zeros = new Uint8Array(pageSize);
   for (let i = 0; i < sorted.length; ) {
     const position = (sorted[i] as NewPage).id * pageSize;
@@ -77,6 +99,7 @@ function* runsOf(pages: readonly NewPage[], pageSize: number) {
       size < writeBytesMax &&
       chunks.length < writeBuffersMax
     );
-    yield { chunks, position, size };
+    runs.push({ chunks, position, size });
   }
+  return runs;
 }

@@ -153,7 +153,7 @@ export const durability = [
     why: 'The data pages and the meta page share one sync, so the disk may store the meta page first. After a power loss, the meta page refers to pages with old content.',
     seeds: 1,
     test: 'bbolt/dist/crash.test.js',
-    edits: [edit('dist/write-pages.js', '(await timeIo(clock, file.datasync()))', '0')],
+    edits: [edit('dist/write-pages.js', 'syncs.push(file.datasync());', '')],
   },
   {
     name: 'database commit without a sync',
