@@ -1,15 +1,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { flipBack, pageChecksum, plainPageChecksum } from './page-checksum.ts';
+import { flipBack, isCompiled, pageChecksum, pageChecksums, plainPageChecksum } from './page-checksum.ts';
 import { SeededRandom } from './random.ts';
 
 const random = new SeededRandom(1);
 const bytes = Uint8Array.from({ length: 65_536 + 7 }, () => random.nextUint32());
 
 test('the checksum of a page is the same with and without WebAssembly', () => {
-  assert.notEqual(pageChecksum, plainPageChecksum);
+  assert.ok(isCompiled);
   for (const size of [512, 4096, 65_536]) {
     for (const start of [0, 7]) assert.equal(pageChecksum(bytes, start, size), plainPageChecksum(bytes, start, size));
+  }
+});
+
+test('each of many pages gets its own checksum', () => {
+  const pages = Uint8Array.from({ length: 3 * 65_536 }, () => random.nextUint32());
+  for (const size of [512, 1536, 4096, 65_536]) {
+    const wanted = Array.from({ length: pages.length / size }, (_, i) => plainPageChecksum(pages, i * size, size));
+    const found = new Uint32Array(wanted.length + 2);
+    pageChecksums(pages, size, found, 1);
+    assert.deepEqual([...found], [0, ...wanted, 0]);
   }
 });
 

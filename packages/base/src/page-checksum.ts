@@ -25,7 +25,8 @@ export function mixWord(sum: number, word: number): number {
 /** Returns `sum ^ word` for the result of {@link mixWord}. */
 const unmix = (mixed: number): number => Math.imul(mixed ^ (mixed >>> shift) ^ (mixed >>> (2 * shift)), inverseFactor);
 
-const Local = { position: 0, end: 1, factor: 3, sums: 4 } as const;
+const Local = { position: 0, end: 1, wordFactor: 2, factor: 3, sums: 4 } as const;
+const inputBytesMax = 64 * 1024;
 const vectors = columns / 4;
 
 const vectorOf = (words: readonly number[]): number[] => [
@@ -33,7 +34,7 @@ const vectorOf = (words: readonly number[]): number[] => [
   ...words.flatMap((word) => [0, 8, 16, 24].map((bits) => (word >>> bits) & 0xff)),
 ];
 
-/** Returns the code that sums the columns from `position` to `end`, and stores the sums at address 0. */
+/** Returns the code for the checksum from `position` to `end`. It stores the sums of the columns at address 0. */
 function assemble(): number[] {
   const before = [...vectorOf([factor, factor, factor, factor]), Op.localSet, Local.factor];
   const [row, after]: [number[], number[]] = [[], []];
@@ -47,7 +48,12 @@ function assemble(): number[] {
   }
   row.push(Op.localGet, Local.position, Op.constant, ...varint(rowBytes), Op.add, Op.localTee, Local.position);
   row.push(Op.localGet, Local.end, Op.lessThan, Op.branchIf, 0);
-  return [...before, Op.loop, ValueType.none, ...row, Op.end, ...after, Op.constant, 0];
+  after.push(Op.constant, 0);
+  for (let at = 0, product = Local.position; at < rowBytes; at += 4) {
+    after.push(Op.constant, 0, Op.load, 2, at, Op.xor, Op.localGet, Local.wordFactor, Op.multiply);
+    after.push(Op.localTee, product, Op.localGet, product, Op.constant, shift, Op.shiftRight, Op.xor);
+  }
+  return [...before, Op.loop, ValueType.none, ...row, Op.end, ...after];
 }
 
 /** Returns the checksum of `bytes[start, start + size)`. The size is a multiple of 128, up to 65536. */
@@ -64,22 +70,27 @@ export const plainPageChecksum: PageChecksum = (bytes, start, size) => {
   return checksum >>> 0;
 };
 
-function compileChecksum(): PageChecksum | undefined {
-  const compiled = compileFunction(1 + vectors, ValueType.vector, assemble());
-  if (compiled === undefined) return undefined;
-  const { memory, run } = compiled;
-  const [input, sums] = [new Uint8Array(memory.buffer), new DataView(memory.buffer)];
-  return (bytes, start, size) => {
-    input.set(size === bytes.length ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset + start, size), rowBytes);
-    run(rowBytes, rowBytes + size, 0);
-    let checksum = 0;
-    for (let at = 0; at < rowBytes; at += 4) checksum = mixWord(checksum, sums.getInt32(at, true));
-    return checksum >>> 0;
-  };
+const { run, memory } = compileFunction(1 + vectors, ValueType.vector, assemble()) ?? {};
+const input = memory && new Uint8Array(memory.buffer, rowBytes, inputBytesMax);
+/** @internal Tells whether the checksums use WebAssembly. */
+export const isCompiled: boolean = run !== undefined;
+const oneChecksum = new Uint32Array(1);
+
+/** Stores the checksums of the pages in `bytes` from `target[first]` on. All pages are whole, and have this size. */
+export function pageChecksums(bytes: Uint8Array, size: number, target: Uint32Array, first: number): void {
+  const pieceBytes = inputBytesMax - (inputBytesMax % size);
+  for (let at = 0, page = first; at < bytes.length; at += size, page++) {
+    const offset = at % pieceBytes;
+    if (offset === 0) input?.set(bytes.length <= pieceBytes ? bytes : bytes.subarray(at, at + pieceBytes));
+    target[page] = run?.(rowBytes + offset, rowBytes + offset + size, factor | 0) ?? plainPageChecksum(bytes, at, size);
+  }
 }
 
 /** Computes the checksum of a database page. */
-export const pageChecksum: PageChecksum = compileChecksum() ?? plainPageChecksum;
+export const pageChecksum: PageChecksum = (bytes, start, size) => {
+  pageChecksums(size === bytes.length ? bytes : bytes.subarray(start, start + size), size, oneChecksum, 0);
+  return oneChecksum[0] as number;
+};
 
 /**
  * Flips the one bit with which a page has this checksum. The mixes are reversible, so the checksum determines each word

@@ -25,6 +25,7 @@ export const Op = {
   lessThan: 0x49,
   add: 0x6a,
   subtract: 0x6b,
+  multiply: 0x6c,
   and: 0x71,
   xor: 0x73,
   shiftLeft: 0x74,

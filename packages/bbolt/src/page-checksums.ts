@@ -1,4 +1,4 @@
-import { flipBack, mixWord, pageChecksum } from '@quorate/base';
+import { flipBack, mixWord, pageChecksum, pageChecksums } from '@quorate/base';
 import { corruptPage } from './page.ts';
 import { PageSet, withRoom } from './page-set.ts';
 import type { NewPage } from './write-pages.ts';
@@ -13,6 +13,7 @@ export class PageChecksums {
   /** The sum of a term for each used slot. The stamp of the commit has the same number. */
   digest = 0;
   private sums: Uint32Array;
+  private found = new Uint32Array(0);
   private readonly edgeSlot: Uint8Array;
 
   constructor(pageSize: number, highWaterMark: number) {
@@ -33,8 +34,8 @@ export class PageChecksums {
 
   /** Computes the checksums of whole slots. */
   compute(id: number, bytes: Uint8Array): void {
-    const { pageSize } = this;
-    for (let at = 0; at < bytes.length; at += pageSize) this.set(id + at / pageSize, pageChecksum(bytes, at, pageSize));
+    this.sums = withRoom(this.sums, id + bytes.length / this.pageSize - 1);
+    pageChecksums(bytes, this.pageSize, this.sums, id);
   }
 
   /** Computes the checksums of whole slots, which the commit uses. */
@@ -53,8 +54,11 @@ export class PageChecksums {
     const slots = Math.ceil((bytes.length + value.length) / pageSize);
     for (let slot = 0; slot < slots; slot++) {
       const start = slot * pageSize - bytes.length;
-      if (start >= 0 && start + pageSize <= value.length) this.set(id + slot, pageChecksum(value, start, pageSize));
-      else {
+      const innerSlots = start < 0 ? 0 : Math.floor((value.length - start) / pageSize);
+      if (innerSlots > 0) {
+        this.compute(id + slot, value.subarray(start, start + innerSlots * pageSize));
+        slot += innerSlots - 1;
+      } else {
         // Only the slots at both ends of the value need a copy.
         const head = bytes.subarray(slot * pageSize, (slot + 1) * pageSize);
         this.edgeSlot.fill(0).set(head);
@@ -68,6 +72,16 @@ export class PageChecksums {
   /** Tells whether `bytes` has the content of the slot at `start`. */
   matches(id: number, bytes: Uint8Array, start = 0): boolean {
     return start + this.pageSize <= bytes.length && pageChecksum(bytes, start, this.pageSize) === this.sums[id];
+  }
+
+  /** Tells whether `bytes` has the content of whole slots from `id` on. */
+  matchesAll(id: number, bytes: Uint8Array): boolean {
+    if (bytes.length % this.pageSize !== 0) return false;
+    const slots = bytes.length / this.pageSize;
+    if (slots > this.found.length) this.found = new Uint32Array(slots);
+    pageChecksums(bytes, this.pageSize, this.found, 0);
+    for (let slot = 0; slot < slots; slot++) if (this.found[slot] !== this.sums[id + slot]) return false;
+    return true;
   }
 
   /** Restores a flipped bit in `slot`. @returns false if the slot has other damage */
@@ -95,14 +109,15 @@ export class PageChecksums {
 
   /** Returns the digest after a commit that adds and removes these slots. Both lists have pairs of id and count. */
   digestAfter(added: readonly number[], removed: readonly number[]): number {
-    let { digest } = this;
-    forEachSlot(added, (id) => {
-      digest = (digest + this.termOf(id)) >>> 0;
+    return (this.digest + this.sumOfTerms(added) - this.sumOfTerms(removed)) >>> 0;
+  }
+
+  private sumOfTerms(runs: readonly number[]): number {
+    let sum = 0;
+    forEachSlot(runs, (id) => {
+      sum = (sum + this.termOf(id)) | 0;
     });
-    forEachSlot(removed, (id) => {
-      digest = (digest - this.termOf(id)) >>> 0;
-    });
-    return digest;
+    return sum;
   }
 
   private termOf(id: number): number {

@@ -116,13 +116,14 @@ export class Pager implements Pages {
 
   /** Tells whether whole slots that were read from the file have their checksums. */
   isIntact(id: number, bytes: Uint8Array): boolean {
-    return this.checksums?.findDamage(id, bytes) === undefined;
+    return this.checksums?.matchesAll(id, bytes) ?? true;
   }
 
   /** Checks whole slots that were read from the file. @throws CodedError bbolt/corrupt */
   private verify(id: number, bytes: Uint8Array): void {
     const { checksums, pageSize } = this;
-    for (let at = 0, slot = id; checksums !== undefined && at < bytes.length; at += pageSize, slot++) {
+    if (checksums === undefined || checksums.matchesAll(id, bytes)) return;
+    for (let at = 0, slot = id; at < bytes.length; at += pageSize, slot++) {
       if (checksums.matches(slot, bytes, at)) continue;
       if (this.onFlippedBit === undefined || !checksums.flipBack(slot, bytes.subarray(at, at + pageSize)))
         throw this.damaged(slot);
