@@ -256,13 +256,22 @@ export class Compactor {
     }
   }
 
+  /** @returns the number of deleted records */
+  private deleteBatch(dropped: DroppedList, countMax: number, remove: RevisionVisitor): number {
+    const { clock, metrics } = this.store;
+    const startedMs = clock.nowMs();
+    const count = dropped.removeNext(countMax, remove);
+    metrics.compactionBatchMs.observe(clock.nowMs() - startedMs);
+    return count;
+  }
+
   /** Deletes long records in small commits, because the sync of a large commit delays the syncs of the log. */
   private async deleteBetweenWrites(dropped: DroppedList, remove: RevisionVisitor, slices: BackgroundSlices) {
     const { backend, clock } = this.store;
     const count = Math.ceil(smallCommit.bytes / this.recordBytes);
     if (count >= this.options.batch) return;
     const pauseMs = Math.max(smallCommit.pauseMs, this.options.pauseMs);
-    while (!this.stopped && slices.yieldsToWrites() && dropped.removeNext(count, remove) === count)
+    while (!this.stopped && slices.yieldsToWrites() && this.deleteBatch(dropped, count, remove) === count)
       await slices.waitFor(backend.commit().then(() => delay(clock, pauseMs)));
   }
 
@@ -271,15 +280,13 @@ export class Compactor {
    * @returns false when {@link stop} ended the compaction early
    */
   private async deleteAll(dropped: DroppedList, remove: RevisionVisitor, finished?: number): Promise<boolean> {
-    const { backend, clock, metrics, superseded } = this.store;
+    const { backend, clock, superseded } = this.store;
     const { batch, pauseMs, commitBytes } = this.options;
     let supersededBytes = superseded.totalBytes;
     let committed: Promise<void> | undefined;
     for (let uncommitted = 0; ; ) {
       if (this.stopped) return false;
-      const startedMs = clock.nowMs();
-      const deleted = dropped.removeNext(batch, remove);
-      metrics.compactionBatchMs.observe(clock.nowMs() - startedMs);
+      const deleted = this.deleteBatch(dropped, batch, remove);
       if (deleted < batch) break;
       await delay(clock, pauseMs);
       await backend.whenBelow();
