@@ -2,7 +2,7 @@ import { allocate } from '@quorate/api';
 import { writeUint64BE } from '@quorate/base';
 import { draftMessage, type Message, MessageType } from '@quorate/raft';
 import { asBadMessage } from './bad-message.ts';
-import { FrameQueue } from './frame-queue.ts';
+import { type FrameHandler, FrameQueue } from './frame-queue.ts';
 import { decodeMessage, messageLength, writeMessage } from './message-codec.ts';
 import type { StreamDecoder, StreamEncoder } from './stream-codec.ts';
 
@@ -44,14 +44,17 @@ export const messageStreamEncoder: StreamEncoder = {
 
 export class MessageStreamDecoder implements StreamDecoder {
   private readonly queue = new FrameQueue(messageBytesMax);
+  private onMessage: ((message: Message) => void) | undefined;
+  private readonly onFrame: FrameHandler = (bytes, start, end) => {
+    const message = decodeMessage(bytes, start, end);
+    if (!isLinkHeartbeat(message)) this.onMessage?.(message);
+  };
 
   decode(chunk: Uint8Array, onMessage: (message: Message) => void): void {
+    this.onMessage = onMessage;
     this.queue.push(chunk);
     try {
-      this.queue.readFrames(Number.POSITIVE_INFINITY, (bytes, start, end) => {
-        const message = decodeMessage(bytes, start, end);
-        if (!isLinkHeartbeat(message)) onMessage(message);
-      });
+      this.queue.readFrames(Number.POSITIVE_INFINITY, this.onFrame);
       this.queue.release();
     } catch (error) {
       throw asBadMessage(error);

@@ -1,5 +1,5 @@
 import { allocate, entryLength, writeEntry, writeEntryHead } from '@quorate/api';
-import { assert, writeUint64BE } from '@quorate/base';
+import { assert, readUint64BE, writeUint64BE } from '@quorate/base';
 import { draftMessage, type Entry, type Message, MessageType } from '@quorate/raft';
 import { asBadMessage, badMessage } from './bad-message.ts';
 import { readEntry } from './entry-codec.ts';
@@ -23,6 +23,9 @@ const Kind = { heartbeat: 0, appEntries: 1, msgApp: 2 } as const;
 
 /** The smallest data that is cheaper to send from its own memory than to copy. */
 const sharedBytesMin = 4 * 1024;
+
+/** The kind and the count of AppEntries. */
+const headBytes = 9;
 
 const heartbeatBytes = Uint8Array.of(Kind.heartbeat);
 
@@ -57,7 +60,7 @@ export class MsgAppEncoder implements StreamEncoder {
 }
 
 function encodeAppEntries(entries: readonly Entry[], commit: number): readonly Uint8Array[] {
-  let length = 17;
+  let length = headBytes + 8;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i] as Entry;
     length += 8 + entryLength(entry) - (isShared(entry) ? entry.data.length : 0);
@@ -67,7 +70,7 @@ function encodeAppEntries(entries: readonly Entry[], commit: number): readonly U
   let start = 0;
   bytes[0] = Kind.appEntries;
   writeUint64BE(entries.length, bytes, 1);
-  let position = 9;
+  let position = headBytes;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i] as Entry;
     writeUint64BE(entryLength(entry), bytes, position);
@@ -78,7 +81,8 @@ function encodeAppEntries(entries: readonly Entry[], commit: number): readonly U
     } else position = writeEntry(entry, bytes, position + 8);
   }
   writeUint64BE(commit, bytes, position);
-  chunks.push(start === 0 ? bytes : bytes.subarray(start));
+  if (start === 0) return [bytes];
+  chunks.push(bytes.subarray(start));
   return chunks;
 }
 
@@ -122,13 +126,33 @@ export class MsgAppDecoder implements StreamDecoder {
   }
 
   decode(chunk: Uint8Array, onMessage: (message: Message) => void): void {
-    this.queue.push(chunk);
     try {
+      if (this.expected === expectKind && this.readShortRecord(chunk, onMessage)) return;
+      this.queue.push(chunk);
       while (this.readNext(onMessage));
       this.queue.release();
     } catch (error) {
       throw asBadMessage(error);
     }
+  }
+
+  /** Reads a chunk that is exactly one record with at most one entry, as most chunks are. Returns false for others. */
+  private readShortRecord(chunk: Uint8Array, onMessage: (message: Message) => void): boolean {
+    const end = chunk.length - 8;
+    if (end < headBytes || end > messageBytesMax || chunk[0] !== Kind.appEntries) return false;
+    const count = readUint64BE(chunk, 1);
+    const commit = readUint64BE(chunk, end);
+    const size = end - headBytes - 8;
+    const isWhole =
+      count === 0 ? end === headBytes : count === 1 && size >= 0 && readUint64BE(chunk, headBytes) === size;
+    if (!isWhole || Number.isNaN(commit)) return false;
+    if (count === 0) onMessage(this.appMessage([], commit));
+    else {
+      const copy = allocate(size);
+      copy.set(chunk.subarray(end - size, end));
+      onMessage(this.appMessage([readEntry(copy, 0, size)], commit));
+    }
+    return true;
   }
 
   /** Reads the next part. Returns false if it is incomplete. */

@@ -114,6 +114,19 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
     }
   });
 
+  test('a chunk may be exactly one record, or look like one', () => {
+    const lookalike = createEntry(2, 7, 0, bytes('01 0000000000000000 0000000000000009'));
+    const messages = [app(5, 5), app(5, 5, [entry]), app(6, 6), app(6, 6, [lookalike]), app(7, 7)];
+    const encoder = new MsgAppEncoder();
+    const whole = concatBytes(messages.flatMap((message) => encoder.encode(message)));
+    for (let start = 0; start < whole.length; start++) {
+      for (let end = start; end <= whole.length; end++) {
+        const chunks = [whole.subarray(0, start), whole.subarray(start, end), whole.subarray(end)];
+        assert.deepEqual(decodeAll(new MsgAppDecoder(1n, 2n), chunks), messages, `cut at ${start} and ${end}`);
+      }
+    }
+  });
+
   test('a short stream can be split into two chunks at any position', () => {
     const encoder = new MsgAppEncoder();
     const messages = [

@@ -83,9 +83,9 @@ export class ResponseSink implements PeerSink {
 
 /** A chunk is its size in hexadecimal digits, CR LF, the bytes and CR LF. @returns its length */
 function fillChunk(parts: readonly Uint8Array[], size: number): number {
-  const digits = size.toString(16);
-  const start = digits.length + 2;
-  for (let i = 0; i < digits.length; i++) chunk[i] = digits.charCodeAt(i);
+  const digits = (35 - Math.clz32(size)) >>> 2;
+  const start = digits + 2;
+  for (let i = 0; i < digits; i++) chunk[digits - 1 - i] = '0123456789abcdef'.charCodeAt((size >>> (4 * i)) & 0xf);
   let end = start;
   for (let i = 0; i < parts.length; i++) {
     const part = parts[i] as Uint8Array;

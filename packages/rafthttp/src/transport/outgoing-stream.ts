@@ -80,8 +80,9 @@ export class OutgoingStream {
     const { connection } = this;
     if (connection === undefined || this.waiting.length - this.head >= this.context.limits.streamQueueMax) return false;
     if (message.entries.length > 0 && this.isAlreadyQueued(message, connection)) return true;
-    this.waiting.push(message);
-    this.sendWaiting(connection);
+    if (this.waiting.length > 0) this.sendWaiting(connection);
+    if (this.waiting.length === 0 && this.hasRoom(connection)) this.write(message, connection);
+    else this.waiting.push(message);
     return true;
   }
 
@@ -115,15 +116,21 @@ export class OutgoingStream {
     return true;
   }
 
-  private sendWaiting({ sink, encoder }: Connection): void {
-    const { limits } = this.context;
-    let bytes = 0;
-    while (this.head < this.waiting.length && sink.queuedBytes < limits.streamBufferBytes) {
-      for (const chunk of encoder.encode(this.waiting[this.head++] as Message)) {
-        bytes += chunk.length;
-        sink.write(chunk);
-      }
+  private hasRoom({ sink }: Connection): boolean {
+    return sink.queuedBytes < this.context.limits.streamBufferBytes;
+  }
+
+  private write(message: Message, { sink, encoder }: Connection): void {
+    for (const chunk of encoder.encode(message)) {
+      sink.write(chunk);
+      this.countSent(chunk.length);
     }
+  }
+
+  private sendWaiting(connection: Connection): void {
+    const { limits } = this.context;
+    while (this.head < this.waiting.length && this.hasRoom(connection))
+      this.write(this.waiting[this.head++] as Message, connection);
     if (this.head === this.waiting.length) {
       clearArray(this.waiting);
       this.head = 0;
@@ -131,7 +138,6 @@ export class OutgoingStream {
       this.waiting = this.waiting.slice(this.head);
       this.head = 0;
     }
-    if (bytes > 0) this.countSent(bytes);
   }
 
   private countSent(bytes: number): void {
