@@ -7,10 +7,17 @@ const flagsOf = (versions: Record<string, string>, ...execArgv: string[]) =>
   optimizationFlags({ versions: { ...process.versions, ...versions }, execArgv });
 
 test('the thresholds of the compiler are set only where V8 has them, and never against the user', () => {
-  assert.equal(flagsOf({ v8: '13.6.233.10-node.28' }).length, 3);
+  assert.equal(flagsOf({ v8: '13.6.233.10-node.28' }).length, 5);
   assert.deepEqual(flagsOf({ v8: '11.3.244.8-node.33' }), []);
   assert.deepEqual(flagsOf({ v8: '13.6.233.10-node.18', bun: '1.3.0' }), []);
-  const own = ['--invocation_count_for_maglev=1', '--minimum-invocations-after-ic-update=1'];
-  assert.deepEqual(flagsOf({ v8: '14.6.202.34' }, ...own), ['--invocation-count-for-turbofan=8000']);
+  const own = [
+    '--invocation_count_for_maglev=1',
+    '--minimum-invocations-after-ic-update=1',
+    '--allocation-site-pretenuring',
+  ];
+  assert.deepEqual(flagsOf({ v8: '14.6.202.34' }, ...own), [
+    '--invocation-count-for-turbofan=8000',
+    '--max-valid-polymorphic-map-count=10',
+  ]);
   assert.doesNotThrow(() => execFileSync(process.execPath, [...optimizationFlags(process), '-e', '']));
 });

@@ -7,19 +7,25 @@ import { maySetFlag, type Runtime } from './v8-flags.ts';
  * expensive compiler. A lower first threshold makes the requests of the first second wait for the compilation of a
  * thousand functions. A much higher last threshold leaves the code of a single write without TurboFan for many minutes.
  */
-const thresholds = {
-  '--invocation-count-for-maglev': 100,
-  '--minimum-invocations-after-ic-update': 20,
-  '--invocation-count-for-turbofan': 8000,
-};
+const thresholds = [
+  '--invocation-count-for-maglev=100',
+  '--minimum-invocations-after-ic-update=20',
+  '--invocation-count-for-turbofan=8000',
+];
+
+const otherFlags = [
+  // The sockets of Node.js have more than the default of four hidden classes, which makes each read slow.
+  '--max-valid-polymorphic-map-count=10',
+  // After a burst, V8 would create all entries in the old generation. Only a full collection frees their data then.
+  '--no-allocation-site-pretenuring',
+];
 
 /** These are the versions of Node.js 24 to 26. */
 const v8WithThresholds = /^1[34]\./;
 
 /** Returns the flags for this runtime, without those that the user has set. */
 export function optimizationFlags(runtime: Runtime): string[] {
-  const allowed = Object.entries(thresholds).filter(([name]) => maySetFlag(runtime, v8WithThresholds, name));
-  return allowed.map(([name, value]) => `${name}=${value}`);
+  return [...thresholds, ...otherFlags].filter((flag) => maySetFlag(runtime, v8WithThresholds, flag));
 }
 
 /**
