@@ -18,30 +18,39 @@ export function hasTooManyFields(
   bytes: Uint8Array,
   fieldsMax: number,
 ): boolean {
-  let left = fieldsMax;
-  const count = ({ fields }: Pick<AnyMessageCodec, 'fields'>, start: number, end: number, depth: number): void => {
-    for (let position = start, groups = 0; position < end && left >= 0; ) {
-      const tag = readTag(bytes, position, end);
-      const type = tag & 7;
-      left -= 1 + Math.floor(depth / levelsPerWeight);
-      if (type === WireType.groupStart || type === WireType.groupEnd) {
-        groups += type === WireType.groupStart ? 1 : -1;
-        position = cursor.position;
-        continue;
-      }
-      position = skipField(bytes, cursor.position, end, tag);
-      if (type !== WireType.bytes || groups > 0) continue;
-      // skipField has stored the start of the content in the cursor.
-      const content = cursor.position;
-      const field = fields.find(({ number }) => number === tag >>> 3);
-      if (field?.message !== undefined && depth < depthMax) count(field.message(), content, position, depth + 1);
-      else if (field?.label === 'repeated' && wireTypeOf(field) === WireType.varint) left -= position - content;
-    }
-  };
+  const budget = { left: fieldsMax };
   try {
-    count(codec, 0, bytes.length, 0);
+    countFields(codec, bytes, 0, bytes.length, 0, budget);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
   }
-  return left < 0;
+  return budget.left < 0;
+}
+
+function countFields(
+  { fields }: Pick<AnyMessageCodec, 'fields'>,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  depth: number,
+  budget: { left: number },
+): void {
+  for (let position = start, groups = 0; position < end && budget.left >= 0; ) {
+    const tag = readTag(bytes, position, end);
+    const type = tag & 7;
+    budget.left -= 1 + Math.floor(depth / levelsPerWeight);
+    if (type === WireType.groupStart || type === WireType.groupEnd) {
+      groups += type === WireType.groupStart ? 1 : -1;
+      position = cursor.position;
+      continue;
+    }
+    position = skipField(bytes, cursor.position, end, tag);
+    if (type !== WireType.bytes || groups > 0) continue;
+    // skipField has stored the start of the content in the cursor.
+    const content = cursor.position;
+    const field = fields.find(({ number }) => number === tag >>> 3);
+    if (field?.message !== undefined && depth < depthMax)
+      countFields(field.message(), bytes, content, position, depth + 1, budget);
+    else if (field?.label === 'repeated' && wireTypeOf(field) === WireType.varint) budget.left -= position - content;
+  }
 }

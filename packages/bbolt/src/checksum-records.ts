@@ -55,23 +55,24 @@ export async function encodeRecord(change: CommitChange, checksums: PageChecksum
   encodeMeta(meta, 0, bytes.subarray(metaAt, keptAt), 0);
   for (const [i, txid] of keptTxids.entries()) writeUint64LE(txid, bytes, keptAt + 8 * i);
   let at = runsAt;
-  const write = (word: number) => {
-    writeUint32LE(word, bytes, at);
-    at += 4;
-  };
   for (let i = 0; i < added.length; i += 2) {
-    const [first, count] = [added[i] as number, added[i + 1] as number];
-    write(first);
-    write(count);
+    const first = added[i] as number;
+    const count = added[i + 1] as number;
+    at = writeWord(count, bytes, writeWord(first, bytes, at));
     for (let id = first; id < first + count; id++) {
-      write(checksums.get(id));
+      at = writeWord(checksums.get(id), bytes, at);
       if (id % stepSlots === 0 && slice.spent()) await slice.rest();
     }
   }
-  write(0);
-  for (const word of removed) write(word);
+  at = writeWord(0, bytes, at);
+  for (const word of removed) at = writeWord(word, bytes, at);
   writeUint32LE(crc32c(0, bytes, 4), bytes, 0);
   return bytes;
+}
+
+function writeWord(word: number, target: Uint8Array, position: number): number {
+  writeUint32LE(word, target, position);
+  return position + 4;
 }
 
 const readBytes = (disk: Disk, databasePath: string): Promise<Uint8Array> =>

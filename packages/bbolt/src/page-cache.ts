@@ -12,7 +12,9 @@ const largestPageDivisor = 8;
  */
 export class PageCache {
   private readonly bytesMax: number;
-  /** Two levels of plain arrays: a lookup costs two loads and no hashing. */
+  /**
+   * Two levels of plain arrays need no hashing. An access after their end would drop the optimized code of all reads.
+   */
   private readonly chunks: ((Page | undefined)[] | undefined)[] = [];
   private readonly clock: Page[] = [];
   private hand = 0;
@@ -56,6 +58,7 @@ export class PageCache {
     const size = page.bytes.length;
     if (size * largestPageDivisor > this.bytesMax) return;
     while (this.bytes + size > this.bytesMax) this.evictOne();
+    while (this.chunks.length <= page.id >>> chunkShift) this.chunks.push(undefined);
     let chunk = this.chunks[page.id >>> chunkShift];
     if (chunk === undefined) {
       chunk = new Array(chunkMask + 1).fill(undefined);
@@ -79,7 +82,8 @@ export class PageCache {
   }
 
   private find(id: number): Page | undefined {
-    return this.chunks[id >>> chunkShift]?.[id & chunkMask];
+    const { chunks } = this;
+    return id >>> chunkShift < chunks.length ? chunks[id >>> chunkShift]?.[id & chunkMask] : undefined;
   }
 
   private evictOne(): void {

@@ -79,7 +79,8 @@ export class Spill {
   }
 
   private async rebalance(branch: Node): Promise<void> {
-    for (const child of branch.children) {
+    for (let i = 0; i < branch.count; i++) {
+      const child = branch.children[i];
       if (child !== undefined && !child.isLeaf) await this.rebalance(child);
     }
     this.mergeChildren(branch);
@@ -145,6 +146,8 @@ export class Spill {
 
   /** Writes the changed children. @returns a branch with the ids and first keys of their pages. */
   private async branchOf(branch: Node, fillPercent: number): Promise<Node> {
+    // After a compaction, most branches have only lost children.
+    if (branch.children.every((child) => child === undefined)) return branch;
     const result = new Node(false);
     for (let i = 0; i < branch.count; i++) {
       const child = branch.children[i];

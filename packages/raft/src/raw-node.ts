@@ -285,6 +285,8 @@ export class RawNode {
   ): Message[] {
     const append = storageAppendMessage(this.raft, parts);
     const apply = storageApplyMessage(this.raft, parts);
+    if (this.raft.messages.length === 0 && append !== undefined)
+      return apply === undefined ? [append] : [append, apply];
     const messages = [...this.raft.messages];
     if (append !== undefined) messages.push(append);
     if (apply !== undefined) messages.push(apply);

@@ -91,7 +91,7 @@ export function proposePayloads(raft: RaftState, payloads: readonly Uint8Array[]
   if (role.state !== StateType.Leader) {
     return propose(
       raft,
-      payloads.map((data) => ({ data })),
+      mapToEntries(payloads, (data) => createEntry(0, 0, EntryType.Normal, data)),
       raft.id,
     );
   }
@@ -105,10 +105,20 @@ export function proposePayloads(raft: RaftState, payloads: readonly Uint8Array[]
   const first = raft.log.lastIndex() + 1;
   appendAndAcknowledge(
     raft,
-    payloads.map((data, i) => createEntry(term, first + i, EntryType.Normal, data)),
+    mapToEntries(payloads, (data, i) => createEntry(term, first + i, EntryType.Normal, data)),
   );
   broadcastAppend(raft);
   return undefined;
+}
+
+/**
+ * Does the same as `map`, whose result gets another hidden class once V8 has optimized the caller. All functions that
+ * read entries would then lose their optimized code.
+ */
+function mapToEntries<Item>(items: readonly Item[], entryOf: (item: Item, i: number) => Entry): Entry[] {
+  const entries: Entry[] = [];
+  for (let i = 0; i < items.length; i++) entries.push(entryOf(items[i] as Item, i));
+  return entries;
 }
 
 /** Replaces configuration changes that are not allowed now with empty normal entries. Other entries stay unchanged. */
@@ -182,7 +192,9 @@ export function appendOwnEntries(
   const first = raft.log.lastIndex() + 1;
   appendAndAcknowledge(
     raft,
-    proposed.map(({ type = EntryType.Normal, data = emptyBytes }, i) => createEntry(term, first + i, type, data)),
+    mapToEntries(proposed, ({ type = EntryType.Normal, data = emptyBytes }, i) =>
+      createEntry(term, first + i, type, data),
+    ),
   );
   return undefined;
 }

@@ -87,6 +87,7 @@ export class ProgressTracker {
   /** Returns the highest index that is committed according to the acknowledgements of the voters. */
   committed(): number {
     const incoming = majorityCommittedIndex(this.incoming, matchOf);
+    if (this.outgoing.length === 0) return incoming;
     return Math.min(incoming, majorityCommittedIndex(this.outgoing, matchOf));
   }
 

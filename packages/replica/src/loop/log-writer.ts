@@ -36,6 +36,8 @@ export class LogWriter {
   private syncing: Batch | undefined;
   private next: Batch | undefined;
   private term = 0;
+  /** The `loopWaitMs` of the log when the sync in flight began. */
+  private waitedMs = 0;
 
   constructor(deps: LogWriterDeps) {
     this.deps = deps;
@@ -69,25 +71,26 @@ export class LogWriter {
   }
 
   private startSync(): void {
-    const { clock, log, deliver, onSynced, onFatal } = this.deps;
-    const batch = this.next;
+    const { clock, log, onFatal } = this.deps;
+    this.syncing = this.next;
     this.next = undefined;
-    this.syncing = batch;
     this.syncSinceMs = undefined;
-    if (batch === undefined) return;
-    const sinceMs = clock.nowMs();
-    this.syncSinceMs = sinceMs;
-    const waitedMs = log.loopWaitMs ?? 0;
-    const finish = () => {
-      const tookMs = clock.nowMs() - sinceMs;
-      const waitMs = (log.loopWaitMs ?? 0) - waitedMs;
-      this.unsyncedBytes -= batch.bytes;
-      this.startSync();
-      deliver(batch.messages);
-      onSynced(tookMs, waitMs);
-    };
-    log.sync().then(finish).catch(onFatal);
+    if (this.syncing === undefined) return;
+    this.syncSinceMs = clock.nowMs();
+    this.waitedMs = log.loopWaitMs ?? 0;
+    log.sync().then(this.finishSync).catch(onFatal);
   }
+
+  private readonly finishSync = (): void => {
+    const { clock, log, deliver, onSynced } = this.deps;
+    const batch = this.syncing as Batch;
+    const tookMs = clock.nowMs() - (this.syncSinceMs as number);
+    const waitMs = (log.loopWaitMs ?? 0) - this.waitedMs;
+    this.unsyncedBytes -= batch.bytes;
+    this.startSync();
+    deliver(batch.messages);
+    onSynced(tookMs, waitMs);
+  };
 }
 
 /**

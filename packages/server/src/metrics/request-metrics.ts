@@ -13,7 +13,7 @@ const kinds = new Map<number, string>(
 );
 
 function keyOf(field: number, isSuccess: boolean): number {
-  return field * 2 + Number(isSuccess);
+  return field * 2 + (isSuccess ? 1 : 0);
 }
 
 /**

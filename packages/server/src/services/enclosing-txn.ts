@@ -23,13 +23,16 @@ export function enclosingTxn(
   bytes: Uint8Array,
   admitsOldReleases: boolean,
 ): Uint8Array | undefined {
-  const isRisky = (operation: etcdserverpb.RequestOp) =>
-    isNestedTxn(operation) || (admitsOldReleases && (operation.requestRange?.revision ?? 0) !== 0);
+  const isRisky = admitsOldReleases ? isRiskyForOldReleases : isNestedTxn;
   if (!request.success.some(isRisky) && !request.failure.some(isRisky)) return undefined;
   const write = oneWriteOf(request);
   if (write === undefined) return undefined;
   const success = [RequestOpRaw.encode(RequestOpRaw.create({ requestTxn: bytes }))];
   return TxnRequestRaw.encode(TxnRequestRaw.create({ success, failure: [RequestOp.encode(write)] }));
+}
+
+function isRiskyForOldReleases(operation: etcdserverpb.RequestOp): boolean {
+  return isNestedTxn(operation) || (operation.requestRange?.revision ?? 0) !== 0;
 }
 
 /** Prefers a put, because only a put has a cost. */

@@ -27,7 +27,7 @@ export class WaitingDisk extends GuardedDisk {
   override async open(path: string, options?: OpenOptions): Promise<DiskFile> {
     if (options?.write !== true) return super.open(path, options);
     const name = { path };
-    // Nothing is written to a lock file.
+    // Nothing is written to a lock file, and only a lock file needs `lockScope`.
     if (options.isLockFile === true) return this.run(name, () => super.open(path, options));
     const file = await this.run(name, () => super.open(path, { ...options, survivesNoSpace: true }));
     this.names.add(name);
@@ -47,9 +47,6 @@ export class WaitingDisk extends GuardedDisk {
       sync: file.sync.bind(file),
       tryLock: file.tryLock.bind(file),
       isLockedElsewhere: file.isLockedElsewhere.bind(file),
-      get lockScope() {
-        return file.lockScope;
-      },
       ...(file.readUncached && { readUncached: file.readUncached.bind(file) }),
       ...(file.isAt && { isAt: file.isAt.bind(file) }),
       ...(file.isUnlinked && { isUnlinked: file.isUnlinked.bind(file) }),

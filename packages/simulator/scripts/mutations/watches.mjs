@@ -51,8 +51,8 @@ export const watches = [
     edits: [
       edit(
         'watch/event-batch.js',
-        '(revisions?.[i] ?? this.headerRevision) - 1,',
-        '(revisions?.[i] ?? this.headerRevision),',
+        '(revisions?.[i] ?? this.headerRevision) - 1;',
+        '(revisions?.[i] ?? this.headerRevision);',
       ),
     ],
   },

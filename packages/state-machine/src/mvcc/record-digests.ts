@@ -1,4 +1,4 @@
-import { joinCrc32c } from '@quorate/base';
+import { joinCrc32c, type Slice } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
 import type { LongWork } from './background-slices.ts';
 import type { KeyIndex } from './key-index/index.ts';
@@ -6,6 +6,14 @@ import type { KeyIndex } from './key-index/index.ts';
 interface Store {
   readonly backend: Backend;
   readonly index: KeyIndex;
+}
+
+/** The state of {@link RecordDigests.moveTo}. */
+interface Move {
+  crc: number;
+  /** The records of the last chunk that the compaction deletes, and whose pages are not read yet. */
+  readonly dropped: [main: number, sub: number][];
+  isPrefetched: boolean;
 }
 
 /** The numbers of a record. The checksum and the length include its revision key. */
@@ -42,39 +50,48 @@ export class RecordDigests {
    * of the other records, because a commit would fail on a damaged one.
    */
   async moveTo(next: RecordDigests, store: Store, crc: number, { slices, isCancelled }: LongWork): Promise<number> {
-    const { backend, index } = store;
-    let [result, left] = [crc, this.count];
-    let dropped: [main: number, sub: number][] = [];
-    let isPrefetched = false;
-    const moveChunk = (chunk: Float64Array) => {
-      [dropped, isPrefetched] = [[], false];
-      for (let at = 0; at < chunk.length && left > 0; at += Field.count, left--) {
-        const main = chunk[at + Field.main] as number;
-        const sub = (chunk[at + Field.sub] as number) | 0;
-        const id = (chunk[at + Field.id] as number) | 0;
-        if (index.findAt(id, next.revision) && index.foundMain === main && index.foundSub === sub) {
-          const [own, length] = [chunk[at + Field.crc] as number, chunk[at + Field.length] as number];
-          result = joinCrc32c(result, own, length);
-          next.add(main, sub, id, own, length);
-        } else dropped.push([main, sub]);
+    const { backend } = store;
+    const move: Move = { crc, dropped: [], isPrefetched: false };
+    while (this.hasWork(move) && !isCancelled()) {
+      if (mustPrefetch(backend, move)) {
+        move.isPrefetched = true;
+        await backend.prefetch?.(move.dropped);
       }
-    };
-    const hasWork = () => (left > 0 || dropped.length > 0) && !isCancelled();
-    const mustPrefetch = () => backend.isCold === true && !isPrefetched && dropped.length > 0;
-    while (hasWork()) {
-      if (mustPrefetch()) {
-        isPrefetched = true;
-        await backend.prefetch?.(dropped);
-      }
-      await slices.run((slice) => {
-        while (hasWork() && !mustPrefetch()) {
-          const record = dropped.pop();
-          if (record === undefined) moveChunk(this.chunks.shift() as Float64Array);
-          else backend.checkRevision?.(...record);
-          if (slice.isOver()) return;
-        }
-      });
+      await slices.run((slice) => isCancelled() || this.moveSlice(next, store, move, slice));
     }
-    return result;
+    return move.crc;
   }
+
+  private hasWork({ dropped }: Move): boolean {
+    return this.count > 0 || dropped.length > 0;
+  }
+
+  private moveSlice(next: RecordDigests, { backend, index }: Store, move: Move, slice: Slice): void {
+    while (this.hasWork(move) && !mustPrefetch(backend, move)) {
+      const record = move.dropped.pop();
+      if (record === undefined) this.moveChunk(next, index, move);
+      else backend.checkRevision?.(record[0], record[1]);
+      if (slice.isOver()) return;
+    }
+  }
+
+  private moveChunk(next: RecordDigests, index: KeyIndex, move: Move): void {
+    const chunk = this.chunks.shift() as Float64Array;
+    move.isPrefetched = false;
+    for (let at = 0; at < chunk.length && this.count > 0; at += Field.count, this.count--) {
+      const main = chunk[at + Field.main] as number;
+      const sub = (chunk[at + Field.sub] as number) | 0;
+      const id = (chunk[at + Field.id] as number) | 0;
+      if (index.findAt(id, next.revision) && index.foundMain === main && index.foundSub === sub) {
+        const crc = chunk[at + Field.crc] as number;
+        const length = chunk[at + Field.length] as number;
+        move.crc = joinCrc32c(move.crc, crc, length);
+        next.add(main, sub, id, crc, length);
+      } else move.dropped.push([main, sub]);
+    }
+  }
+}
+
+function mustPrefetch(backend: Backend, { dropped, isPrefetched }: Move): boolean {
+  return backend.isCold === true && !isPrefetched && dropped.length > 0;
 }

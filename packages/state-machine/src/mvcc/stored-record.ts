@@ -17,7 +17,7 @@ export function locateRecord(
 /** Reads a record without new memory. The result is valid until the next call of the store. */
 export function peekRecord(store: StoreState, main: number, sub: number): Uint8Array {
   const record = locateRecord(store, main, sub);
-  return record.subarray(0, record.length);
+  return record instanceof Uint8Array ? record : record.subarray(0, record.length);
 }
 
 /**

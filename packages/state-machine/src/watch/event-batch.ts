@@ -193,10 +193,12 @@ export class EventBatch {
     events: readonly StoreEvent[],
     revisions: readonly number[] | undefined,
   ): (Uint8Array | undefined)[] {
-    return events.map((event, i) =>
-      event.isCreate
-        ? undefined
-        : this.history?.keyValueAt(event.key, (revisions?.[i] ?? this.headerRevision) - 1, i === events.length - 1),
-    );
+    const previous = new Array<Uint8Array | undefined>(events.length);
+    for (let i = 0; i < events.length; i++) {
+      const { isCreate, key } = events[i] as StoreEvent;
+      const revision = (revisions?.[i] ?? this.headerRevision) - 1;
+      previous[i] = isCreate ? undefined : this.history?.keyValueAt(key, revision, i === events.length - 1);
+    }
+    return previous;
   }
 }

@@ -281,7 +281,8 @@ class BboltBackend implements Backend {
 
   locateRevision(main: number, sub: number): StoredValue | undefined {
     const code = revisionCode(sub, false);
-    if (this.batches.some((batch) => batch.getRevision(main, code) !== undefined)) return this.getRevision(main, sub);
+    if (this.current.getRevision(main, code) !== undefined || this.frozen?.getRevision(main, code) !== undefined)
+      return this.getRevision(main, sub);
     this.checkReadable();
     return this.committed.locateRevision(main, sub);
   }

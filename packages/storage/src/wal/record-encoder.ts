@@ -65,6 +65,7 @@ export function slabSize(slab: Slab): number {
 
 /** Returns, in the order of the file, the parts of the records that lie between two positions in the slab. */
 export function slabChunks({ bytes, shared }: Slab, start: number, end: number): Uint8Array[] {
+  if (shared.length === 0 && start < end) return [bytes.subarray(start, end)];
   const chunks: Uint8Array[] = [];
   let position = start;
   for (const { at, data } of shared) {

@@ -75,22 +75,35 @@ export class SegmentWriter {
     return new ZeroFiller(this.file, segmentBytes, this.onFailure);
   }
 
-  /** Writes the records of the slab and makes them durable. Only one call may run at a time. */
-  async write(slab: Slab): Promise<void> {
+  /** Writes the records of the slab and makes them durable. Call {@link finishWrite} before the next call. */
+  write(slab: Slab): Promise<void> {
+    if (slab.cuts.length > 0) return this.writeSegments(slab);
+    try {
+      return this.writeRecords(slabChunks(slab, 0, slab.length), true) ?? Promise.resolve();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Prepares the file for the next records. */
+  finishWrite(): void {
+    this.filler?.fillAhead();
+    this.pipeline.advance(this.position);
+    this.writtenEnd = this.end();
+  }
+
+  private async writeSegments(slab: Slab): Promise<void> {
     const { cuts } = slab;
-    await this.writeRecords(slabChunks(slab, 0, cuts[0]?.at ?? slab.length), cuts.length === 0);
+    await this.writeRecords(slabChunks(slab, 0, (cuts[0] as SegmentCut).at), false);
     for (let i = 0; i < cuts.length; i++) {
       const cut = cuts[i] as SegmentCut;
       await this.finishSegment();
       await this.beginSegment(cut, slabChunks(slab, cut.at, cuts[i + 1]?.at ?? slab.length));
     }
-    this.filler?.fillAhead();
-    this.pipeline.advance(this.position);
-    this.writtenEnd = cuts.length === 0 ? { name: this.writtenEnd.name, position: this.position } : this.end();
   }
 
   private end(): SegmentWriter['writtenEnd'] {
-    return { name: (this.segments.at(-1) as OpenSegment).name, position: this.position };
+    return { name: (this.segments[this.segments.length - 1] as OpenSegment).name, position: this.position };
   }
 
   private writeRecords(records: readonly Uint8Array[], sync: boolean): Promise<void> | undefined {
@@ -107,9 +120,12 @@ export class SegmentWriter {
     return this.timeSync(this.file.writeAndDatasync(records, position));
   }
 
-  private async timeSync(sync: Promise<void>): Promise<void> {
+  private timeSync(sync: Promise<void>): Promise<void> {
     const startMs = this.clock.nowMs();
-    const tookMs = await timeIo(this.clock, sync);
+    return timeIo(this.clock, sync).then((tookMs) => this.recordSync(startMs, tookMs));
+  }
+
+  private recordSync(startMs: number, tookMs: number): void {
     this.loopWaitMs += this.clock.nowMs() - startMs - tookMs;
     this.syncSeconds.observe(tookMs / 1000);
     if (tookMs > slowSyncMs) {

@@ -13,7 +13,7 @@ import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
 import { hasLaterWrite } from './find-records.ts';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
-import { isBlockEnd, RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
+import { isBlockEnd, RecordEncoder, RecordType, type Slab, slabSize } from './record-encoder.ts';
 import type { ReadEnd } from './record-reader.ts';
 import { type SegmentName, segmentName } from './segment-name.ts';
 import { type OpenSegment, SegmentWriter, type SegmentWriterOptions } from './segment-writer.ts';
@@ -394,23 +394,25 @@ export class Wal {
     this.needsSync = false;
     if (this.marksSyncs && isBlockEnd(this.offset) && !isEmptyHardState(this.state)) this.encoder.state(this.state);
     const slab = this.encoder.takeSlab();
-    const size = slabSize(slab);
-    this.slabPosition += size;
+    this.slabPosition += slabSize(slab);
     this.inFlight = this.writer.write(slab).then(
-      () => {
-        this.inFlight = undefined;
-        this.written += size;
-        this.writtenBytes.set(this.written);
-        this.encoder.recycle(slab);
-        // Background work may have failed meanwhile.
-        if (this.failure !== undefined) throw this.failure;
-      },
+      () => this.finishFlush(slab),
       (error: unknown) => {
         this.inFlight = undefined;
         throw this.fail(error);
       },
     );
     return this.inFlight;
+  }
+
+  private finishFlush(slab: Slab): void {
+    this.inFlight = undefined;
+    this.writer.finishWrite();
+    this.written += slabSize(slab);
+    this.writtenBytes.set(this.written);
+    this.encoder.recycle(slab);
+    // Background work may have failed meanwhile.
+    if (this.failure !== undefined) throw this.failure;
   }
 
   /** Ends the current segment, although it is not full. */

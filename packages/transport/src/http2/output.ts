@@ -33,8 +33,11 @@ export class Output {
   /** The bytes of the write that is pending. */
   inFlightBytes = 0;
   writing = false;
-  /** The total number of bytes that were passed to the stream. */
-  writtenBytes = 0;
+  /**
+   * The total number of bytes that were passed to the stream. With -0, V8 stores it as a float from the start, and
+   * keeps the optimized code of all responses when it reaches 2 GiB.
+   */
+  writtenBytes = -0;
   private segmentStart = 0;
   private chunks: Uint8Array[] = [];
   private chunkBytes = 0;
@@ -99,9 +102,10 @@ export class Output {
     const chunks = this.chunks;
     this.inFlightBytes = this.chunkBytes;
     this.writtenBytes += this.chunkBytes;
+    const emptied = this.inFlightSlabs;
     this.inFlightSlabs = this.fullSlabs;
     this.inFlightSlabs.push(this.slab);
-    this.fullSlabs = [];
+    this.fullSlabs = emptied;
     if (this.sentCallbacks.length > 0) {
       this.inFlightCallbacks = this.sentCallbacks;
       this.sentCallbacks = [];

@@ -25,11 +25,12 @@ export class BandwidthPings {
   private readonly settings: PeerSettings;
   private isHolding = false;
   /** The size of all output at the last acknowledgement. */
-  private acknowledgedAtBytes = 0;
+  private acknowledgedAtBytes: number;
 
   constructor(output: Output, settings: PeerSettings) {
     this.settings = settings;
     this.output = output;
+    this.acknowledgedAtBytes = output.writtenBytes;
   }
 
   /** Holds the acknowledgement of the ping at `source[start]`. Returns false if the caller must send it. */
