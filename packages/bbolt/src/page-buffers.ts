@@ -4,6 +4,9 @@ import { viewOf } from './bytes.ts';
 const slabBytes = 256 * 1024;
 /** The slabs kept between commits. Few commits need more. */
 const keptSlabsMax = 16;
+/** More unused slabs than this stay only for a number of commits. */
+const spareSlabs = 3;
+const spareCommitsMax = 16;
 
 /**
  * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for
@@ -15,6 +18,7 @@ export class PageBuffers {
   private taken: Uint8Array[] = [];
   private slab: Uint8Array | undefined;
   private position = 0;
+  private spareCommits = 0;
 
   /** Returns memory with undefined content, which is valid until the next {@link release}. */
   take(size: number): Uint8Array {
@@ -31,6 +35,9 @@ export class PageBuffers {
 
   /** Makes all memory available again. The pages of the commit must be on the disk. */
   release(): void {
+    // A series of small commits returns the memory of a large one.
+    this.spareCommits = this.kept.length > spareSlabs ? this.spareCommits + 1 : 0;
+    if (this.spareCommits > spareCommitsMax) this.kept.length = spareSlabs;
     for (const slab of this.taken) if (this.kept.length < keptSlabsMax) this.kept.push(slab);
     this.taken = [];
     this.slab = undefined;

@@ -31,7 +31,7 @@ export interface ReplicaParts {
   readonly replica: MemberReplica;
 }
 
-const compactEveryBytesMax = 8 * 1024 * 1024;
+const compactEveryBytesMax = 2 * 1024 * 1024;
 const purgeEveryMs = 30_000;
 
 /** Creates the replica, and the parts that it drives. */
