@@ -138,6 +138,34 @@ for (const mode of modes) {
   });
 }
 
+test('a power cut between the syncs of a large commit leaves all old or all new values', async () => {
+  const [name, keys] = [Buffer.from('b'), [...'abcde'].map((key) => Buffer.from(key))];
+  const [oldValue, newValue] = [Buffer.from('old'), Buffer.alloc(2 ** 21, 'new')];
+  const putAll = (database: Database, value: Buffer) => {
+    const transaction = database.beginWrite();
+    for (const key of keys) transaction.createBucketIfMissing(name).put(key, value);
+    return transaction.commit();
+  };
+  let n = 0;
+  for (let isWhole = false; !isWhole; ) {
+    const disk = new MemoryDisk();
+    const database = await Database.open({ disk, clock }, path);
+    await putAll(database, oldValue);
+    stopAt(disk, ++n);
+    isWhole = (await Promise.allSettled([putAll(database, newValue)]))[0].status === 'fulfilled';
+    disk.onOperation = undefined;
+    disk.stop();
+    disk.crash(new SeededRandom(n), 'torn');
+    const again = await Database.open({ disk, clock }, path);
+    const read = again.beginRead();
+    const has = (value: Buffer) => keys.every((key) => value.equals(read.bucket(name)?.get(key) ?? Buffer.alloc(0)));
+    assert.ok(has(newValue) || (!isWhole && has(oldValue)), `operation ${n}`);
+    read.close();
+    await again.close();
+  }
+  assert.ok(n > 7, `only ${n} operations`);
+});
+
 test('spilled changes are invisible to readers, and a rollback frees their pages', async () => {
   const random = new SeededRandom(5);
   const database = await Database.open({ disk: new MemoryDisk(), clock }, path, { pageSize: 1024 });
