@@ -21,3 +21,27 @@ test('the thresholds of the compiler are set only where V8 has them, and never a
   ]);
   assert.doesNotThrow(() => execFileSync(process.execPath, [...optimizationFlags(process), '-e', '']));
 });
+
+const skip = optimizationFlags(process).length === 0 && 'this test needs Node.js 24';
+
+test('TurboFan compiles only in the short intervals of the first minute, and always afterwards', { skip }, () => {
+  const program = `
+    import { rationTurboFan } from ${JSON.stringify(new URL('./early-optimization.js', import.meta.url).href)};
+    const compiled = [];
+    function probe() {
+      const hot = new Function('x', 'return x + ' + compiled.length);
+      Array.from({ length: 100_000 }, (_, i) => i).forEach(hot);
+      compiled.push(%ActiveTierIsTurbofan(hot));
+    }
+    let totalMs = 0;
+    await rationTurboFan(async (ms) => {
+      totalMs += ms;
+      if (compiled.length < 3) probe();
+    });
+    probe();
+    console.log(JSON.stringify([totalMs, ...compiled]));`;
+  const args = ['--allow-natives-syntax', '--no-concurrent-recompilation', '--input-type=module', '-e', program];
+  const run = (...flags: string[]) => JSON.parse(String(execFileSync(process.execPath, [...flags, ...args])));
+  assert.deepEqual(run(), [60_000, false, true, false, true]);
+  assert.deepEqual(run('--no-battery-saver-mode'), [0, true]);
+});

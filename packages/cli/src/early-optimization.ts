@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { maySetFlag, type Runtime } from './v8-flags.ts';
 
@@ -28,10 +29,28 @@ export function optimizationFlags(runtime: Runtime): string[] {
   return [...thresholds, ...otherFlags].filter((flag) => maySetFlag(runtime, v8WithThresholds, flag));
 }
 
+const ration = { rounds: 120, closedMs: 470, openMs: 30 };
+
+/**
+ * For one minute, TurboFan accepts functions only in short intervals. Otherwise it takes a seventh of the processor
+ * time of a member that is busy from its start. A function asks again whenever it reaches the threshold, so the hottest
+ * ones get in first. A higher threshold would not end with that minute: a function keeps it when the flag changes.
+ */
+export async function rationTurboFan(wait = (ms: number) => setTimeout(ms, undefined, { ref: false })): Promise<void> {
+  if (!maySetFlag(process, v8WithThresholds, '--battery-saver-mode')) return;
+  for (let round = 0; round < ration.rounds; round++) {
+    setFlagsFromString('--battery-saver-mode');
+    await wait(ration.closedMs);
+    setFlagsFromString('--no-battery-saver-mode');
+    await wait(ration.openMs);
+  }
+}
+
 /**
  * Call it once the member serves. The start would compile code that runs only once, and V8 accepts cached code only
  * with the same flags.
  */
 export function optimizeEarly(): void {
   for (const flag of optimizationFlags(process)) setFlagsFromString(flag);
+  void rationTurboFan();
 }
