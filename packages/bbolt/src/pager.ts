@@ -1,10 +1,12 @@
 import { type Clock, type DiskFile, emptyBytes, isUnreadable, readUint32LE } from '@quorate/base';
 import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
+import { type DeletionPages, hasOneValue } from './lone-leaves.ts';
 import type { Meta } from './meta.ts';
 import { corruptPage, type Page, parsePage } from './page.ts';
 import { PageCache } from './page-cache.ts';
 import { type PageChecksums, wrongChecksum } from './page-checksums.ts';
+import { PageSet } from './page-set.ts';
 import { Prefetcher } from './prefetcher.ts';
 import type { Pages } from './tree.ts';
 
@@ -33,6 +35,7 @@ export class Pager implements Pages {
   readonly prefetcher: Prefetcher;
   /** The number of slots of each page, so that one call can read it. It is 0 if it is unknown or above 255. */
   private slotCounts = new Uint8Array(0);
+  private readonly loneLeaves = new PageSet();
   private scratch: Uint8Array = emptyBytes;
   private scratchPage: Page | undefined;
   private readonly takeScratch = (size: number): Uint8Array => {
@@ -42,11 +45,16 @@ export class Pager implements Pages {
     return this.scratch.subarray(0, size);
   };
   /** Provides leaves that do not enter the cache. Each is valid until the next one is read. */
-  readonly transient: Pages;
+  readonly transient: DeletionPages;
 
   constructor(clock: Clock, file: DiskFile, { pageSize, highWaterMark }: Meta, cacheBytesMax: number) {
     this.prefetcher = new Prefetcher(clock, file, pageSize);
-    this.transient = { pageSize, page: (id) => this.cache.get(id) ?? this.intoScratch(id) };
+    this.transient = {
+      pageSize,
+      page: (id) => this.cache.get(id) ?? this.intoScratch(id),
+      knownSlots: (id) => this.slotCounts[id] ?? 0,
+      isLoneLeaf: (id) => this.loneLeaves.has(id),
+    };
     this.file = file;
     this.pageSize = pageSize;
     this.highWaterMark = highWaterMark;
@@ -87,6 +95,8 @@ export class Pager implements Pages {
     this.cache.remove(id);
     this.scratchPage = undefined;
     this.countSlots(id, bytes);
+    if (hasOneValue(bytes) && this.knownBytes(id) > 0) this.loneLeaves.add(id);
+    else this.loneLeaves.delete(id);
   }
 
   close(): void {
@@ -182,7 +192,7 @@ export class Pager implements Pages {
       this.fill(id, bytes);
     }
     const page = parsePage(id, bytes, this.highWaterMark);
-    this.countSlots(id, bytes);
+    if (this.knownBytes(id) === 0) this.countSlots(id, bytes);
     return page;
   }
 

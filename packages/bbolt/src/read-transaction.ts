@@ -1,13 +1,13 @@
 import { Bucket, type BucketPages, type ReadableBucket } from './bucket.ts';
 import { bboltError } from './errors.ts';
 import { locateValue, type StoredValue } from './locate-value.ts';
+import { findDeletion } from './lone-leaves.ts';
 import type { Meta } from './meta.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
 import { prefetchLeaves } from './prefetch-leaves.ts';
 import { ReadAheadPages } from './read-ahead-pages.ts';
 import { ScanPages } from './scan-pages.ts';
-import { findLeaf } from './tree.ts';
 
 /**
  * Reads the content of one commit. Close the transaction after use. While it is open, the database cannot reuse the
@@ -84,10 +84,10 @@ export class ReadTransaction implements BucketPages {
     return locateValue(this.pager, bucket, key);
   }
 
-  /** Reads the leaf of a key without caching it. @throws CodedError bbolt/corrupt */
+  /** Reads the pages that the deletion of a key needs, and caches no leaf. @throws CodedError bbolt/corrupt */
   checkLeaf(bucket: Bucket, key: Uint8Array): void {
     this.checkOpen();
-    findLeaf(this.pager.transient, bucket.root(), key, 0, key.length);
+    findDeletion(this.pager.transient, bucket.root(), key, 0, key.length);
   }
 
   /** True if the last reads have waited for the device. A long read should then call {@link prefetch}. */

@@ -116,6 +116,7 @@ export class Spill {
   /** An unchanged leaf with overflow slots would only be split off again, and written to another place. */
   private isWorthMerging(branch: Node, index: number): boolean {
     if (branch.children[index] !== undefined) return true;
+    if (this.owner.transient.knownSlots(branch.childId(index)) > 1) return false;
     const page = unlessDamaged(() => this.owner.transient.page(branch.childId(index)));
     return page?.overflow === 0 && this.isReadable(branch, index);
   }

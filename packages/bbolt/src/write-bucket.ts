@@ -5,6 +5,7 @@ import { viewOf } from './bytes.ts';
 import { Cursor, type CursorSource } from './cursor.ts';
 import { bboltError } from './errors.ts';
 import { type Hole, unlessDamaged } from './holes.ts';
+import { type DeletionPages, findDeletion } from './lone-leaves.ts';
 import { Node } from './node.ts';
 import {
   bucketElementFlag,
@@ -15,12 +16,12 @@ import {
   parseInlinePage,
   valueBytesMax,
 } from './page.ts';
-import { childOf, findLeaf, keyAt, type Pages, type Tree, valueAt } from './tree.ts';
+import { childOf, findLeaf, keyAt, type Tree, valueAt } from './tree.ts';
 
 /** The part of a write transaction that its buckets use. */
 export interface BucketOwner extends BucketPages {
   /** Provides leaves for a short look. Each is valid until the next one is read. */
-  readonly transient: Pages;
+  readonly transient: DeletionPages;
   /**
    * Reads a page that the transaction will change as an in-memory node. The content is valid until the end of the
    * transaction.
@@ -37,6 +38,8 @@ export interface BucketOwner extends BucketPages {
  * better when each new key is greater than all existing keys.
  */
 export const defaultFillPercent = 0.5;
+
+type PageSlots = Pick<Page, 'id' | 'overflow'>;
 
 /** A bucket in a write transaction. */
 export class WriteBucket implements ReadableBucket, CursorSource {
@@ -145,14 +148,21 @@ export class WriteBucket implements ReadableBucket, CursorSource {
 
   deleteSpan(source: Uint8Array, start: number, length: number): boolean {
     this.pages.checkOpen();
-    const leaf = findLeaf(this.pages.transient, this.root(), source, start, length);
-    const index = leaf.search(source, start, length);
+    const { transient } = this.pages;
+    const { tree, index } = findDeletion(transient, this.root(), source, start, length);
     if (index < 0) return false;
-    if (leaf.isBucket(index)) throw bboltError('bbolt/incompatible', 'incompatible value');
-    // A leaf that becomes empty needs no copy.
-    const node =
-      leaf instanceof Node ? leaf : this.leafNode(source, start, length, leaf.count === 1 ? leaf : undefined);
-    if (node.count > 0) node.remove(index);
+    if (tree.isLeaf) {
+      if (tree.isBucket(index)) throw bboltError('bbolt/incompatible', 'incompatible value');
+      // A leaf that becomes empty needs no copy.
+      const node =
+        tree instanceof Node ? tree : this.leafNode(source, start, length, tree.count === 1 ? tree : undefined);
+      if (node.count > 0) node.remove(index);
+    } else {
+      const id = tree.childId(index);
+      const leaf = { id, overflow: transient.knownSlots(id) - 1 };
+      if (tree instanceof Node) tree.children[index] = emptyNodeFor(this.pages, leaf);
+      else this.leafNode(source, start, length, leaf);
+    }
     this.changes += 1;
     return true;
   }
@@ -314,7 +324,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
    * Returns the leaf for the key, and converts all pages from the root to this leaf into nodes.
    * @param emptied this leaf becomes an empty node, unless it is the root
    */
-  private leafNode(source: Uint8Array, start: number, length: number, emptied?: Page): Node {
+  private leafNode(source: Uint8Array, start: number, length: number, emptied?: PageSlots): Node {
     let node = this.rootNode();
     let isLast = true;
     while (!node.isLeaf) {
@@ -350,7 +360,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
 }
 
 /** Frees a leaf, and returns an empty node for its place. */
-function emptyNodeFor(owner: BucketOwner, leaf: Page): Node {
+function emptyNodeFor(owner: BucketOwner, leaf: PageSlots): Node {
   owner.free(leaf.id, leaf.overflow + 1);
   const node = new Node(true);
   node.shrunk = true;

@@ -1,8 +1,8 @@
 import { bboltError } from './errors.ts';
+import type { DeletionPages } from './lone-leaves.ts';
 import { type CommitMark, type Meta, noMark } from './meta.ts';
 import type { Page } from './page.ts';
 import type { SpillOwner } from './spill.ts';
-import type { Pages } from './tree.ts';
 import { WriteBucket } from './write-bucket.ts';
 
 /** An element of a changed page takes this much memory besides its key and its value. */
@@ -11,7 +11,7 @@ export const nodeElementBytes = 80;
 /** The part of the database that a write transaction uses. */
 export interface TransactionOwner {
   readonly pageSize: number;
-  readonly transient: Pages;
+  readonly transient: DeletionPages;
   page(id: number): Page;
   /** Reads a page that the transaction will change. It is valid until the end of the transaction. */
   pageToChange(id: number): Page;
@@ -116,7 +116,7 @@ export class WriteTransaction implements SpillOwner {
 
   // Called by the buckets and the commit
 
-  get transient(): Pages {
+  get transient(): DeletionPages {
     return this.owner.transient;
   }
 

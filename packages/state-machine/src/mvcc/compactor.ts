@@ -169,7 +169,7 @@ export class Compactor {
     });
   }
 
-  /** A commit fails if it deletes a record of a damaged page. So the compaction reads all its records first. */
+  /** A commit fails if a deletion needs a damaged page. So the compaction reads all those pages first. */
   private async readRecords(revision: number, jobs: readonly Job[], work: LongWork) {
     try {
       const hashes = await this.hashJobs(jobs, work);

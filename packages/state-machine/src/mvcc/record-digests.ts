@@ -47,7 +47,7 @@ export class RecordDigests {
 
   /**
    * Moves the records that the next compaction keeps to its digests, and continues `crc` with them. It reads the pages
-   * of the other records, because a commit would fail on a damaged one.
+   * that the deletion of the other records needs, because a commit would fail on a damaged one.
    */
   async moveTo(next: RecordDigests, store: Store, crc: number, { slices, isCancelled }: LongWork): Promise<number> {
     const { backend } = store;

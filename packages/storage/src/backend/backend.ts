@@ -97,7 +97,7 @@ export interface Backend extends BackendReader {
   /** Finds the record of a put without reading all of it. The result is valid until the next call of the backend. */
   locateRevision?(main: number, sub: number): StoredValue | undefined;
 
-  /** Reads the page of a put without caching it. @throws CodedError bbolt/corrupt */
+  /** Reads the pages that the deletion of a put needs. @throws CodedError bbolt/corrupt */
   checkRevision?(main: number, sub: number): void;
 
   /** True if reads wait for the device. Long work should then call {@link prefetch}. */
