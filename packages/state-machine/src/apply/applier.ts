@@ -188,7 +188,7 @@ export class Applier {
 
   /** Records that an entry is applied. The caller also does so for configuration changes and empty entries. */
   advance(index: number, term: number, request?: Uint8Array): void {
-    assert(index === this.appliedIndex + 1, `entry ${index} applied behind ${this.appliedIndex}`);
+    if (index !== this.appliedIndex + 1) assert(false, `entry ${index} applied behind ${this.appliedIndex}`);
     this.appliedIndex = index;
     const { backend } = this.store;
     if (index > backend.consistentIndex) backend.setConsistentIndex(index, term, request);
