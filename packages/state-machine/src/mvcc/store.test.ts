@@ -257,7 +257,8 @@ class Fixture {
     for (let i = 0; i < 10; i++) {
       const key = this.key();
       const record = state.get(key);
-      assert.equal(text(store.keyValueAt(key, revision)), record && text(encodeNaive(record)));
+      for (const isTransient of [false, true])
+        assert.equal(text(store.keyValueAt(key, revision, isTransient)), record && text(encodeNaive(record)));
     }
     const changes: string[] = [];
     store.readChanges(revision, naive.current, (main, event) => {

@@ -33,6 +33,7 @@ import { type Pins, readerIdleMsMax } from './pins.ts';
 import { PutCall } from './put-call.ts';
 import { putEvent } from './put-event.ts';
 import { bytesPerKey, isPlainGet, type KeyReceiver, RangeReader, type RangeResult } from './range-reader.ts';
+import { RecentUpdates } from './recent-updates.ts';
 import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
@@ -114,6 +115,7 @@ export class MvccStore implements History, StoreState {
   readonly pageCounts = new PageCounts();
   readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
+  private readonly recentUpdates: RecentUpdates;
   private readonly copiesKeptBytes: boolean;
   readonly sortedBytesMax: number;
   private readonly recordInterner = new RecordInterner();
@@ -159,6 +161,7 @@ export class MvccStore implements History, StoreState {
     this.index = new KeyIndex(deps.random.nextUint32());
     const { recordCacheSlots = 16_384 } = options;
     this.recordCache = new RecordCache(recordCacheSlots);
+    this.recentUpdates = new RecentUpdates(recordCacheSlots);
     // Long records leave the memory of the record cache unused.
     this.digestsMax = 50 * recordCacheSlots;
     this.copiesKeptBytes = options.copiesKeptBytes === true;
@@ -298,6 +301,7 @@ export class MvccStore implements History, StoreState {
       ? encoder.putShared(key.subarray(keyStart, keyEnd), create, main, version, value.subarray(valueStart, valueEnd))
       : encoder.put(key, keyStart, keyEnd, create, main, version, value, valueStart, valueEnd, lease);
     this.backend.putRevision(main, sub, false, record);
+    if (exists) this.recentUpdates.add(main, sub, record);
     this.superseded.count(id, main, false, record.length);
     this.metrics.countPut(keyEnd - keyStart + valueEnd - valueStart);
     if (lease !== oldLease) this.replaceLease(id, oldLease, lease);
@@ -593,7 +597,8 @@ export class MvccStore implements History, StoreState {
     const id = this.index.find(bytes, 0, writeLatin1(key, bytes, 0));
     if (id === 0 || !this.index.findAt(id, revision)) return undefined;
     const { foundMain, foundSub } = this.index;
-    return isTransient ? peekRecord(this, foundMain, foundSub) : this.record(foundMain, foundSub);
+    if (!isTransient) return this.record(foundMain, foundSub);
+    return this.recentUpdates.get(foundMain, foundSub) ?? peekRecord(this, foundMain, foundSub);
   }
 
   /** Sets the revisions that the restore has found. Only the restore calls it. */
