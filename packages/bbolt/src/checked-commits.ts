@@ -108,11 +108,9 @@ export class CheckedCommits {
   committed({ meta, added, removed }: CommitChange): void {
     const { checksums, kept } = this;
     this.meta = meta;
-    forEachSlot(added, (id) => {
-      checksums.use(id);
-      kept.writtenBytes += meta.pageSize;
-    });
-    forEachSlot(removed, (id) => checksums.release(id));
+    for (let i = 1; i < added.length; i += 2) kept.writtenBytes += (added[i] as number) * meta.pageSize;
+    forEachSlot(added, checksums.use.bind(checksums));
+    forEachSlot(removed, checksums.release.bind(checksums));
   }
 
   private get last(): KeptCommit {

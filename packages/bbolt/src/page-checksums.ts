@@ -114,9 +114,10 @@ export class PageChecksums {
 
   private sumOfTerms(runs: readonly number[]): number {
     let sum = 0;
-    forEachSlot(runs, (id) => {
-      sum = (sum + this.termOf(id)) | 0;
-    });
+    for (let i = 0; i < runs.length; i += 2) {
+      for (let id = runs[i] as number, end = id + (runs[i + 1] as number); id < end; id++)
+        sum = (sum + this.termOf(id)) | 0;
+    }
     return sum;
   }
 

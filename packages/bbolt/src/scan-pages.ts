@@ -15,11 +15,7 @@ export class ScanPages implements BucketPages {
   private readonly pager: Pager;
   private readonly checkOpen: () => void;
   private scratch: Uint8Array;
-  private readonly allocate = (size: number): Uint8Array => {
-    if (size > scratchBytesMax) return allocateUnsafe(size);
-    if (size > this.scratch.length) this.scratch = allocateUnsafe(size);
-    return size === this.scratch.length ? this.scratch : this.scratch.subarray(0, size);
-  };
+  private readonly allocate = this.takeScratch.bind(this);
 
   constructor(pager: Pager, highWaterMark: number, checkOpen: () => void) {
     this.pager = pager;
@@ -32,5 +28,11 @@ export class ScanPages implements BucketPages {
   page(id: number): Page {
     this.checkOpen();
     return this.pager.pageInto(id, this.allocate);
+  }
+
+  private takeScratch(size: number): Uint8Array {
+    if (size > scratchBytesMax) return allocateUnsafe(size);
+    if (size > this.scratch.length) this.scratch = allocateUnsafe(size);
+    return size === this.scratch.length ? this.scratch : this.scratch.subarray(0, size);
   }
 }

@@ -153,7 +153,7 @@ export class Compactor {
     const deleteStartedMs = clock.nowMs();
     metrics.indexCompactionMs.observe(deleteStartedMs - indexStartedMs);
     const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
-    const remove: RevisionVisitor = (main, sub, isTombstone) => backend.deleteRevision(main, sub, isTombstone);
+    const remove: RevisionVisitor = backend.deleteRevision.bind(backend);
     if (remaining === undefined) return;
     await this.deleteBetweenWrites(remaining, remove, slices);
     if (!(await this.deleteAll(remaining, remove, revision))) return;

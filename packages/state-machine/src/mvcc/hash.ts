@@ -1,12 +1,11 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { crc32c, joinCrc32c, latin1ToBytes } from '@quorate/base';
-import { writeRevisionKey } from '@quorate/storage';
 import { BackgroundSlices, type LongWork } from './background-slices.ts';
 import type { KeyHashResult } from './compaction-hashes.ts';
 import { firstKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
 import { RecordDigests } from './record-digests.ts';
-import { scanRecords } from './scan-records.ts';
+import { RecordHasher } from './record-hasher.ts';
+import { RecordScan } from './record-scan.ts';
 import type { StoreState } from './store-state.ts';
 import { hasDamage } from './stored-record.ts';
 
@@ -105,30 +104,11 @@ async function hashRecords(
   work: LongWork,
   digests?: { readonly known: RecordDigests | undefined; readonly next: RecordDigests },
 ): Promise<number | undefined> {
-  const { index, fields } = store;
-  const recordKey = new Uint8Array(18);
-  let crc = crc32c(0, latin1ToBytes('key'));
-  if (digests?.known !== undefined) crc = await digests.known.moveTo(digests.next, store, crc, work);
-  /** Returns the id of the key if the record is its state, and otherwise 0. */
-  const idIfState = (main: number, sub: number, record: Uint8Array): number => {
-    fields.read(record);
-    const id = index.find(record, fields.keyStart, fields.keyEnd);
-    // Even when all records count, those that a running compaction is about to delete do not.
-    const exists = id !== 0 && index.findAt(id, keepsAll ? compactRevision : hashRevision);
-    return exists && index.foundMain === main && index.foundSub === sub ? id : 0;
-  };
-  const span = { from: digests?.known?.revision ?? 0, to: hashRevision + 1 };
-  await scanRecords(store, span, work, (main, sub, tombstone, record) => {
-    const isOld = main <= compactRevision;
-    const id = !tombstone && (isOld || digests !== undefined) ? idIfState(main, sub, record) : 0;
-    if (isOld && id === 0) return;
-    const length = writeRevisionKey(recordKey, 0, main, sub, tombstone);
-    const isKept = digests !== undefined && id !== 0 && main < hashRevision;
-    const sum = crc32c(crc32c(isKept ? 0 : crc, recordKey, 0, length), record);
-    if (isKept) digests.next.add(main, sub, id, sum, length + record.length);
-    crc = isKept ? joinCrc32c(crc, sum, length + record.length) : sum;
-  });
-  return work.isCancelled() ? undefined : crc;
+  // Even when all records count, those that a running compaction is about to delete do not.
+  const hasher = new RecordHasher(store, compactRevision, keepsAll ? compactRevision : hashRevision, digests?.next);
+  if (digests?.known !== undefined) hasher.crc = await digests.known.moveTo(digests.next, store, hasher.crc, work);
+  await new RecordScan(store.backend, hasher).run(digests?.known?.revision ?? 0, hashRevision + 1, work);
+  return work.isCancelled() ? undefined : hasher.crc;
 }
 
 function hasTombstoneAt(store: StoreState, revision: number): boolean {

@@ -209,18 +209,20 @@ export class RangeReader {
   }
 
   private scanForward(budget: number): void {
+    const { cursor } = this;
+    this.store.index.scan(cursor, this.end as KeyEnd, this.visitForward.bind(this, budget));
+    if (this.cursor === cursor) this.endScan();
+  }
+
+  /** Replaces the cursor when the budget is used up. */
+  private visitForward(budget: number, id: number): boolean {
     const { index } = this.store;
-    let isComplete = true;
-    index.scan(this.cursor, this.end as KeyEnd, (id) => {
-      if (this.work >= budget) {
-        this.cursor = index.keyBytes(id);
-        isComplete = false;
-        return false;
-      }
-      this.work += 1;
-      return index.findAt(id, this.atRevision) ? this.addMatch(id) : true;
-    });
-    if (isComplete) this.endScan();
+    if (this.work >= budget) {
+      this.cursor = index.keyBytes(id);
+      return false;
+    }
+    this.work += 1;
+    return index.findAt(id, this.atRevision) ? this.addMatch(id) : true;
   }
 
   private scanBackward(budget: number): void {

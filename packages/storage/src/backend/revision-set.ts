@@ -1,3 +1,5 @@
+const ascending = (a: number, b: number): number => a - b;
+
 /** A set of revisions, identified by main revision and code (see revisionCode). */
 export class RevisionSet {
   /** Almost every main revision has only one code. */
@@ -29,10 +31,10 @@ export class RevisionSet {
   /** Returns all revisions in ascending order as a flat list: main, code, main, code. */
   sorted(): number[] {
     const pairs: number[] = [];
-    for (const main of [...this.codesOf.keys()].sort((a, b) => a - b)) {
+    for (const main of [...this.codesOf.keys()].sort(ascending)) {
       const codes = this.codesOf.get(main);
       if (typeof codes === 'number') pairs.push(main, codes);
-      else for (const code of [...(codes ?? [])].sort((a, b) => a - b)) pairs.push(main, code);
+      else for (const code of [...(codes ?? [])].sort(ascending)) pairs.push(main, code);
     }
     return pairs;
   }

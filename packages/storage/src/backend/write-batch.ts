@@ -46,7 +46,6 @@ async function writeRevisions(
 ): Promise<void> {
   let bucket = openKeyBucket(transaction);
   let putBytes = 0;
-  const isFull = () => transaction.loadedBytes + putBytes > bytesMax;
   const spill = async () => {
     await transaction.spill();
     bucket = openKeyBucket(transaction);
@@ -55,7 +54,7 @@ async function writeRevisions(
   let keys: Uint8Array = new Uint8Array(tombstoneKeyBytes);
   const deleted = batch.deletedRevisions.sorted();
   for (let i = 0; i < deleted.length; i += 2) {
-    if (isFull()) await spill();
+    if (transaction.loadedBytes > bytesMax) await spill();
     const code = deleted[i + 1] as number;
     bucket.deleteSpan(keys, 0, writeRevisionKey(keys, 0, deleted[i] as number, code >>> 1, (code & 1) === 1));
     if (slice.spent()) await slice.rest();
@@ -65,7 +64,7 @@ async function writeRevisions(
   for (let i = 0; i < revisions.length; i++) {
     const value = revisions.unjoinedAt(i);
     if (value === undefined) continue;
-    if (isFull()) await spill();
+    if (transaction.loadedBytes + putBytes > bytesMax) await spill();
     if (position + tombstoneKeyBytes > keys.length) {
       keys = allocateUnsafe(Math.min(revisions.length - i, keysPerBuffer) * tombstoneKeyBytes);
       position = 0;
