@@ -17,16 +17,19 @@ export class RecentUpdates {
   private slots = new Float64Array(0);
   /** Positions count all bytes that have passed through the ring. */
   private end = 0;
-  private lastWantedAt = 0;
+  /** The ring is freed at this position, one round after the last request. */
+  private wantedUntil = 0;
 
   constructor(slotCount: number) {
     this.slotCount = slotCount;
   }
 
   add(main: number, sub: number, record: MaybeSplit): void {
-    const { ring, slots } = this;
     const { length } = record;
-    if (length > ring.length || length > recordBytesMax || sub !== 0 || !(record instanceof Uint8Array)) return;
+    if (this.end >= this.wantedUntil || length > recordBytesMax || sub !== 0 || !(record instanceof Uint8Array)) return;
+    if (this.ring.length === 0) this.resize(this.slotCount);
+    const { ring, slots } = this;
+    if (length > ring.length) return;
     const rest = ring.length - (this.end % ring.length);
     const start = length > rest ? this.end + rest : this.end;
     ring.set(record, start % ring.length);
@@ -35,16 +38,15 @@ export class RecentUpdates {
     slots[at + Field.start] = start;
     slots[at + Field.length] = length;
     this.end = start + length;
-    if (this.end - this.lastWantedAt > ring.length) this.resize(0);
+    if (this.end >= this.wantedUntil) this.resize(0);
   }
 
   /** The result is valid until the next {@link add}. */
   get(main: number, sub: number): Uint8Array | undefined {
-    if (this.ring.length === 0) this.resize(this.slotCount);
     const { ring, slots, end } = this;
-    this.lastWantedAt = end;
+    this.wantedUntil = end + this.slotCount * ringBytesPerSlot;
     const at = (main % this.slotCount) * Field.count;
-    if (sub !== 0 || slots[at + Field.main] !== main) return undefined;
+    if (ring.length === 0 || sub !== 0 || slots[at + Field.main] !== main) return undefined;
     const start = slots[at + Field.start] as number;
     if (end - start > ring.length) return undefined;
     const offset = start % ring.length;
