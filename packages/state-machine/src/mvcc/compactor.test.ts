@@ -4,6 +4,7 @@ import { etcdserverpb } from '@quorate/api';
 import { type Clock, delay, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { BucketId, createMemoryBackend, MetaKey } from '@quorate/storage';
+import { hashKeys } from './hash.ts';
 import { PutCall } from './put-call.ts';
 import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
@@ -202,4 +203,15 @@ test('a range read in parts is equal to the whole range', async () => {
     assert.equal(received, limit === 0 ? 100 : Math.min(limit, 100));
     assert.deepEqual([reader.result.count, reader.result.more], [100, limit === 30]);
   }
+});
+
+test('a compaction logs its hash, so that an operator can compare members', async (t) => {
+  const store = await open(new NodeClock(), 1000);
+  const info = t.mock.method(store.logger, 'info');
+  for (const key of ['a', 'b', 'a']) put(store, key);
+  const expected = await hashKeys(store, 4);
+  assert.ok(typeof expected !== 'string');
+  store.compact(4);
+  await store.whenCompacted();
+  assert.equal(info.mock.calls.at(-1)?.arguments[1]?.hash, expected.hash);
 });

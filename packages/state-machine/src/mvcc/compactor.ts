@@ -162,10 +162,12 @@ export class Compactor {
     metrics.compactionMs.observe(clock.nowMs() - deleteStartedMs);
     metrics.lastCompaction.set(clock.wallMs() / 1000);
     await backend.commit();
+    const hashed = hashes.find(({ hashRevision }) => hashRevision === revision);
     logger.info('finished scheduled compaction', {
       'compact-revision': revision,
       'deleted-revisions': dropped.count,
       took: `${(clock.nowMs() - startedMs).toFixed(1)}ms`,
+      ...(hashed && { hash: hashed.hash }),
     });
   }
 
