@@ -155,14 +155,29 @@ export class MemoryContent {
     this.trackWritten();
     if (!this.current.sharesPage(position, this.durable)) this.durable.invert(position, mask);
     this.current.invert(position, mask);
+    this.damageUnsynced(position, position + 1);
   }
 
   /** Overwrites bytes of the file in a way that neither a sync nor a crash can undo. */
   overwrite(data: Uint8Array, position: number, sparesCache = false): void {
     this.trackWritten();
-    if (!sparesCache) this.current.write(data, position, this.durable);
+    if (!sparesCache) {
+      this.current.write(data, position, this.durable);
+      this.damageUnsynced(position, position + data.length);
+    }
     const durable = data.subarray(0, Math.max(0, this.durable.size - position));
     if (durable.length > 0) this.durable.write(durable, position, this.current);
+  }
+
+  /** Copies damaged bytes into the unsynced writes, which would otherwise restore them on the device. */
+  private damageUnsynced(start: number, end: number): void {
+    this.changes = this.changes.map((change) => {
+      if (change.kind !== 'write' || change.position >= end || change.position + change.data.length <= start)
+        return change;
+      const [data, from] = [new Uint8Array(change.data), Math.max(start, change.position)];
+      this.current.read(data.subarray(from - change.position, end - change.position), from);
+      return { ...change, data };
+    });
   }
 
   /** Acknowledges a write, and changes only the size of the file. */
