@@ -10,7 +10,7 @@ import { childOf, depthMax, type Pages, type Tree } from './tree.ts';
 export interface DeletionPages extends Pages {
   /** Returns the number of slots of a page, or 0 if only a read can tell it. */
   knownSlots(id: number): number;
-  /** The number of slots of a lone leaf is known. */
+  /** Tells whether the page is a lone leaf. If it is, {@link knownSlots} returns its size. */
   isLoneLeaf(id: number): boolean;
 }
 

@@ -112,6 +112,7 @@ export class PageChecksums {
     return (this.digest + this.sumOfTerms(added) - this.sumOfTerms(removed)) >>> 0;
   }
 
+  /** A closure for {@link forEachSlot} would lose its optimized code in each full garbage collection. */
   private sumOfTerms(runs: readonly number[]): number {
     let sum = 0;
     for (let i = 0; i < runs.length; i += 2) {

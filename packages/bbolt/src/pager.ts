@@ -192,6 +192,7 @@ export class Pager implements Pages {
       this.fill(id, bytes);
     }
     const page = parsePage(id, bytes, this.highWaterMark);
+    // A deletion frees this number of slots, so a damaged header must not replace the number that was written.
     if (this.knownBytes(id) === 0) this.countSlots(id, bytes);
     return page;
   }

@@ -188,6 +188,7 @@ export class Applier {
 
   /** Records that an entry is applied. The caller also does so for configuration changes and empty entries. */
   advance(index: number, term: number, request?: Uint8Array): void {
+    // The condition avoids building the message for every entry.
     if (index !== this.appliedIndex + 1) assert(false, `entry ${index} applied behind ${this.appliedIndex}`);
     this.appliedIndex = index;
     const { backend } = this.store;

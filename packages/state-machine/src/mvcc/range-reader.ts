@@ -214,7 +214,7 @@ export class RangeReader {
     if (this.cursor === cursor) this.endScan();
   }
 
-  /** Replaces the cursor when the budget is used up. */
+  /** Adds a key. When the budget is used up, it sets a new cursor instead, which marks the scan as unfinished. */
   private visitForward(budget: number, id: number): boolean {
     const { index } = this.store;
     if (this.work >= budget) {

@@ -17,7 +17,7 @@ export class RecentUpdates {
   private slots = new Float64Array(0);
   /** Positions count all bytes that have passed through the ring. */
   private end = 0;
-  /** The ring is freed at this position, one round after the last request. */
+  /** The ring is freed at this position, when all its bytes have been replaced since the last {@link get}. */
   private wantedUntil = 0;
 
   constructor(slotCount: number) {
