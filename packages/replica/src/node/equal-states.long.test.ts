@@ -205,7 +205,8 @@ test('commands at the end of the log count, although no leader has confirmed the
   const [first, ...others] = await startThree();
   await first.list();
   if (first.status().role !== 'leader') await first.transferLeadership(1);
-  await first.list();
+  // A node appends commands only after the cluster has opened its session. A read does not wait for that.
+  await first.propose('confirmed');
   await Promise.all(others.map((node) => node.stop()));
   const options = { timeoutMs: 100 };
   await Promise.allSettled([first.propose('a', options), first.propose('b', { ...options, clientId: 'key' })]);
@@ -218,7 +219,7 @@ test('commands at the end of the log count, although no leader has confirmed the
     ({ failure }) => failure,
     (error: Error) => error,
   );
-  assert.match(message, /This node has 2 commands, and they have 0. To keep the data of this node/);
+  assert.match(message, /This node has 3 commands, and they have 0. To keep the data of this node/);
 });
 
 test('founders serve no read before they have compared their initial states', async (t) => {
