@@ -127,7 +127,7 @@ class Fixture {
     assert.equal(store.currentRevision, naive.current);
   }
 
-  private put(key: string): void {
+  put(key: string): void {
     const before = this.naive.now().get(key);
     const value = this.below(3) === 0 ? '' : `v${this.below(5)}`;
     const lease = [0n, 0n, 1n, -2n][this.below(4)] as bigint;
@@ -315,4 +315,25 @@ test('the store agrees with a list of all records under random requests, compact
       throw error;
     }
   }
+});
+
+test('the previous value of a key that is updated often needs no read of the database', async (t) => {
+  const fixture = new Fixture(1);
+  await fixture.open();
+  const { store, naive } = fixture;
+  const read = t.mock.method(store, 'record').mock;
+  const reads = Array.from({ length: 5 }, () => {
+    const previous = naive.now().get('heartbeat');
+    store.begin();
+    naive.begin();
+    fixture.put('heartbeat');
+    store.end();
+    naive.end();
+    read.resetCalls();
+    const found = store.keyValueAt('heartbeat', store.currentRevision - 1, true);
+    assert.equal(text(found), previous && text(encodeNaive(previous)));
+    return read.callCount();
+  });
+  // The store keeps updates only after the first request for a previous value.
+  assert.deepEqual(reads, [0, 1, 1, 0, 0]);
 });
