@@ -33,9 +33,12 @@ need_debian() {
   )
 }
 
+# Each build bundles the command again, so a whole run sets this variable after its first stages.
+is_built=false
+
 # etcd's scenario files for Raft are not part of the repository. Without them, their test is reported as skipped.
 need_build() {
-  online node scripts/setup.mjs
+  "$is_built" || online node scripts/setup.mjs
   [ ! -d ../shared/raft-testdata ] || export RAFT_TESTDATA="${RAFT_TESTDATA:-$PWD/../shared/raft-testdata}"
 }
 

@@ -52,6 +52,12 @@ test('CI begins with the README, prints the time of each stage, and leaves night
     assert.ok(stage === 'tools' || workflow.includes(`"${stage}"`), `the workflow lacks the stage ${stage}`);
 });
 
+test('the stages of a whole run share the build of the stage tools', { skip }, () => {
+  const [first, rest] = runCi([]).stdout.split('== tools passed');
+  assert.match(first, /setup\.mjs/);
+  assert.doesNotMatch(rest, /setup\.mjs/);
+});
+
 test('a failed step ends CI, also if it runs in the background', { skip }, () => {
   const steps = { '--long': 'tests', 'e2e.test': 'tools', 'main.mjs': 'packages', grpc: 'etcd' };
   for (const [word, stage] of Object.entries(steps)) {
