@@ -33,7 +33,7 @@ need_debian() {
   )
 }
 
-# Each build bundles the command again, so a whole run sets this variable after its first stages.
+# A whole run sets this variable to true after its first stages, so that the later stages do not build again.
 is_built=false
 
 # etcd's scenario files for Raft are not part of the repository. Without them, their test is reported as skipped.
