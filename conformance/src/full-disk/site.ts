@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
-import { prepareCluster, type RunningServer, sleep, spawnServer, waitUntil } from '@quorate/harness';
-import { type FileSystem, SmallVolume } from '../support/small-volume.ts';
+import {
+  type FileSystem,
+  prepareCluster,
+  type RunningServer,
+  SmallVolume,
+  sleep,
+  spawnServer,
+  waitUntil,
+} from '@quorate/harness';
 
 const timeoutMs = 60_000;
 /** The database is larger than the reserve, so that a copy or a snapshot does not fit into that. */

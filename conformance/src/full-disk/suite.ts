@@ -1,7 +1,7 @@
 import { CleanupStack } from '@quorate/base';
+import type { FileSystem, SmallVolume } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import type { FileSystem, SmallVolume } from '../support/small-volume.ts';
 import { errorText } from '../support/text.ts';
 import { type Round, rounds } from './rounds.ts';
 import { type Host, mountVolume, Site } from './site.ts';

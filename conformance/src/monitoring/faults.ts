@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { closeSync, openSync, readFileSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { connect } from '@quorate/client';
-import { freePort, sleep, slowDisk, waitUntil } from '@quorate/harness';
+import { freePort, SmallVolume, sleep, slowDisk, waitUntil } from '@quorate/harness';
 import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files.ts';
 import { commonInstance } from '../autopilot/history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
 import { ctl, idOf, initialCluster, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
-import { SmallVolume } from '../support/small-volume.ts';
 import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
 import type { WatchedSite } from './watched-site.ts';

@@ -10,3 +10,4 @@ export * from './process-name.ts';
 export * from './programs.ts';
 export * from './server.ts';
 export { tampered } from './tampered.ts';
+export * from './volume.ts';

@@ -1,10 +1,20 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
-import { Child, scratchDir } from '@quorate/harness';
+import { scratchDir } from './clean-up.ts';
+import type { Need } from './missing.ts';
+import { Child } from './process.ts';
+import { programOnPath } from './programs.ts';
 
 export type FileSystem = 'tmpfs' | 'ext4';
 
 const mebibyte = 1024 * 1024;
+
+/** Returns what a check needs to mount a volume with ext4 and to freeze it. */
+export function volumePrograms(): Need[] {
+  const root: Need = process.getuid?.() === 0 ? { found: true } : { found: false, reason: 'a volume needs root' };
+  return [root, ...['unshare', 'mkfs.ext4', 'fsfreeze'].map(programOnPath)];
+}
 
 /** A file system in a mount namespace of its own, which ends with the process that holds it. */
 export class SmallVolume {
@@ -57,6 +67,21 @@ export class SmallVolume {
 
   empty(): void {
     rmSync(`${this.path}/other`, { recursive: true, force: true });
+  }
+
+  /** Blocks each change of a file or of metadata on an ext4 volume. Returns the function that thaws the volume. */
+  async freeze(): Promise<() => Promise<void>> {
+    // No signal ends a process that waits for a frozen volume. So the shell outlives this process, and thaws the volume
+    // when its input ends.
+    const script = 'trap "" PIPE; exec 3<"$0"; fsfreeze -f /dev/fd/3 || exit; echo; read _; fsfreeze -u /dev/fd/3';
+    const shell = spawn('sh', ['-c', script, this.path], { detached: true, stdio: ['pipe', 'pipe', 'inherit'] });
+    const exit = once(shell, 'exit');
+    await Promise.race([once(shell.stdout, 'data'), exit]);
+    if (shell.exitCode !== null) throw new Error(`cannot freeze ${this.path}`);
+    return async () => {
+      shell.stdin.end();
+      await exit;
+    };
   }
 
   async close(): Promise<void> {
