@@ -6,6 +6,7 @@ import { hup } from './core/election.ts';
 import { applyConfChange } from './core/membership.ts';
 import { proposePayloads } from './core/propose.ts';
 import { Raft } from './core/raft.ts';
+import { queueReadIndex } from './core/read-index.ts';
 import {
   storageAppendMessage,
   storageAppendResponse,
@@ -229,6 +230,14 @@ export class RawNode {
    */
   readIndex(context: Uint8Array): void {
     this.raft.step(createMessage({ type: MessageType.MsgReadIndex, entries: [{ data: context }] }));
+  }
+
+  /**
+   * Like {@link readIndex}, but sends no message of its own: the responses to the next heartbeats confirm the index. It
+   * has an effect only on a leader that has committed an entry of its term.
+   */
+  readIndexWithNextHeartbeat(context: Uint8Array): void {
+    queueReadIndex(this.raft, createMessage({ type: MessageType.MsgReadIndex, entries: [{ data: context }] }));
   }
 
   // Output.

@@ -66,7 +66,7 @@ export interface MemberPeerSource {
   /** @throws CodedError with etcd's text */
   hashKeys(revision: number): Promise<PeerHash & { readonly currentRevision: number }>;
   /**
-   * Waits until all committed entries are applied, renews the lease and returns its TTL in seconds. Rejects with a
+   * Renews the lease and returns its TTL in seconds. Rejects with a
    * CodedError `peer/not-found`, `peer/not-primary` or `peer/lagging`.
    */
   renewLease(id: bigint): Promise<number>;

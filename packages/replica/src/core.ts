@@ -23,6 +23,7 @@ export {
   InitialElectionTickAdvance,
   type InitialElectionTickAdvanceOptions,
 } from './loop/initial-election-tick-advance.ts';
+export { LeaderConfirmation } from './loop/leader-confirmation.ts';
 export { type LinearizableReads, readBarrier } from './loop/linearizable-reads.ts';
 export { noPeers } from './loop/no-peers.ts';
 export {

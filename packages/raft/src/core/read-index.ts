@@ -3,7 +3,7 @@ import { hex } from '../hex.ts';
 import { draftMessage, type Message, MessageType } from '../message.ts';
 import { jointVoteResult } from '../quorum/joint.ts';
 import { VoteResult } from '../quorum/vote-result.ts';
-import { NONE } from '../state.ts';
+import { NONE, StateType } from '../state.ts';
 import { ReadOnlyOption } from './config.ts';
 import type { RaftState } from './raft-state.ts';
 import { PENDING_READS_MAX } from './read-only-queue.ts';
@@ -24,7 +24,17 @@ function hasCommittedInTerm(raft: RaftState): boolean {
   return raft.log.termOrZero(raft.log.committed) === raft.term;
 }
 
+/** Handles a request of the leader itself that can wait for the next heartbeats. */
+export function queueReadIndex(raft: RaftState, request: Message): void {
+  if (raft.role.state === StateType.Leader && hasCommittedInTerm(raft)) addRead(raft, raft.role, request);
+}
+
 function startRead(raft: RaftState, leader: LeaderRole, request: Message): void {
+  if (addRead(raft, leader, request)) broadcastHeartbeatWith(raft, leader.reads.lastContext());
+}
+
+/** Returns whether the read waits for the responses to heartbeats. */
+function addRead(raft: RaftState, leader: LeaderRole, request: Message): boolean {
   const index = raft.log.committed;
   // A single voter needs no confirmation, and a leader with a lease has one. A removed leader may also see a
   // configuration with one voter, but that voter is another node, which may be the leader by now.
@@ -32,13 +42,13 @@ function startRead(raft: RaftState, leader: LeaderRole, request: Message): void 
   const hasLease = raft.settings.readOnlyOption === ReadOnlyOption.LeaseBased && !leader.isLeaseVoid;
   if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {
     sendReadIndex(raft, request, index);
-    return;
+    return false;
   }
   if (!leader.reads.add(request, index, raft.id)) {
     raft.logger.warn?.(`${hex(raft.id)} has ${leader.reads.count} reads waiting; dropping index reading msg`);
-    return;
+    return false;
   }
-  broadcastHeartbeatWith(raft, leader.reads.lastContext());
+  return true;
 }
 
 /**

@@ -123,6 +123,8 @@ describe('the client of other members', () => {
   });
 
   test('renews leases and gets their time to live', async () => {
+    respondWith(404, '404 page not found\n');
+    assert.equal((await outcome(client.renewLease(url, 5n, 1000))).kind, 'retry');
     respondWith(200, encodeRenewResponse(5n, 60));
     assert.deepEqual(await outcome(client.renewLease(url, 5n, 1000)), { kind: 'found', lease: 60 });
     await assert.rejects(outcome(client.renewLease(url, 6n, 1000)), { code: 'peer/bad-answer' });

@@ -4,15 +4,11 @@ import type { PeerClient, PeerHash, PeerLease, PeerLeaseResult, PeerPromotion, P
 import type { PeerDialer, PeerRequest, PeerResponse } from '../peer-http.ts';
 import { badResponse, hashRequestJson, parseHashJson, parseVersionJson } from '../protocol/documents.ts';
 import { idFromText, idText, implementationName, PeerHeader, withoutWaiting } from '../protocol/headers.ts';
-import {
-  decodeRenewResponse,
-  decodeTimeToLiveResponse,
-  encodeRenewRequest,
-  encodeTimeToLiveRequest,
-} from '../protocol/lease-codec.ts';
+import { decodeTimeToLiveResponse, encodeTimeToLiveRequest } from '../protocol/lease-codec.ts';
 import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from '../protocol/paths.ts';
 import { errorText } from '../protocol/responses.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
+import { leaseResult } from './lease-result.ts';
 
 export interface PeerClientDeps {
   readonly clock: Clock;
@@ -24,7 +20,6 @@ const json = { 'Content-Type': 'application/json' };
 
 const notReadyText = 'etcdserver: can only promote a learner member which is in sync with leader';
 const notLearnerText = 'membership: can only promote a learner member';
-const leaseNotFoundText = 'lease not found';
 
 /**
  * Creates the client for the requests between members, over HTTP (docs/spec/peer-protocol.md#requests-between-members).
@@ -35,15 +30,10 @@ export function makePeerClient(deps: PeerClientDeps): PeerClient {
 
 class HttpPeerClient implements PeerClient {
   private readonly deps: PeerClientDeps;
-  private readonly renewals: LeaseRenewals;
+  private readonly renewalsByUrl = new Map<string, LeaseRenewals>();
 
   constructor(deps: PeerClientDeps) {
     this.deps = deps;
-    this.renewals = new LeaseRenewals({
-      clock: deps.clock,
-      renew: (url, id, timeoutMs) => this.renewOne(url, id, timeoutMs),
-      post: (url, body, timeoutMs) => this.request(repeatablePost(url, '/quorate/leases', protobuf, body), timeoutMs),
-    });
   }
 
   async members(
@@ -112,12 +102,15 @@ class HttpPeerClient implements PeerClient {
   }
 
   renewLease(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
-    return this.renewals.renew(url, id, timeoutMs);
-  }
-
-  private async renewOne(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
-    const reply = await this.request(repeatablePost(url, '/leases', protobuf, encodeRenewRequest(id)), timeoutMs);
-    return leaseResult(reply, () => decodeRenewResponse(reply.body, id));
+    let renewals = this.renewalsByUrl.get(url);
+    if (renewals === undefined) {
+      renewals = new LeaseRenewals({
+        clock: this.deps.clock,
+        post: (path, body, remainingMs) => this.request(repeatablePost(url, path, protobuf, body), remainingMs),
+      });
+      this.renewalsByUrl.set(url, renewals);
+    }
+    return renewals.renew(id, timeoutMs);
   }
 
   async leaseTimeToLive(
@@ -186,12 +179,4 @@ function checkStatus(reply: PeerResponse): PeerResponse {
   if (reply.status !== 200)
     throw new CodedError('peer/bad-answer', `status ${reply.status}: ${errorText(reply.body)}`, { data: reply.status });
   return reply;
-}
-
-function leaseResult<Found>(reply: PeerResponse, found: () => Found): PeerLeaseResult<Found> {
-  if (reply.status === 200) return { kind: 'found', lease: found() };
-  const text = errorText(reply.body);
-  // A 404 with another text comes from an older or another server. It does not mean that the lease is missing.
-  if (reply.status === 404 && text === leaseNotFoundText) return { kind: 'not-found' };
-  return { kind: 'retry', reason: `status ${reply.status}: ${text}` };
 }

@@ -1,100 +1,98 @@
 import type { Clock } from '@quorate/base';
 import type { PeerLeaseResult } from '../peer-client.ts';
 import type { PeerResponse } from '../peer-http.ts';
-import { decodeRenewResponses, encodeRenewRequests } from '../protocol/lease-codec.ts';
-import { errorText } from '../protocol/responses.ts';
+import { implementationName, PeerHeader } from '../protocol/headers.ts';
+import {
+  decodeRenewResponse,
+  decodeRenewResponses,
+  encodeRenewRequest,
+  encodeRenewRequests,
+} from '../protocol/lease-codec.ts';
+import { renewalsPath } from '../protocol/paths.ts';
+import { BatchQueue, type BatchQueueOptions } from './batch-queue.ts';
+import { leaseResult } from './lease-result.ts';
 
 export interface LeaseRenewalsDeps {
   readonly clock: Clock;
-  /** Renews a single lease with a request of its own. */
-  readonly renew: (url: string, id: bigint, timeoutMs: number) => Promise<PeerLeaseResult<number>>;
-  /** Sends a body to `POST /quorate/leases`. */
-  readonly post: (url: string, body: Uint8Array, timeoutMs: number) => Promise<PeerResponse>;
+  /** Sends a request to the member. */
+  readonly post: (path: string, body: Uint8Array, timeoutMs: number) => Promise<PeerResponse>;
 }
 
 interface Renewal {
   readonly id: bigint;
-  readonly timeoutMs: number;
-  readonly resolve: (result: PeerLeaseResult<number> | Promise<PeerLeaseResult<number>>) => void;
+  readonly endMs: number;
+  readonly resolve: (result: PeerLeaseResult<number>) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** The request has at most 64 KiB. */
-const sharedMax = 1000;
-
-/** A member that does not support shared requests may be replaced by one that does. */
-const unsupportedMs = 60_000;
+/** A request has at most 64 KiB. The pauses let all requests be in flight only after six seconds without a response. */
+const batchLimits: BatchQueueOptions = { itemsPerBatchMax: 4096, inFlightMax: 16, pauseMs: 50 };
+const singleLimits: BatchQueueOptions = { itemsPerBatchMax: 1, inFlightMax: 256, pauseMs: 0 };
 
 /**
- * Renews leases at other members. Renewals that arrive while a request is active share the next one, because each
- * request costs much more than a renewal. etcd does not support this, so its members get a request for each lease.
+ * Renews leases at one other member (docs/spec/peer-protocol.md#leases). The renewals go in batches, because a request
+ * costs much more than a renewal. Only a member without batches, such as etcd, gets a request for each lease.
  */
 export class LeaseRenewals {
   private readonly deps: LeaseRenewalsDeps;
-  /** The renewals for the next shared request, by URL. */
-  private readonly waiting = new Map<string, Renewal[]>();
-  private readonly active = new Set<string>();
-  private readonly unsupportedUntilMs = new Map<string, number>();
+  private readonly batches: BatchQueue<Renewal>;
+  /** Has the renewals that a response has omitted. Beside quick renewals, they would be omitted again and again. */
+  private readonly slowBatches: BatchQueue<Renewal>;
+  private readonly singles: BatchQueue<Renewal>;
+  private acceptsBatches = true;
 
   constructor(deps: LeaseRenewalsDeps) {
     this.deps = deps;
+    this.batches = this.makeQueue(batchLimits, this.renewBatch.bind(this));
+    this.slowBatches = this.makeQueue(batchLimits, this.renewBatch.bind(this));
+    this.singles = this.makeQueue(singleLimits, ([renewal], timeoutMs) => this.renewOne(renewal as Renewal, timeoutMs));
   }
 
-  renew(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
-    const { clock, renew } = this.deps;
-    if (clock.nowMs() < (this.unsupportedUntilMs.get(url) ?? 0)) return renew(url, id, timeoutMs);
-    return new Promise((resolve, reject) => {
-      const renewal = { id, timeoutMs, resolve, reject };
-      const waiting = this.waiting.get(url);
-      if (waiting !== undefined) {
-        waiting.push(renewal);
-        return;
+  renew(id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
+    const endMs = this.deps.clock.nowMs() + timeoutMs;
+    const queue = this.acceptsBatches ? this.batches : this.singles;
+    return new Promise((resolve, reject) => queue.add({ id, endMs, resolve, reject }));
+  }
+
+  private makeQueue(
+    limits: BatchQueueOptions,
+    request: (renewals: readonly Renewal[], timeoutMs: number) => Promise<void>,
+  ): BatchQueue<Renewal> {
+    const { clock } = this.deps;
+    const send = async (batch: readonly Renewal[]): Promise<void> => {
+      const nowMs = clock.nowMs();
+      for (const { endMs, resolve } of batch) if (endMs <= nowMs) resolve({ kind: 'retry', reason: 'timed out' });
+      const renewals = batch.filter(({ endMs }) => endMs > nowMs);
+      try {
+        if (renewals.length > 0) await request(renewals, Math.max(...renewals.map(({ endMs }) => endMs)) - nowMs);
+      } catch (error) {
+        for (const { reject } of renewals) reject(error);
       }
-      this.waiting.set(url, [renewal]);
-      if (!this.active.has(url)) clock.defer(() => this.sendWaiting(url));
-    });
+    };
+    return new BatchQueue({ clock, send }, limits);
   }
 
-  private sendWaiting(url: string): void {
-    const waiting = this.waiting.get(url);
-    if (waiting === undefined) return;
-    const next = waiting.splice(0, sharedMax);
-    if (waiting.length === 0) this.waiting.delete(url);
-    if (next.length === 1) {
-      this.renewEach(url, next);
+  private async renewOne({ id, resolve }: Renewal, timeoutMs: number): Promise<void> {
+    const response = await this.deps.post('/leases', encodeRenewRequest(id), timeoutMs);
+    if (response.header(PeerHeader.implementation) === implementationName) this.acceptsBatches = true;
+    resolve(leaseResult(response, () => decodeRenewResponse(response.body, id)));
+  }
+
+  private async renewBatch(renewals: readonly Renewal[], timeoutMs: number): Promise<void> {
+    const request = encodeRenewRequests(renewals.map(({ id }) => id));
+    const { status, body } = await this.deps.post(renewalsPath, request, timeoutMs);
+    if (status === 404) {
+      this.acceptsBatches = false;
+      for (const renewal of renewals) this.singles.add(renewal);
       return;
     }
-    this.active.add(url);
-    this.renewTogether(url, next)
-      .catch((error: unknown) => {
-        for (const { reject } of next) reject(error);
-      })
-      .finally(() => {
-        this.active.delete(url);
-        this.sendWaiting(url);
-      });
-  }
-
-  private renewEach(url: string, renewals: readonly Renewal[]): void {
-    for (const { id, timeoutMs, resolve } of renewals) resolve(this.deps.renew(url, id, timeoutMs));
-  }
-
-  private async renewTogether(url: string, renewals: readonly Renewal[]): Promise<void> {
-    const { clock, post } = this.deps;
-    const timeoutMs = Math.min(...renewals.map((renewal) => renewal.timeoutMs));
-    const response = await post(url, encodeRenewRequests(renewals.map(({ id }) => id)), timeoutMs);
-    if (response.status === 404) this.unsupportedUntilMs.set(url, clock.nowMs() + unsupportedMs);
-    if (response.status !== 200) {
-      if (response.status === 404) this.renewEach(url, renewals);
-      else for (const { resolve } of renewals) resolve({ kind: 'retry', reason: errorText(response.body) });
-      return;
-    }
-    const ttlById = decodeRenewResponses(response.body);
+    const ttlById = status === 200 ? decodeRenewResponses(body) : new Map<bigint, number>();
+    const hasProgress = renewals.some(({ id }) => ttlById.has(id));
     for (const renewal of renewals) {
       const ttl = ttlById.get(renewal.id);
-      // The member has not renewed this lease in time, for example because it has expired.
-      if (ttl === undefined) this.renewEach(url, [renewal]);
-      else renewal.resolve(ttl === 0 ? { kind: 'not-found' } : { kind: 'found', lease: ttl });
+      if (ttl !== undefined) renewal.resolve(ttl === 0 ? { kind: 'not-found' } : { kind: 'found', lease: ttl });
+      else if (hasProgress) this.slowBatches.add(renewal);
+      else renewal.resolve({ kind: 'retry', reason: `status ${status}: no lease is renewed` });
     }
   }
 }

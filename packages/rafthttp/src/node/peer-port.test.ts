@@ -16,6 +16,7 @@ import { NodeClock } from '@quorate/base/node';
 import { createMessage, MessageType } from '@quorate/raft';
 import { encodeMessage } from '../codec/message-codec.ts';
 import { encodeSizedMessage } from '../codec/message-stream-codec.ts';
+import { implementationName, PeerHeader } from '../protocol/headers.ts';
 import { encodeRenewRequests, encodeRenewResponses } from '../protocol/lease-codec.ts';
 import { RecordingSource } from '../testing/recording-source.ts';
 import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
@@ -410,7 +411,8 @@ describe('the other requests between members', () => {
     const response = etcdserverpb.LeaseKeepAliveResponse.encode(
       etcdserverpb.LeaseKeepAliveResponse.create({ id: 4660n, ttl: 4660 }),
     );
-    await expectResponse(post(request), 200, protobuf, Buffer.from(response).toString('latin1'));
+    const headers = { ...protobuf, [PeerHeader.implementation.toLowerCase()]: implementationName };
+    await expectResponse(post(request), 200, headers, Buffer.from(response).toString('latin1'));
     await expectResponse(post('\x0a'), 400, plain, 'error unmarshalling request\n');
     await expectResponse(post('x'.repeat(70_000)), 413, { ...plain, connection: 'close' }, 'request body too large\n');
     for (const [code, status, text] of [
@@ -423,8 +425,8 @@ describe('the other requests between members', () => {
     }
   });
 
-  test('POST /quorate/leases renews several leases, and does not wait for those that take longer', async () => {
-    const post = (body: Uint8Array | string) => ({ method: 'POST', path: '/quorate/leases', body });
+  test('POST /quorate/renewals renews several leases, and does not wait for those that take longer', async () => {
+    const post = (body: Uint8Array | string) => ({ method: 'POST', path: '/quorate/renewals', body });
     source.renewal = async (id) => {
       if (id === 1n) throw new CodedError('peer/not-found', 'why');
       if (id === 2n) throw new CodedError('peer/not-primary', 'why');
@@ -437,7 +439,8 @@ describe('the other requests between members', () => {
       ]),
     );
     const request = post(encodeRenewRequests([1n, 2n, 3n, 4n]));
-    await expectResponse(request, 200, protobuf, Buffer.from(expected).toString('latin1'));
+    for (const path of [request.path, '/quorate/leases'])
+      await expectResponse({ ...request, path }, 200, protobuf, Buffer.from(expected).toString('latin1'));
     await expectResponse(post('\x05'), 400, plain, 'error unmarshalling request\n');
   });
 

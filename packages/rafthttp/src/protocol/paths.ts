@@ -4,3 +4,4 @@ export const instancePath = '/quorate/instance';
 export const speedPath = '/quorate/speed';
 export const loadPath = '/quorate/load';
 export const leaseTimesPath = '/quorate/lease-times';
+export const renewalsPath = '/quorate/renewals';

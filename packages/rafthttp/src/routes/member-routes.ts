@@ -1,5 +1,5 @@
 import { membersJson } from '@quorate/api';
-import { CodedError, hasCode, messageOf, withTimeout } from '@quorate/base';
+import { CodedError, hasCode, messageOf, nextTurn } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
@@ -22,8 +22,7 @@ import {
 import type { PeerContext } from '../transport/peer-context.ts';
 import { readSmallBody } from './small-body.ts';
 
-/** A response about several leases does not wait longer for those that cannot be renewed yet, such as expired ones. */
-const renewTogetherMs = 20;
+const implementationHeader = { [PeerHeader.implementation]: implementationName };
 
 /** Serves the requests between members that are not for raft (docs/spec/peer-protocol.md#requests-between-members). */
 export class MemberRoutes {
@@ -51,7 +50,7 @@ export class MemberRoutes {
     if (request.method !== 'GET') return methodNotAllowed('GET');
     const { serverVersion } = this.context.local;
     const body = versionJson(serverVersion, this.source.clusterVersion(), this.source.storageVersion());
-    return jsonResponse(body, { [PeerHeader.implementation]: implementationName });
+    return jsonResponse(body, implementationHeader);
   }
 
   /** POST /members/promote/ID, the id in decimal */
@@ -123,13 +122,14 @@ export class MemberRoutes {
     const id = decodeRenewRequest(body);
     if (id === undefined) return plainError(400, 'error unmarshalling request');
     try {
-      return protobufResponse(encodeRenewResponse(id, await this.source.renewLease(id)));
+      // The header tells a Quorate member that it can send batches to this URL again.
+      return protobufResponse(encodeRenewResponse(id, await this.source.renewLease(id)), implementationHeader);
     } catch (error) {
       return leaseError(error, 400);
     }
   }
 
-  /** POST /quorate/leases */
+  /** POST /quorate/renewals */
   async renewLeases(request: IncomingPeerRequest): Promise<HandlerResponse> {
     if (request.method !== 'POST') return methodNotAllowed();
     const body = await this.readBody(request);
@@ -139,8 +139,11 @@ export class MemberRoutes {
     return protobufResponse(encodeRenewResponses(await this.renewTogether(ids)));
   }
 
-  /** Returns the TTLs of the leases that were renewed in time. The sender requests the others one by one. */
-  private renewTogether(ids: readonly bigint[]): Promise<ReadonlyMap<bigint, number>> {
+  /**
+   * Returns the TTLs of the renewals that end first. All living leases wait for the same confirmation of the leader, so
+   * they end together. They must not wait for the others, such as an expired lease that waits for its revocation.
+   */
+  private async renewTogether(ids: readonly bigint[]): Promise<ReadonlyMap<bigint, number>> {
     const ttlById = new Map<bigint, number>();
     const renew = async (id: bigint): Promise<void> => {
       try {
@@ -149,8 +152,9 @@ export class MemberRoutes {
         if (hasCode(error, 'peer/not-found')) ttlById.set(id, 0);
       }
     };
-    const renewed = Promise.all(ids.map(renew)).then(() => ttlById);
-    return withTimeout(this.context.clock, renewTogetherMs, renewed, () => ttlById);
+    if (ids.length > 0) await Promise.race(ids.map(renew));
+    if (ttlById.size < ids.length) await nextTurn(this.context.clock);
+    return ttlById;
   }
 
   /** POST /leases/internal */
@@ -173,8 +177,8 @@ export class MemberRoutes {
   }
 }
 
-function protobufResponse(body: Uint8Array): HandlerResponse {
-  return { kind: 'whole', status: 200, headers: { 'Content-Type': 'application/protobuf' }, body };
+function protobufResponse(body: Uint8Array, headers: WholeResponse['headers'] = {}): HandlerResponse {
+  return { kind: 'whole', status: 200, headers: { ...headers, 'Content-Type': 'application/protobuf' }, body };
 }
 
 /**

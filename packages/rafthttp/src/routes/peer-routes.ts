@@ -3,7 +3,7 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
-import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, loadPath, renewalsPath, speedPath } from '../protocol/paths.ts';
 import { internalError, jsonResponse, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
@@ -36,6 +36,8 @@ const memberPaths = ({ clock }: PeerContext, source: MemberPeerSource, member: M
   ['/members/promote/', (request) => member.promote(request)],
   ['/version', (request) => member.version(request)],
   ['/leases', (request) => member.renewLease(request)],
+  [renewalsPath, (request) => member.renewLeases(request)],
+  // Preview builds send their batches to this path.
   ['/quorate/leases', (request) => member.renewLeases(request)],
   [autopilotPath, (request) => serveJson(clock, request, source.autopilot)],
   [instancePath, (request) => serveJson(clock, request, source.instance?.handle.bind(source.instance))],

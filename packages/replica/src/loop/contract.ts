@@ -98,6 +98,8 @@ export interface ReplicaOptions {
    * prefer a faster member.
    */
   readonly followsPriorities?: boolean | undefined;
+  /** The heartbeats of the leader keep its `LeaderConfirmation` up to date. */
+  readonly confirmsLeader?: boolean | undefined;
   readonly readTimeoutMs: number;
   /** Requests of these kinds are accepted up to twice `applyGapMax` (the same factor as in etcd). */
   readonly priorityKinds?: ReadonlySet<number>;

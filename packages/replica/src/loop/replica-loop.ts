@@ -20,6 +20,7 @@ import {
 } from './contract.ts';
 import { Failover } from './failover.ts';
 import { Inbox } from './inbox.ts';
+import { LeaderConfirmation } from './leader-confirmation.ts';
 import { LeaderContact } from './leader-contact.ts';
 import { LogWriter } from './log-writer.ts';
 import { noPeers } from './no-peers.ts';
@@ -50,6 +51,7 @@ export interface ConfirmedIndex {
 export class ReplicaLoop<Result, Failure, Author> {
   readonly candidacy: Candidacy;
   readonly priorities: Priorities;
+  readonly confirmation: LeaderConfirmation;
   /** The transport delivers to the replica, so it is created later. Its creator sets it once, before {@link start}. */
   network: PeerTransport = noPeers;
   protected readonly deps: ReplicaDeps<Result, Failure, Author>;
@@ -125,6 +127,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     });
     this.id = node.basicStatus().id;
     this.commitIndex = node.basicStatus().hardState.commit;
+    this.confirmation = new LeaderConfirmation(clock);
     this.role = this.makeRole();
     const voters = new WorkingVoters(
       { node, role: this.role, activeSince: (id) => this.network.activeSince(id) },
@@ -177,6 +180,7 @@ export class ReplicaLoop<Result, Failure, Author> {
         syncSinceMs: () => this.writer.syncSinceMs,
         successors: () => this.successors.among(this.role.confState.voters),
         stepReceivedMessages: () => this.inbox.stepAll(),
+        beforeHeartbeats: () => this.requestConfirmation(),
         onTick: (nowMs) => this.expireCalls(nowMs),
         onFatal: (error) => this.fail(error),
       },
@@ -212,6 +216,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     const onChange = (status: RoleStatus) => {
       // The previous leader may never respond. The index for a later request is valid for all waiting reads.
       this.needsReadIndex ||= this.reads.hasRequests;
+      this.confirmation.roleChanged(status.isLeader);
       onRoleChange(status);
     };
     const onNewLeader = () => {
@@ -237,6 +242,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.failover.stop();
     this.applying.stop();
     this.admission.stop();
+    this.confirmation.roleChanged(false);
     this.reads.failAll(this.failures.stopped);
   }
 
@@ -437,10 +443,18 @@ export class ReplicaLoop<Result, Failure, Author> {
     if (entries.length > 0) raftStorage.append(entries);
   }
 
+  private requestConfirmation(): void {
+    if (!this.options.confirmsLeader || this.appliedTerm !== this.role.term) return;
+    const context = this.proposer.ids.nextSequence();
+    this.confirmation.requested(context);
+    this.deps.node.readIndexWithNextHeartbeat(this.proposer.ids.toBytes(context));
+  }
+
   private processReadState(context: Uint8Array, index: number): void {
     const sequence = this.proposer.ids.sequenceOfBytes(context);
     if (sequence < 0) return;
     this.reads.confirm(sequence, index);
+    this.confirmation.responded(sequence);
     this.confirmed = { index, atMs: this.ticker.lastTickMs };
   }
 

@@ -28,6 +28,7 @@ export interface TickerDeps {
   readonly stepReceivedMessages: () => void;
   /** Returns the voters that can take over the leadership, the best first. */
   readonly successors: () => readonly bigint[];
+  readonly beforeHeartbeats: () => void;
   /** The ticker calls it after each tick of raft. */
   readonly onTick: (nowMs: number) => void;
   readonly onFatal: (error: unknown) => void;
@@ -164,6 +165,7 @@ export class Ticker {
     const { node, role, metrics } = this.deps;
     this.elections.reset();
     if (wasBlocked && !role.isSoleVotingLeader) metrics.heartbeatsLate();
+    this.deps.beforeHeartbeats();
     node.tick();
   }
 

@@ -104,6 +104,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       preVote: config.preVote,
       priority: config.autopilot?.leaderPriority ?? config.leaderPriority,
       followsPriorities: config.autopilot === undefined,
+      confirmsLeader: true,
       readTimeoutMs: requestTimeoutMs,
       limits: {
         ...(windowBytesMin !== undefined && { windowBytesMin }),

@@ -150,7 +150,10 @@ export function makeParts(context: PartContext): MemberParts {
   );
   const damage = makeDamageMonitor(context, replica, moveLeader);
   const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
-  const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
+  const leases = new LeaderLeases(
+    { clock, peerClient, cluster, replica, lessor, expiry, releases, appliedIndex },
+    options,
+  );
   const load = makeLoadParts(context, replicaParts, { access, quota, streams });
   const isDatabaseLost = () => state.backend.isFileLost?.();
   const monitor = new DirectoryMonitor({ clock, disk, directory, wal, isDatabaseLost, onFatal });

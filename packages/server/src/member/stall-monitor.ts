@@ -135,7 +135,7 @@ export class StallMonitor implements MemberPart {
     else if (condition.kind === 'unhealthy') logger.warn('this member is unhealthy', { reason: condition.reason });
     else {
       logger.error('this member is stalled, and sends its clients to other members', { reason: condition.reason });
-      streams.endAll('MemberStalled');
+      streams.memberStalled();
       replica.failUnstarted('MemberStalled');
     }
   }

@@ -39,8 +39,8 @@ export async function callLeader<Result extends { readonly kind: string }>(
     hasLeader = leader !== undefined;
     for (const url of leader?.peerUrls ?? []) {
       const remainingMs = endMs - clock.nowMs();
-      if (remainingMs <= 0 || replica.leader !== leader?.id) break;
-      const response = await unlessReplaced(deps, request(url, remainingMs), pauseMs);
+      if (remainingMs <= 0 || isLeader() || replica.leader !== leader?.id) break;
+      const response = await unlessReplaced(deps, request(url, remainingMs), pauseMs, endMs);
       if (response.kind !== 'retry') return response as Result;
     }
     await delay(clock, pauseMs);
@@ -48,21 +48,25 @@ export async function callLeader<Result extends { readonly kind: string }>(
   return { kind: 'failed', symbol: hasLeader ? 'ErrGRPCTimeout' : 'ErrGRPCNoLeader' };
 }
 
-/** Waits for the response of the leader until this member knows another leader. A frozen leader never responds. */
+/**
+ * Waits for the response of the leader until this member knows another leader, at most until `endMs`. A frozen leader
+ * never responds.
+ */
 function unlessReplaced<Result>(
   { clock, replica }: LeaderCallDeps,
   response: Promise<Result>,
   everyMs: number,
+  endMs: number,
 ): Promise<Result | Retry> {
   const { leader } = replica;
   return new Promise((resolve) => {
-    let timer: Timer;
+    let timer: Timer | undefined;
     const check = () => {
-      if (replica.leader !== leader && replica.leader !== 0n) resolve(retry);
+      if ((replica.leader !== leader && replica.leader !== 0n) || clock.nowMs() >= endMs) resolve(retry);
       else timer = clock.setTimer(everyMs, check);
     };
     const end = (result: Result | Retry) => {
-      timer.cancel();
+      timer?.cancel();
       resolve(result);
     };
     check();

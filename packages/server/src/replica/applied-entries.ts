@@ -1,7 +1,7 @@
 import { type Clock, delay } from '@quorate/base';
 
 /** The time that a request waits until all committed entries are applied. The figure is etcd's. */
-const timeoutMs = 1_000;
+export const applyTimeoutMs = 1_000;
 const pauseMs = 5;
 
 export interface AppliedEntriesDeps {
@@ -10,8 +10,11 @@ export interface AppliedEntriesDeps {
   readonly appliedIndex: () => number;
 }
 
-/** Waits until everything that is committed now is applied. Returns false after a second. */
-export async function waitForApplied({ clock, replica, appliedIndex }: AppliedEntriesDeps): Promise<boolean> {
+/** Waits until everything that is committed now is applied. Returns false after the timeout. */
+export async function waitForApplied(
+  { clock, replica, appliedIndex }: AppliedEntriesDeps,
+  timeoutMs = applyTimeoutMs,
+): Promise<boolean> {
   const index = replica.committedIndex;
   const endMs = clock.nowMs() + timeoutMs;
   while (appliedIndex() < index) {

@@ -39,18 +39,22 @@ function makeStream() {
     memberId: 1n,
     appliedTerm: () => 1,
     revision: () => 1,
-    access: { isAuthEnabled: false },
+    serving: { kind: 'serving' },
+    access: { isAuthEnabled: false, waitForToken: () => true },
   };
   const renew = (id: bigint) =>
     id < 10n ? found(Number(id)) : new Promise<LeaseResult<number>>((resolve) => pending.set(id, resolve));
+  const leases = { renew, isBusy: false };
   new KeepAliveStream(
     call as unknown as StreamCall,
     member as unknown as MemberContext,
-    { renew } as unknown as LeaderLeases,
+    leases as unknown as LeaderLeases,
   );
   const { LeaseKeepAliveRequest } = etcdserverpb;
   return {
     log,
+    member,
+    leases,
     streams,
     send: (id: bigint) =>
       events.emit('message', LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id })).slice()),
@@ -82,9 +86,23 @@ test('a failed renewal ends the stream with its error, and queued renewals get n
   assert.equal(streams.size, 0);
 });
 
-test('the stream stops reading when too many renewals are queued', () => {
-  const { log, send } = makeStream();
-  send(10n);
-  for (let i = 0; i < 128; i++) send(1n);
-  assert.deepEqual(log, ['pause']);
+test('a stream starts 1,024 renewals, or one on a busy member, and stops reading after 128 more', () => {
+  for (const isBusy of [false, true]) {
+    const { log, send, leases } = makeStream();
+    leases.isBusy = isBusy;
+    for (let i = 0; i < (isBusy ? 1 : 1024) + 128; i++) send(10n);
+    assert.deepEqual(log, []);
+    send(10n);
+    assert.deepEqual(log, ['pause']);
+  }
+});
+
+test('a stalled member goes on renewing, unless it would have to apply the entry of the token', () => {
+  const { log, send, streams, member } = makeStream();
+  member.serving.kind = 'stalled';
+  streams.memberStalled();
+  send(1n);
+  member.access.isAuthEnabled = true;
+  send(2n);
+  assert.deepEqual(log, ['1: 1', 'fail 14 there is no connection available']);
 });

@@ -9,17 +9,15 @@ import { decodeRequest, failCall, writeMessage } from './responses.ts';
 
 interface Renewal {
   readonly id: bigint;
-  /** The value of {@link LeaderLeases.leadershipChecks} when the request arrived. */
-  readonly checksBefore: number;
   header: etcdserverpb.ResponseHeader | undefined;
   result: LeaseResult<number> | undefined;
 }
 
-/** The limit of queued renewals of one stream. Above it the stream is paused. */
+/** The limit of the renewals of one stream that have not started. Above it the stream is paused. */
 const waitingMax = 128;
 
 /** The number of renewals of one stream that may wait for the leader at the same time. */
-const activeMax = 32;
+const activeMax = 1024;
 
 /**
  * A LeaseKeepAlive stream. The responses have the order of the requests. A renewal may have to wait for the leader's
@@ -41,7 +39,8 @@ export class KeepAliveStream {
     this.call = call;
     this.member = member;
     this.leases = leases;
-    this.removeStream = member.streams.add((symbol) => failCall(call, symbol), needsLeader(call));
+    const survivesStall = () => !this.isWaitingForToken;
+    this.removeStream = member.streams.add((symbol) => failCall(call, symbol), needsLeader(call), survivesStall);
     call.onDrain(() => {
       this.isFull = false;
       this.resumeReading();
@@ -61,10 +60,9 @@ export class KeepAliveStream {
       this.removeStream();
       return;
     }
-    const checksBefore = this.leases.leadershipChecks;
-    this.queue.push({ id: request.id, checksBefore, header: undefined, result: undefined });
+    this.queue.push({ id: request.id, header: undefined, result: undefined });
     this.processQueue();
-    if (this.queue.length > waitingMax) this.call.pause();
+    if (this.queue.length - this.active > waitingMax) this.call.pause();
   }
 
   /** Responds to completed renewals and starts further ones. */
@@ -85,19 +83,20 @@ export class KeepAliveStream {
   }
 
   private mayStart(): boolean {
-    if (this.active > 0 && (this.active >= activeMax || this.leases.isForwardingMany)) return false;
+    if (this.active > 0 && (this.active >= activeMax || this.leases.isBusy)) return false;
     const { access } = this.member;
     if (!access.isAuthEnabled || this.isWaitingForToken) return !this.isWaitingForToken;
     this.isWaitingForToken = access.waitForToken(this.call, () => {
       this.isWaitingForToken = false;
       this.continueStream();
     });
+    if (this.isWaitingForToken && this.member.serving.kind === 'stalled') this.fail('MemberStalled');
     return !this.isWaitingForToken;
   }
 
   private start(renewal: Renewal): void {
     const { access } = this.member;
-    const { id, checksBefore } = renewal;
+    const { id } = renewal;
     if (access.isAuthEnabled) {
       const error = access.authorize(
         this.call,
@@ -112,7 +111,7 @@ export class KeepAliveStream {
     // (docs/spec/semantics.md#response-headers).
     renewal.header = makeHeader(this.member);
     const span = this.member.spans?.begin(this.call, 'lease_renew', id, leaseAttributes);
-    const renewed = this.leases.renew(id, checksBefore);
+    const renewed = this.leases.renew(id);
     if ('kind' in renewed) {
       span?.end();
       renewal.result = renewed;
@@ -135,7 +134,7 @@ export class KeepAliveStream {
   }
 
   private resumeReading(): void {
-    if (!this.isFull && this.queue.length <= waitingMax) this.call.resume();
+    if (!this.isFull && this.queue.length - this.active <= waitingMax) this.call.resume();
   }
 
   private respond({ id, header }: Renewal, renewed: LeaseResult<number>): void {

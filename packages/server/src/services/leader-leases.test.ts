@@ -1,151 +1,177 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@quorate/base/testing';
-import type { Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
+import { LeaderConfirmation } from '@quorate/replica/core';
+import { type Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
+import { createMemoryBackend } from '@quorate/storage';
 import type { PendingRead } from '../replica/member-replica.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
 import { LeaderLeases } from './leader-leases.ts';
 
-/** Creates the leases of a leader: a single member, or one in a cluster whose ReadIndex responses the test controls. */
-function start(isSingleMember: boolean) {
-  const readRequests: PendingRead[] = [];
+/** Creates a new leader that has lease 5, with a TTL of two seconds. Any other leader renews for seven seconds. */
+function start() {
+  const reads: PendingRead[] = [];
   const clock = new ManualClock({ turns: 'automatic' });
-  const role = { term: 2, committedIndex: 10, appliedIndex: 10, hasOfferedLeadership: false };
-  const expiry = { isPrimary: true, renewals: 0, renew: () => 60 + expiry.renewals++ };
+  const state = { appliedIndex: 10, isAlone: false, hasEtcd: false };
+  const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });
+  const expiry = new LeaseExpiry({ clock, lessor, revoke() {} });
+  const confirmation = new LeaderConfirmation(clock);
+  const replica = {
+    leader: 1n,
+    term: 2,
+    committedIndex: 10,
+    hasOfferedLeadership: false,
+    confirmation,
+    isReadable: () => state.isAlone,
+    linearizableRead: (read: PendingRead) => void reads.push(read),
+  };
   const peerClient = { ...noPeerClient };
   peerClient.renewLease = async () => ({ kind: 'found', lease: 7 });
+  const member = (id: bigint) => (id === 0n ? undefined : { id, peerUrls: ['http://leader'] });
+  const cluster = { member } as unknown as Cluster;
+  const releases = { areAllQuorate: () => !state.hasEtcd };
   const leases = new LeaderLeases(
-    {
-      clock,
-      lessor: { get: () => undefined } as unknown as Lessor,
-      expiry: expiry as unknown as LeaseExpiry,
-      cluster: { member: (id: bigint) => ({ id, peerUrls: ['http://leader'] }) } as unknown as Cluster,
-      peerClient,
-      replica: Object.assign(role, {
-        leader: 1n,
-        isReadable: () => isSingleMember,
-        linearizableRead: (read: PendingRead) => void readRequests.push(read),
-      }),
-      appliedIndex: () => role.appliedIndex,
-    },
+    { clock, lessor, expiry, cluster, peerClient, replica, releases, appliedIndex: () => state.appliedIndex },
     { requestTimeoutMs: 7_000, electionMs: 1_000 },
   );
-  /** Renews a lease. Returns whether that needed the confirmation of a quorum, which it gets. */
-  const asksQuorum = async (): Promise<boolean> => {
-    const renewal = leases.renew(5n, leases.leadershipChecks);
-    readRequests.pop()?.readable();
-    assert.equal((await renewal).kind, 'found');
-    return renewal instanceof Promise;
+  confirmation.roleChanged(true);
+  expiry.promote(1_000);
+  lessor.grant(5n, 2);
+  const follow = (leader: bigint) => {
+    replica.leader = leader;
+    confirmation.roleChanged(false);
+    expiry.demote();
   };
-  return { leases, expiry, readRequests, clock, role, peerClient, asksQuorum };
+  /** Returns the result of a call after some time, or 'waiting'. */
+  const after = async (delayMs: number, result: unknown) => {
+    await clock.advanceAsync(delayMs);
+    return Promise.race([result, 'waiting']);
+  };
+  return { leases, lessor, reads, clock, state, replica, confirmation, peerClient, follow, after };
 }
 
 const renewed = (ttlSeconds: number) => ({ kind: 'found', lease: ttlSeconds });
-const notPrimary = { kind: 'failed', symbol: 'NotPrimaryLessor' };
+const failed = (symbol: string) => ({ kind: 'failed', symbol });
+const notFound = { kind: 'not-found' };
 
-test('a leader without other members renews at once', () => {
-  const { leases, readRequests } = start(true);
-  assert.deepEqual(leases.renew(5n, leases.leadershipChecks), renewed(60));
-  assert.equal(readRequests.length, 0);
+test('the only voter renews without a confirmation', () => {
+  const { leases, clock, state } = start();
+  state.isAlone = true;
+  clock.advance(1_500);
+  assert.deepEqual([leases.renew(5n), leases.renew(6n)], [renewed(2), notFound]);
 });
 
-test('a leader with other members renews only after a quorum has confirmed its leadership', async () => {
-  const { leases, expiry, readRequests } = start(false);
-  const waiting = leases.renew(5n, leases.leadershipChecks);
-  assert.ok(waiting instanceof Promise);
-  assert.equal(expiry.renewals, 0);
-  readRequests[0]?.readable();
-  assert.deepEqual(await waiting, renewed(60));
+test('a leader renews at once for nine tenths of an election timeout after it has sent a confirmed heartbeat', async () => {
+  const { leases, clock, confirmation, reads, after } = start();
+  clock.advance(100);
+  confirmation.requested(1);
+  clock.advance(600);
+  confirmation.requested(2);
+  confirmation.responded(1);
+  clock.advance(300);
+  assert.deepEqual(leases.renew(5n), renewed(2));
+  clock.advance(1);
+  const late = leases.renew(5n);
+  assert.equal(await after(1_200, late), 'waiting');
+  confirmation.responded(2);
+  assert.deepEqual(await late, renewed(2));
+  assert.equal(reads.length, 0);
 });
 
-test('a leader that no quorum confirms renews nothing', async () => {
-  const { leases, expiry, readRequests } = start(false);
-  const unconfirmed = leases.renew(5n, leases.leadershipChecks);
-  readRequests[0]?.failed('ErrGRPCTimeout');
-  assert.deepEqual(await unconfirmed, notPrimary);
-  const demoted = leases.renew(5n, leases.leadershipChecks);
-  expiry.isPrimary = false;
-  readRequests[1]?.readable();
-  assert.deepEqual(await demoted, notPrimary);
-  assert.equal(expiry.renewals, 0);
+test('a lease does not expire while its renewal waits for a heartbeat that is recent enough', async () => {
+  const { leases, clock, confirmation, after } = start();
+  clock.advance(999);
+  confirmation.requested(1);
+  clock.advance(901);
+  confirmation.requested(2);
+  const renewal = leases.renew(5n);
+  confirmation.responded(1);
+  assert.equal(await after(1_400, renewal), 'waiting');
+  confirmation.responded(2);
+  assert.deepEqual(await after(0, renewal), renewed(2));
 });
 
-test('a leader that is replaced during a renewal forwards the renewal to the new leader', async () => {
-  const { leases, expiry, readRequests, role } = start(false);
-  const renewal = leases.renew(5n, leases.leadershipChecks);
-  role.term++;
-  expiry.isPrimary = false;
-  readRequests[0]?.failed('ErrGRPCLeaderChanged');
-  assert.deepEqual(await renewal, renewed(7));
-  assert.equal(expiry.renewals, 0);
+test('a renewal of a leader that steps down goes to the next leader, or fails after the request timeout', async () => {
+  for (const next of [2n, 0n]) {
+    const { leases, clock, follow, after } = start();
+    clock.advance(1_000);
+    const renewal = leases.renew(5n);
+    follow(0n);
+    assert.equal(await after(6_000, renewal), 'waiting');
+    follow(next);
+    assert.deepEqual(await after(1_100, renewal), next === 0n ? failed('ErrGRPCNoLeader') : renewed(7));
+  }
 });
 
 test('a renewal that waits for a frozen leader goes to the next leader', async () => {
-  const { leases, expiry, role, clock, peerClient } = start(false);
-  expiry.isPrimary = false;
+  const { leases, peerClient, follow, after } = start();
+  follow(2n);
   const { renewLease } = peerClient;
   peerClient.renewLease = () => new Promise(() => {});
-  const renewal = leases.renew(5n, leases.leadershipChecks);
-  await clock.advanceAsync(1_500);
+  assert.deepEqual(await after(7_100, leases.renew(5n)), failed('ErrGRPCTimeout'));
+  const renewal = leases.renew(5n);
+  assert.equal(await after(1_500, renewal), 'waiting');
   peerClient.renewLease = renewLease;
-  Object.assign(role, { leader: 2n });
-  await clock.advanceAsync(100);
-  assert.deepEqual(await renewal, renewed(7));
+  follow(3n);
+  assert.deepEqual(await after(100, renewal), renewed(7));
 });
 
-test('a leader says that a lease does not exist only after a quorum has confirmed its leadership', async () => {
-  const { leases, readRequests, clock } = start(false);
-  const unconfirmed = leases.timeToLive(5n, false);
-  await clock.settleAsync();
-  readRequests.pop()?.failed('ErrGRPCLeaderChanged');
-  assert.deepEqual(await unconfirmed, { kind: 'failed', symbol: 'ErrGRPCLeaderChanged' });
-  const confirmed = leases.timeToLive(5n, false);
-  await clock.settleAsync();
-  readRequests.pop()?.readable();
-  assert.deepEqual(await confirmed, { kind: 'not-found' });
-});
-
-test('renewals share the check of the first one for a twentieth of the election timeout', async () => {
-  const { asksQuorum, clock } = start(false);
-  assert.equal(await asksQuorum(), true);
-  clock.advance(49);
-  assert.equal(await asksQuorum(), false);
+test('after an offer of the leadership, a renewal needs a later heartbeat only beside etcd', async () => {
+  const { leases, clock, replica, state, after } = start();
   clock.advance(1);
-  assert.equal(await asksQuorum(), true);
+  replica.hasOfferedLeadership = true;
+  assert.deepEqual(leases.renew(5n), renewed(2));
+  state.hasEtcd = true;
+  assert.equal(await after(500, leases.renew(5n)), 'waiting');
 });
 
-test('a confirmation is valid from the start of its check', async () => {
-  const { leases, readRequests, clock, asksQuorum } = start(false);
-  const slow = leases.renew(5n, leases.leadershipChecks);
-  clock.advance(600);
-  readRequests.pop()?.readable();
-  assert.deepEqual(await slow, renewed(60));
-  assert.equal(await asksQuorum(), true);
+test('a renewal waits for a committed revocation, but not for a long entry', async () => {
+  const { leases, lessor, replica, state, after } = start();
+  replica.committedIndex++;
+  assert.deepEqual(await after(100, leases.renew(5n)), renewed(2));
+  replica.committedIndex++;
+  const renewal = leases.renew(5n);
+  assert.equal(await after(50, renewal), 'waiting');
+  lessor.revoke(5n);
+  state.appliedIndex = replica.committedIndex;
+  assert.deepEqual(await after(10, renewal), notFound);
 });
 
-test('a quorum confirms again after a new term, after an offer to another member, and while entries are not applied', async () => {
-  const { asksQuorum, role } = start(false);
-  assert.equal(await asksQuorum(), true);
-  role.term++;
-  assert.equal(await asksQuorum(), true);
-  assert.equal(await asksQuorum(), false);
-  role.committedIndex++;
-  assert.equal(await asksQuorum(), true);
-  role.appliedIndex++;
-  assert.equal(await asksQuorum(), false);
-  role.hasOfferedLeadership = true;
-  assert.equal(await asksQuorum(), true);
+test('an expired lease holds the request of a follower for a second, and that of a client until its revocation', async () => {
+  const { leases, lessor, clock, state, after } = start();
+  state.isAlone = true;
+  clock.advance(2_000);
+  const own = leases.renew(5n);
+  assert.deepEqual(await after(1_000, leases.renewAsLeader(5n)), failed('ErrGRPCTimeoutWaitAppliedIndex'));
+  assert.equal(await after(3_000, own), 'waiting');
+  lessor.revoke(5n);
+  assert.deepEqual(await after(50, own), notFound);
 });
 
-test('a confirmed check is valid for all renewals that arrived before it', async () => {
-  const { leases, readRequests, clock } = start(false);
-  const before = leases.leadershipChecks;
-  const first = leases.renew(5n, before);
-  const during = leases.leadershipChecks;
-  clock.advance(600);
-  readRequests[0]?.readable();
-  await first;
-  assert.deepEqual(leases.renew(6n, before), renewed(61));
-  assert.ok(leases.renew(7n, during) instanceof Promise);
-  assert.equal(readRequests.length, 2);
+test('a leader says that a lease does not exist only if no other member can lead', async () => {
+  for (const method of ['renewAsLeader', 'timeToLive'] as const) {
+    const { leases, reads, clock, replica, after } = start();
+    const ask = () => leases[method](6n, false);
+    clock.advance(50);
+    const [unconfirmed, confirmed] = [ask(), ask()];
+    await clock.settleAsync();
+    reads.shift()?.failed('ErrGRPCTimeout');
+    reads.shift()?.readable();
+    assert.deepEqual([await unconfirmed, await confirmed], [failed('ErrGRPCLeaderChanged'), notFound]);
+    clock.advance(49);
+    assert.deepEqual(await after(0, ask()), notFound);
+    replica.hasOfferedLeadership = true;
+    assert.equal(await after(0, ask()), 'waiting');
+  }
+});
+
+test('a member is busy while 4,096 renewals wait', async () => {
+  const { leases, clock, confirmation } = start();
+  clock.advance(1_000);
+  const renewals = [];
+  while (!leases.isBusy) renewals.push(leases.renew(5n));
+  assert.equal(renewals.length, 4096);
+  confirmation.confirm(clock.nowMs());
+  await Promise.all(renewals);
+  assert.equal(leases.isBusy, false);
 });

@@ -1,10 +1,11 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { type Clock, latin1ToBytes } from '@quorate/base';
+import { type Clock, latin1ToBytes, withTimeout } from '@quorate/base';
 import type { PeerClient, PeerLease, PeerLeaseResult } from '@quorate/rafthttp';
-import { leaderLeaseShare, readBarrier } from '@quorate/replica/core';
+import { type LeaderConfirmation, leaderLeaseShare, readBarrier } from '@quorate/replica/core';
 import { type Cluster, type LeaseExpiry, type Lessor, renewError } from '@quorate/state-machine';
 import { callLeader, retry } from '../membership/call-leader.ts';
-import { waitForApplied } from '../replica/applied-entries.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
+import { applyTimeoutMs, waitForApplied } from '../replica/applied-entries.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 
 /** The result of a renewal, or of a request for a lease's remaining TTL. */
@@ -17,6 +18,7 @@ interface LeaderStatus {
   readonly leader: bigint;
   readonly term: number;
   readonly committedIndex: number;
+  readonly confirmation: LeaderConfirmation;
   /** This leader has asked another member to take over during its term. */
   readonly hasOfferedLeadership: boolean;
 }
@@ -27,6 +29,7 @@ export interface LeaderLeasesDeps {
   readonly expiry: LeaseExpiry;
   readonly cluster: Cluster;
   readonly peerClient: PeerClient;
+  readonly releases: Pick<MemberReleases, 'areAllQuorate'>;
   readonly replica: LinearizableReads & LeaderStatus;
   readonly appliedIndex: () => number;
 }
@@ -38,164 +41,175 @@ export interface LeaderLeasesOptions {
 
 const notFound = { kind: 'not-found' } as const;
 const lagging = { kind: 'failed', symbol: 'ErrGRPCTimeoutWaitAppliedIndex' } as const;
+const notPrimary = { kind: 'failed', symbol: 'NotPrimaryLessor' } as const;
+const leaderChanged = { kind: 'failed', symbol: 'ErrGRPCLeaderChanged' } as const;
 
-const failed = (symbol: ErrorSymbol): { kind: 'failed'; symbol: ErrorSymbol } => ({ kind: 'failed', symbol });
-
-/** With this many requests to the leader at the same time, each stream waits for its last one. */
-const forwardedMax = 64;
+/** While this many renewals wait, each stream waits for its last one. */
+const waitingMax = 4096;
 
 /** The pause between two attempts to reach the leader. The value is the same as in etcd. */
 const pauseMs = 50;
 
 /**
- * The share of the election timeout for which a confirmation is valid. It is half of what the followers promise,
- * because clocks differ in speed.
+ * A renewal waits this long for committed entries, which may revoke its lease. It then goes on without them, as in etcd
+ * 3.7, so that a long entry costs no client its lease.
  */
-const confirmationShare = leaderLeaseShare / 2;
+const applyWaitMs = 100;
+
+/**
+ * A confirmation allows renewals for this share of the election timeout. A new leader adds a whole election timeout to
+ * each lease. The rest is for clocks that differ in speed.
+ */
+const renewalShare = 0.9;
+
+/** For this share of the election timeout, a confirmation proves that no other member leads. */
+const soleLeaderShare = leaderLeaseShare / 2;
 
 /**
  * Renews leases and reads their remaining TTL. Only the leader knows these: it responds by itself, and any other member
  * forwards the request to it over the peer port.
  *
- * A leader may have been replaced without knowing it, and the new leader may have revoked a lease. So a leader renews a
- * lease only if a quorum has confirmed its leadership a short time ago, or does so after the request. (etcd asks only
- * after the leader's clock has stalled.) The members of that quorum elect no other leader for a tenth of an election
- * timeout, unless this one asks another member to take over.
+ * A leader may have been replaced without knowing it. docs/decisions/0038 shows when it may respond all the same.
  */
 export class LeaderLeases {
   private readonly deps: LeaderLeasesDeps;
   private readonly options: LeaderLeasesOptions;
-  /** The number of leadership checks started so far, and the latest one that a quorum has confirmed. */
-  private startedChecks = 0;
-  private confirmedCheck = 0;
-  /** The term and the start of the latest confirmed check. */
-  private confirmedTerm = 0;
-  private confirmedMs = Number.NEGATIVE_INFINITY;
-  /** The number of renewals that wait for the response of the leader. */
-  private forwarded = 0;
+  /** The number of renewals of this member's clients that have no result yet. */
+  private waiting = 0;
+  /** The renewals that arrive at the same commit index share their wait for the entries. */
+  private applyWait: { readonly index: number; readonly end: Promise<unknown> } | undefined;
 
   constructor(deps: LeaderLeasesDeps, options: LeaderLeasesOptions) {
     this.deps = deps;
     this.options = options;
   }
 
-  /** The number of leadership checks started so far. Read it when a renewal arrives, and pass it to {@link renew}. */
-  get leadershipChecks(): number {
-    return this.startedChecks;
+  /** Tells whether so many renewals wait that a stream should not start another one while it has one. */
+  get isBusy(): boolean {
+    return this.waiting >= waitingMax;
   }
 
-  /** Tells whether so many renewals wait for the leader that a stream should not start another one while it has one. */
-  get isForwardingMany(): boolean {
-    return this.forwarded >= forwardedMax;
+  /** Renews a lease and returns its TTL in seconds. A healthy leader does so at once. */
+  renew(id: bigint): LeaseResult<number> | Promise<LeaseResult<number>> {
+    const renewed = this.renewAsLeader(id);
+    return 'kind' in renewed && renewed.kind !== 'failed' ? renewed : this.renewAtAnyLeader(id, renewed);
   }
 
-  /**
-   * Renews a lease and returns its TTL in seconds. It does so at once if this leader is the only voter, if a quorum has
-   * confirmed its leadership a short time ago, or if a check that started after the renewal had arrived is confirmed.
-   * So renewals share their checks.
-   */
-  renew(id: bigint, checksBefore: number): LeaseResult<number> | Promise<LeaseResult<number>> {
-    const { expiry, replica } = this.deps;
-    if (!expiry.isPrimary) return this.renewThroughLeader(id);
-    const isConfirmed = replica.isReadable() || this.confirmedCheck > checksBefore || this.isRecentlyConfirmed();
-    const renewed = isConfirmed ? this.renewLocally(id) : this.renewAsLeader(id);
-    if ('kind' in renewed) return renewed;
-    // A leader that is only cut off keeps its term. It fails the renewal, so that the client tries another member.
-    const { term } = replica;
-    return renewed.then((result) =>
-      result.kind === 'failed' && replica.term > term ? this.renewThroughLeader(id) : result,
-    );
-  }
-
-  /** Tells whether no other member can be the leader now, and everything committed is applied. */
-  private isRecentlyConfirmed(): boolean {
-    const { clock, replica, appliedIndex } = this.deps;
-    return (
-      clock.nowMs() - this.confirmedMs < this.options.electionMs * confirmationShare &&
-      this.confirmedTerm === replica.term &&
-      !replica.hasOfferedLeadership &&
-      appliedIndex() >= replica.committedIndex
+  /** Renews a lease if this member leads. After a failure, the caller tries again at the leader that it knows then. */
+  renewAsLeader(id: bigint): LeaseResult<number> | Promise<LeaseResult<number>> {
+    const { expiry, lessor, replica, appliedIndex } = this.deps;
+    if (!expiry.isPrimary) return notPrimary;
+    if (replica.isReadable()) return this.renewLocally(id);
+    // The grant may not be applied yet, or a new leader may have made it.
+    if (!lessor.has(id)) return this.catchUp().then((failure) => failure ?? this.renewLocally(id));
+    const sinceMs = this.oldestConfirmationMs();
+    if (replica.confirmation.confirmedMs >= sinceMs && appliedIndex() >= replica.committedIndex)
+      return this.renewLocally(id);
+    expiry.beginRenewal(id);
+    return Promise.all([replica.confirmation.whenConfirmed(sinceMs), this.waitForEntries()]).then(([isConfirmed]) =>
+      isConfirmed ? this.renewLocally(id) : notPrimary,
     );
   }
 
   /** Returns the remaining TTL of a lease. */
-  async timeToLive(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
+  timeToLive(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
+    const { peerClient, replica } = this.deps;
     return this.callLeader(
-      (url, timeoutMs) => this.deps.peerClient.leaseTimeToLive(url, id, wantsKeys, timeoutMs),
-      () => this.timeToLiveAsLeader(id, wantsKeys),
+      (url, timeoutMs) => peerClient.leaseTimeToLive(url, id, wantsKeys, timeoutMs),
+      async () => {
+        const { term } = replica;
+        const result = await this.timeToLiveAsLeader(id, wantsKeys);
+        return result.kind === 'failed' && replica.term > term ? retry : result;
+      },
     );
   }
 
-  /** Renews a lease on this member without a leadership check. It fails if this member is not the primary lessor. */
-  renewLocally(id: bigint): LeaseResult<number> | Promise<LeaseResult<number>> {
-    const renewed = this.deps.expiry.renew(id);
-    return typeof renewed === 'number' ? resultOf(renewed) : renewed.then(resultOf);
-  }
-
-  /** Renews a lease on the leader once its leadership is confirmed and all entries committed until then are applied. */
-  async renewAsLeader(id: bigint): Promise<LeaseResult<number>> {
-    const isLeader = this.deps.expiry.isPrimary && (this.isRecentlyConfirmed() || (await this.confirmLeadership()));
-    return isLeader ? this.renewLocally(id) : failed('NotPrimaryLessor');
-  }
-
   async timeToLiveAsLeader(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
-    const { expiry, lessor, replica } = this.deps;
-    if (!(await waitForApplied(this.deps))) return lagging;
-    // A replaced leader does not know the grants and renewals of the new leader.
-    const needsCheck = expiry.isPrimary && !replica.isReadable() && !this.isRecentlyConfirmed();
-    if (needsCheck && !(await this.confirmLeadership())) return failed('ErrGRPCLeaderChanged');
+    const { expiry, lessor } = this.deps;
+    const failure = await this.catchUp();
+    if (failure !== undefined) return failure;
     const lease = lessor.get(id);
     if (lease === undefined) return notFound;
     const ttlSeconds = expiry.remainingSeconds(lease);
-    if (ttlSeconds === undefined) return failed('ErrGRPCLeaderChanged');
+    if (ttlSeconds === undefined) return leaderChanged;
     const keys = wantsKeys ? lessor.keysOf(id).map(latin1ToBytes) : [];
     return { kind: 'found', lease: { ttlSeconds, grantedTtlSeconds: lease.ttlSeconds, keys } };
   }
 
-  private async renewThroughLeader(id: bigint): Promise<LeaseResult<number>> {
-    this.forwarded++;
+  /** Returns the time of the oldest confirmation that allows a renewal that arrives now. */
+  private oldestConfirmationMs(): number {
+    const { clock, replica, releases } = this.deps;
+    // A transfer needs no timeout, and a successor that is etcd drops the added time at its first renewal of a lease.
+    const mayEtcdLead = replica.hasOfferedLeadership && !releases.areAllQuorate();
+    return clock.nowMs() - (mayEtcdLead ? 0 : renewalShare * this.options.electionMs);
+  }
+
+  private waitForEntries(): Promise<unknown> {
+    const index = this.deps.replica.committedIndex;
+    if (this.applyWait?.index !== index) this.applyWait = { index, end: waitForApplied(this.deps, applyWaitMs) };
+    return this.applyWait.end;
+  }
+
+  /** A renewal that needs a log entry fails after a while, so that it does not hold a request of a follower. */
+  private renewLocally(id: bigint): LeaseResult<number> | Promise<LeaseResult<number>> {
+    const renewed = this.deps.expiry.renew(id);
+    if (typeof renewed === 'number') return resultOf(renewed);
+    return withTimeout(
+      this.deps.clock,
+      applyTimeoutMs,
+      renewed.then(resultOf, () => lagging),
+      () => lagging,
+    );
+  }
+
+  private async renewAtAnyLeader(
+    id: bigint,
+    firstAttempt: LeaseResult<number> | Promise<LeaseResult<number>>,
+  ): Promise<LeaseResult<number>> {
+    this.waiting++;
     try {
+      const first = await firstAttempt;
+      if (first.kind !== 'failed') return first;
       return await this.callLeader(
         (url, timeoutMs) => this.deps.peerClient.renewLease(url, id, timeoutMs),
-        () => this.renewAsLeader(id),
+        async () => {
+          const result = await this.renewAsLeader(id);
+          return result.kind === 'failed' ? retry : result;
+        },
       );
     } finally {
-      this.forwarded--;
+      this.waiting--;
     }
   }
 
   private callLeader<Found>(
     request: (url: string, timeoutMs: number) => Promise<PeerLeaseResult<Found>>,
-    runAsLeader: () => Promise<LeaseResult<Found>>,
+    runLocally: () => Promise<LeaseResult<Found> | typeof retry>,
   ): Promise<LeaseResult<Found>> {
-    const { replica } = this.deps;
-    const runLocally = async () => {
-      const { term } = replica;
-      const result = await runAsLeader();
-      return result.kind === 'failed' && replica.term > term ? retry : result;
-    };
     const isLeader = () => this.deps.expiry.isPrimary;
     const timeoutMs = this.options.requestTimeoutMs;
     return callLeader<LeaseResult<Found>>(this.deps, { timeoutMs, pauseMs, isLeader, runLocally, request });
   }
 
-  private async confirmLeadership(): Promise<boolean> {
-    const { replica, expiry } = this.deps;
-    const check = ++this.startedChecks;
-    const { term } = replica;
-    const startMs = this.deps.clock.nowMs();
-    if ((await readBarrier(replica)) !== undefined) return false;
-    this.confirmedCheck = Math.max(this.confirmedCheck, check);
-    if (startMs >= this.confirmedMs) {
-      this.confirmedTerm = term;
-      this.confirmedMs = startMs;
-    }
-    return expiry.isPrimary;
+  /**
+   * Waits until this leader has applied all entries that any leader has committed by now. Returns the failure, if any.
+   */
+  private async catchUp(): Promise<LeaseResult<never> | undefined> {
+    const { clock, replica, expiry } = this.deps;
+    if (!(await waitForApplied(this.deps))) return lagging;
+    if (!expiry.isPrimary) return leaderChanged;
+    const { term, confirmation } = replica;
+    const startMs = clock.nowMs();
+    const isRecent = startMs - confirmation.confirmedMs < soleLeaderShare * this.options.electionMs;
+    if (isRecent && !replica.hasOfferedLeadership) return undefined;
+    if ((await readBarrier(replica)) !== undefined || !expiry.isPrimary || replica.term !== term) return leaderChanged;
+    confirmation.confirm(startMs);
+    return undefined;
   }
 }
 
 function resultOf(renewed: number): LeaseResult<number> {
   if (renewed === renewError.notFound) return notFound;
-  if (renewed === renewError.notPrimary) return failed('NotPrimaryLessor');
+  if (renewed === renewError.notPrimary) return notPrimary;
   return { kind: 'found', lease: renewed };
 }

@@ -9,6 +9,8 @@ import type { RequestSpans } from './request-spans.ts';
 interface OpenStream {
   readonly end: (symbol: ErrorSymbol) => void;
   readonly needsLeader: boolean;
+  /** Tells whether the stream needs no disk of this member. */
+  readonly survivesStall: () => boolean;
 }
 
 /** Open streams that must end when the member stops, stalls or loses its leader. */
@@ -20,8 +22,8 @@ export class OpenStreams {
    * @param needsLeader whether the client requires a member that knows its leader (`hasleader`).
    * @returns a function that removes the stream.
    */
-  add(end: (symbol: ErrorSymbol) => void, needsLeader: boolean): () => void {
-    const stream = { end, needsLeader };
+  add(end: (symbol: ErrorSymbol) => void, needsLeader: boolean, survivesStall = () => false): () => void {
+    const stream = { end, needsLeader, survivesStall };
     this.open.add(stream);
     return () => {
       this.open.delete(stream);
@@ -40,11 +42,11 @@ export class OpenStreams {
   /** Ends all streams and rejects new ones. Otherwise a client that reopens its watch at once would delay the stop. */
   close(symbol: ErrorSymbol): void {
     this.closed = true;
-    this.endAll(symbol);
+    this.endWhere(symbol, () => true);
   }
 
-  endAll(symbol: ErrorSymbol): void {
-    this.endWhere(symbol, () => true);
+  memberStalled(): void {
+    this.endWhere('MemberStalled', (stream) => !stream.survivesStall());
   }
 
   /** Ends the streams of clients that require a leader. */

@@ -3,13 +3,16 @@ import type { Call, GrpcServer, UnaryCall } from '@quorate/transport';
 import type { MemberContext } from './member-context.ts';
 import { decodeRequest, failCall } from './responses.ts';
 
-/** Another member could not answer these calls, or tools need them to find the other members. */
-const callsForOneMember = /^\/(?:grpc\.health\.v1\.Health|etcdserverpb\.Maintenance)\/|\/MemberList$/;
+/**
+ * Another member could not answer these calls, or tools need them to find the other members. A renewal needs no disk.
+ */
+const callsWhileStalled =
+  /^\/(?:grpc\.health\.v1\.Health|etcdserverpb\.Maintenance)\/|\/(?:MemberList|LeaseKeepAlive)$/;
 
 /**
  * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, a
  * client that requires a leader is rejected while the leader is lost, and a stalled member serves only the calls
- * that ask for this member itself.
+ * that ask for this member itself, and renewals.
  * @returns true when the call has been rejected.
  */
 export function refuseCall(call: Call, member: MemberContext, servedByLearner: boolean): boolean {
@@ -17,7 +20,7 @@ export function refuseCall(call: Call, member: MemberContext, servedByLearner: b
     failCall(call, 'ErrGRPCNotSupportedForLearner');
     return true;
   }
-  if (member.serving.kind === 'stalled' && !callsForOneMember.test(call.path)) {
+  if (member.serving.kind === 'stalled' && !callsWhileStalled.test(call.path)) {
     failCall(call, 'MemberStalled');
     return true;
   }

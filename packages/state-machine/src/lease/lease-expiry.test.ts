@@ -170,6 +170,21 @@ test('a long lease gets a checkpoint every five minutes, and a renewal clears it
   assert.equal(expiry.renew(1n), 1000);
 });
 
+test('a renewal clears a checkpoint that is proposed but not applied, and a later checkpoint has its time', () => {
+  const clock = new ManualClock();
+  const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });
+  const proposed: number[] = [];
+  const checkpoint = (list: readonly LeaseCheckpoint[]) =>
+    new Promise<void>(() => proposed.push(...list.map(({ remainingTtl }) => remainingTtl)));
+  const expiry = new LeaseExpiry({ clock, lessor, revoke() {}, checkpoint });
+  expiry.promote(0);
+  lessor.grant(1n, 1000);
+  clock.advance(599_000);
+  assert.ok(expiry.renew(1n) instanceof Promise);
+  clock.advance(1_000);
+  assert.deepEqual(proposed, [700, 0, 999]);
+});
+
 test('the heap removes revoked leases long before their expiry', () => {
   const { lessor, expiry } = start();
   expiry.promote(0);

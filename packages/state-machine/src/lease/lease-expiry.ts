@@ -110,6 +110,7 @@ export class LeaseExpiry implements LeaseObserver {
     const now = this.clock.nowMs();
     for (const lease of spreadExpiries(this.lessor.all(), now + extendMs)) {
       lease.isExpiryEstimated = true;
+      lease.isCheckpointPending = false;
       this.expiries.push(lease.expiryMs, lease);
       this.scheduleCheckpoint(lease, now);
     }
@@ -174,10 +175,19 @@ export class LeaseExpiry implements LeaseObserver {
         else others.push(resolve);
       });
     }
-    if (lease.remainingTtlSeconds > 0 && this.deps.checkpoint !== undefined) {
+    if ((lease.remainingTtlSeconds > 0 || lease.isCheckpointPending) && this.deps.checkpoint !== undefined) {
+      // A checkpoint that follows the next entry must already have the new time.
+      this.extend(lease, now);
       return this.deps.checkpoint([{ id, remainingTtl: 0 }]).then(() => this.renewAfterCheckpoint(lease));
     }
-    return this.extend(lease, now);
+    return this.completeRenewal(lease, now);
+  }
+
+  /** Extends a living lease when its renewal arrives, so that the lease does not expire while the renewal waits. */
+  beginRenewal(id: bigint): void {
+    const lease = this.lessor.get(id);
+    const now = this.clock.nowMs();
+    if (this.isPromoted && lease !== undefined && lease.expiryMs > now) this.extend(lease, now);
   }
 
   /**
@@ -227,16 +237,20 @@ export class LeaseExpiry implements LeaseObserver {
     if (lease.isRevoked) return renewError.notFound;
     const now = this.clock.nowMs();
     // The lease may have expired while its checkpoint was being cleared. Its renewal then waits for the revocation.
-    return lease.expiryMs <= now ? this.renew(lease.id) : this.extend(lease, now);
+    return lease.expiryMs <= now ? this.renew(lease.id) : this.completeRenewal(lease, now);
   }
 
-  private extend(lease: Lease, now: number): number {
+  private completeRenewal(lease: Lease, now: number): number {
+    this.extend(lease, now);
+    this.renewedCounter.add(1);
+    return lease.ttlSeconds;
+  }
+
+  private extend(lease: Lease, now: number): void {
     // The expiry must never move back: promotion may have set a later one, and the heap entry would then be visited too
     // late.
     lease.expiryMs = Math.max(lease.expiryMs, now + lease.ttlSeconds * 1000);
     lease.isExpiryEstimated = false;
-    this.renewedCounter.add(1);
-    return lease.ttlSeconds;
   }
 
   private scheduleScan(): void {
@@ -283,16 +297,21 @@ export class LeaseExpiry implements LeaseObserver {
 
   private scanCheckpoints(): void {
     const now = this.clock.nowMs();
-    const due: LeaseCheckpoint[] = [];
+    const due: Lease[] = [];
     while (this.checkpoints.firstKey <= now && due.length < checkpointsPerEntryMax) {
       const lease = this.checkpoints.pop();
       if (lease.isRevoked || lease.expiryMs <= now) continue;
-      due.push({ id: lease.id, remainingTtl: Math.ceil((lease.expiryMs - now) / 1000) });
+      due.push(lease);
+      lease.isCheckpointPending = true;
       this.scheduleCheckpoint(lease, now);
     }
     if (due.length === 0) return;
-    this.deps.checkpoint?.(due).catch((error: unknown) => {
-      this.logger.warn('failed to checkpoint leases', { error });
-    });
+    const checkpoints = due.map(({ id, expiryMs }) => ({ id, remainingTtl: Math.ceil((expiryMs - now) / 1000) }));
+    this.deps.checkpoint?.(checkpoints).then(
+      () => {
+        for (const lease of due) lease.isCheckpointPending = false;
+      },
+      (error: unknown) => this.logger.warn('failed to checkpoint leases', { error }),
+    );
   }
 }

@@ -19,6 +19,8 @@ export class Lease {
    * Tells whether the expiry is still the estimate from the promotion of this member, because no renewal has followed.
    */
   isExpiryEstimated = false;
+  /** Tells whether the primary has proposed a checkpoint that may still be applied. */
+  isCheckpointPending = false;
 
   constructor(id: bigint, ttlSeconds: number, remainingTtlSeconds: number, grantOrder: number) {
     this.id = id;

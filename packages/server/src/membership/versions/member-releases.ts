@@ -69,6 +69,12 @@ export class MemberReleases implements MemberPart {
     return this.others().map((member) => this.releaseOf(member));
   }
 
+  /** Tells whether each other member has reported Quorate since it has connected. Otherwise it asks them again. */
+  areAllQuorate(): boolean {
+    this.attributesChanged();
+    return this.others().every(({ id }) => !this.isStale(id) && this.polls.get(id)?.version?.isQuorate === true);
+  }
+
   private async refresh(isWanted: (id: bigint) => boolean): Promise<void> {
     const stale = () => this.others().filter(({ id }) => isWanted(id) && this.isStale(id));
     // A running poll may have begun before a member has connected.
