@@ -44,6 +44,8 @@ export class Network {
   private readonly plannedActions = new Map<string, { left: number; readonly action: () => void }[]>();
   /** Returns whether the network never delivers packets from one name to another. */
   isSeparated: (from: string, to: string) => boolean = () => false;
+  /** Returns the time that a link adds to the latency of the network. */
+  distanceMs: (from: string, to: string) => number = () => 0;
   readonly counts = { sent: 0, lost: 0, duplicated: 0, clogged: 0 };
 
   constructor(deps: { scheduler: Scheduler; trace: Trace; random: Random }, quality: NetworkQuality) {
@@ -164,7 +166,8 @@ export class Network {
     const order = cut?.kind === 'delay' ? `${link} delayed` : link;
     this.counts.sent++;
     const { nowMs } = this.scheduler;
-    let atMs = nowMs + this.quality.latencyMs + exponential(this.random, this.quality.jitterMs);
+    let atMs =
+      nowMs + this.quality.latencyMs + this.distanceMs(from, to) + exponential(this.random, this.quality.jitterMs);
     if (cut?.kind === 'drop' || chance(this.random, loss) || this.isSeparated(from, to)) {
       this.counts.lost++;
       return false;

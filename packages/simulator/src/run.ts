@@ -43,7 +43,7 @@ import { checkLimits, limitOf } from './limits/check-limits.ts';
 import { checkUsage } from './limits/check-usage.ts';
 import { checkSnapshots } from './restore/check-snapshot.ts';
 import { RestoredCluster } from './restore/restored-cluster.ts';
-import type { Scenario } from './scenario.ts';
+import { electionMsOf, type Scenario } from './scenario.ts';
 import { Trial } from './slow-members/trial.ts';
 
 export interface RunResult {
@@ -389,7 +389,7 @@ class Run {
       ...cluster.violations,
       ...agreement.violations,
       ...elections.violations,
-      ...checkLeases([...leases, ...this.soakLeases], log),
+      ...checkLeases([...leases, ...this.soakLeases], log, electionMsOf(scenario)),
       ...checkLeaseSoak(this.soakLeases, log, scenario.leaseSoak?.hasCheckpoints === true),
       ...checkAlarms(operations, log, causes),
       ...checkExclusion(this.guardedWrites),

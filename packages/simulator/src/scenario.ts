@@ -195,7 +195,8 @@ export const trialNames = [
   'hanging-disks',
   'slow-election',
 ] as const;
-export type TrialName = (typeof trialNames)[number];
+export const leaseTrialNames = ['replaced-leader', 'etcd-successor', 'checkpointed-lease', 'distant-leader'] as const;
+export type TrialName = (typeof trialNames | typeof leaseTrialNames)[number];
 
 /** A phase before all other work, which checks how fast a healthy cluster handles one kind of trouble. */
 export interface TrialPlan {
@@ -271,4 +272,9 @@ export interface Scenario {
   readonly hasInexactReports?: boolean;
   readonly leaseSoak?: LeaseSoakPlan;
   readonly restore?: RestorePlan;
+}
+
+/** Returns the election timeout, which is the same on all members. */
+export function electionMsOf({ flags }: Scenario): number {
+  return Number(flags[0]?.findLast((flag) => flag.startsWith('--election-timeout='))?.split('=')[1] ?? 1_000);
 }

@@ -71,13 +71,7 @@ export const leases = [
     why: 'The other members may have a new leader that has already let the lease expire.',
     seeds: 1,
     test: 'server/dist/services/leader-leases.test.js',
-    edits: [
-      edit(
-        'services/leader-leases.js',
-        'replica.isReadable() || this.confirmedCheck > checksBefore || this.isRecentlyConfirmed()',
-        'true',
-      ),
-    ],
+    edits: [edit('services/leader-leases.js', 'replica.confirmation.confirmedMs >= sinceMs', 'true')],
   },
   {
     name: 'follower renews leases itself',
@@ -92,7 +86,7 @@ export const leases = [
       ),
       edit(
         'services/leader-leases.js',
-        'if (!expiry.isPrimary)\n            return this.renewThroughLeader(id);',
+        'if (!expiry.isPrimary)\n            return notPrimary;',
         'return this.renewLocally(id);',
       ),
       edit(
@@ -117,7 +111,7 @@ export const leases = [
     edits: [
       edit(
         'lease/lease-expiry.js',
-        'if (lease.remainingTtlSeconds > 0 && this.deps.checkpoint',
+        'if ((lease.remainingTtlSeconds > 0 || lease.isCheckpointPending) && this.deps.checkpoint',
         'if (false && this.deps.checkpoint',
       ),
     ],

@@ -1,4 +1,4 @@
-// Bugs in the rules of decisions 0028, 0029 and 0031, which the scenarios of `--slow` detect.
+// Bugs in the rules of decisions 0028, 0029, 0031 and 0038, which the scenarios of `--slow` detect.
 import { edit, sendsAtOnce } from './edit.mjs';
 
 const handover = 'member/lease-handover.js';
@@ -62,9 +62,39 @@ export const slowMembers = [
   },
   {
     name: 'follower forgets its leader at once',
-    why: 'The former leader still uses its last confirmation, and renews a lease that the new leader has revoked.',
+    why: 'The former leader still uses its last confirmation, and denies a lease that the new leader has granted.',
     detectedAt: 14,
     edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, ', 'this.after(0, ')],
+  },
+  {
+    name: 'lease bound: confirmation lasts beyond the election timeout',
+    why: 'A replaced leader promises more time than its successor has added to the lease.',
+    detectedAt: 5,
+    edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 1.3')],
+  },
+  {
+    name: 'lease bound: new leader adds half an election timeout',
+    why: 'The lease ends before the TTL of the last renewal at the replaced leader.',
+    detectedAt: 5,
+    edits: [edit('member/leadership.js', 'promote(this.options.electionMs)', 'promote(this.options.electionMs / 2)')],
+  },
+  {
+    name: 'lease bound: confirmation is short',
+    why: 'Nearly every renewal waits for a round.',
+    detectedAt: 5,
+    edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 0.05')],
+  },
+  {
+    name: 'lease bound: leader ignores its offer to etcd',
+    why: 'etcd drops the added time at its first renewal, so a later renewal at the former leader has no effect.',
+    detectedAt: 5,
+    edits: [edit('services/leader-leases.js', '!releases.areAllQuorate()', 'false')],
+  },
+  {
+    name: 'lease bound: renewal ignores a proposed checkpoint',
+    why: 'The next leader uses the remaining time from before the renewal.',
+    detectedAt: 5,
+    edits: [edit('lease/lease-expiry.js', ' || lease.isCheckpointPending', '')],
   },
   {
     name: 'refused follower campaigns without a pre-vote',
@@ -191,7 +221,7 @@ export const slowMembers = [
     name: 'stalled member keeps its streams',
     why: 'A waiter never learns that it owns a lock, so the lock is blocked for everybody.',
     detectedAt: 17,
-    edits: [edit('member/stall-monitor.js', "streams.endAll('MemberStalled');", '')],
+    edits: [edit('member/stall-monitor.js', 'streams.memberStalled();', '')],
   },
   {
     name: 'health ignores a majority that stores nothing',

@@ -120,7 +120,7 @@ describe('leases', () => {
     ...more,
   });
   const texts = (one: LeaseRecord, log: readonly TimedEntry[]) =>
-    checkLeases([one], log)
+    checkLeases([one], log, 1_000)
       .map(({ text }) => text)
       .join();
 
@@ -129,6 +129,14 @@ describe('leases', () => {
     assert.equal(texts(lease({ revokedMs: 1_100 }), revoked(1_200)), '');
     const slow = [{ sentMs: 1_000, receivedMs: 3_100, ttlSeconds: 2 }];
     assert.equal(texts(lease({ renewals: slow }), revoked(3_000)), '');
+  });
+
+  test('accepts the renewal of a revoked lease only within the first election timeout of a term', () => {
+    const log = [{ index: 0, term: 2, appliedMs: 500, data: new Uint8Array(0) }, ...revoked(1_200)];
+    const renewedAt = (sentMs: number) =>
+      lease({ revokedMs: 1_100, renewals: [{ sentMs, receivedMs: sentMs, ttlSeconds: 2 }] });
+    assert.equal(texts(renewedAt(1_500), log), '');
+    assert.match(texts(renewedAt(1_501), log), /was renewed at 1501/);
   });
 
   test('reports an early expiry, a renewal after the end, and a loss of a lease that still exists', () => {

@@ -7,13 +7,20 @@ export const driftMax = 0.03;
 interface Revocation {
   readonly index: number;
   readonly atMs: number;
+  /** The time of the first entry with the same term. */
+  readonly termStartMs: number;
 }
 
 /**
  * Checks that leases end in time. Unless its client revokes it, a lease lives for its TTL after the last acknowledged
- * renewal was sent. A lease that ended must not be renewed.
+ * renewal was sent. A lease that ended must not be renewed. Only in the first election timeout of a term may the former
+ * leader still renew a lease that its client has revoked.
  */
-export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedEntry[]): Violation[] {
+export function checkLeases(
+  leases: readonly LeaseRecord[],
+  log: readonly TimedEntry[],
+  electionMs: number,
+): Violation[] {
   const violations: Violation[] = [];
   const reportViolation = (text: string) => violations.push({ checker: 'leases', text });
   const revocations = revocationsOf(log);
@@ -25,11 +32,12 @@ export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedE
         reportViolation(`${name} was reported lost at ${receivedMs} and still exists`);
       continue;
     }
-    const { atMs, index } = revocation;
+    const { atMs, index, termStartMs } = revocation;
+    const isRevokedByClient = lease.revokedMs !== undefined && lease.revokedMs <= atMs;
+    const knownMs = isRevokedByClient ? Math.max(atMs, termStartMs + electionMs) : atMs;
     for (const { sentMs, ttlSeconds } of lease.renewals) {
-      if (sentMs > atMs) reportViolation(`${name} ended at ${atMs} (entry ${index}) and was renewed at ${sentMs}`);
+      if (sentMs > knownMs) reportViolation(`${name} ended at ${atMs} (entry ${index}) and was renewed at ${sentMs}`);
       const earliestMs = sentMs + ttlSeconds * 1000 * (1 - driftMax);
-      const isRevokedByClient = lease.revokedMs !== undefined && lease.revokedMs <= atMs;
       // This includes a renewal that was acknowledged after the end: had the leader renewed the lease before it, the
       // lease would have ended later.
       if (!isRevokedByClient && atMs < earliestMs) {
@@ -49,11 +57,13 @@ export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedE
  */
 export function revocationsOf(log: readonly TimedEntry[]): Map<bigint, Revocation> {
   const revocations = new Map<bigint, Revocation>();
-  for (const { index, data, appliedMs, isRejected } of log) {
+  let termStart = { term: 0, atMs: 0 };
+  for (const { index, term, data, appliedMs, isRejected } of log) {
+    if (term > termStart.term) termStart = { term, atMs: appliedMs };
     if (data.length === 0 || isRejected === true) continue;
     const { leaseRevoke } = etcdserverpb.InternalRaftRequest.decode(data);
     if (leaseRevoke === undefined || revocations.has(leaseRevoke.id)) continue;
-    revocations.set(leaseRevoke.id, { index, atMs: appliedMs });
+    revocations.set(leaseRevoke.id, { index, atMs: appliedMs, termStartMs: termStart.atMs });
   }
   return revocations;
 }

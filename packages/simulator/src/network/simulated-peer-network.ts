@@ -201,8 +201,11 @@ function describe({ type, term, index, commit, entries, reject }: Message): stri
   return `type ${type} term ${term} index ${index} commit ${commit} entries ${entries.length}${reject ? ' reject' : ''}`;
 }
 
-/** The other requests between members, which real members send over HTTP. */
-export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: NodeByUrl): PeerClient {
+/**
+ * The other requests between members, which real members send over HTTP.
+ * @param seesEtcd the other members report the version of etcd, and hand over no times of leases
+ */
+export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: NodeByUrl, seesEtcd: boolean): PeerClient {
   const call = <Response>(url: string, timeoutMs: number, request: (member: Member) => Promise<Response> | Response) =>
     callPeer(network, node, nodeAt(url), timeoutMs, ({ member }) => {
       if (member === undefined) throw new CodedError('peer/bad-answer', 'this process is no member yet');
@@ -231,11 +234,13 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
       ),
     speed: (url, timeoutMs) => gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.speed()),
     leaseTimes: (url, request, timeoutMs) =>
-      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.leaseTimes(request)),
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) =>
+        seesEtcd ? undefined : handler.leaseTimes(request),
+      ),
     version: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler }) => ({
         server: etcdVersion,
-        isQuorate: true,
+        ...(!seesEtcd && { isQuorate: true }),
         cluster: handler.clusterVersion(),
       })),
     isDowngradeEnabled: (url, timeoutMs) =>

@@ -1,6 +1,6 @@
 import { type CrashMode, nextBelow, type Random } from '@quorate/base';
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
-import { type Fault, type Scenario, trialNames } from '../scenario.ts';
+import { type Fault, leaseTrialNames, type Scenario, trialNames } from '../scenario.ts';
 import { defaultScenario } from '../scenario-file.ts';
 
 /** The faults begin within this time, while the clients work. */
@@ -12,8 +12,10 @@ export function drawSlowScenario(seed: number): Scenario {
   const random = sourceOf(seed, 'slow members');
   const members = chance(random, 0.1) ? 5 : 3;
   const each = <Value>(draw: (node: number) => Value) => Array.from({ length: members }, (_, node) => draw(node));
-  const trial = pick(random, trialNames);
-  const hasAutopilot = trial === 'slow-leader' || trial === 'equal-speed' || chance(random, 0.5);
+  const trial = seed % 5 === 0 ? pick(random, leaseTrialNames) : pick(random, trialNames);
+  const needsAutopilot = trial === 'slow-leader' || trial === 'equal-speed';
+  const keepsLeader = trial === 'distant-leader' || trial === 'checkpointed-lease';
+  const hasAutopilot = needsAutopilot || (!keepsLeader && chance(random, 0.5));
   const hasPriorities = hasAutopilot && chance(random, 0.5);
   // Only the last member may have the priority 0, so that a slow leader always has a successor.
   const priorities = each((node) => (hasPriorities ? pick(random, node === members - 1 ? [0, 1, 2] : [1, 2]) : 1));
@@ -41,6 +43,7 @@ export function drawSlowScenario(seed: number): Scenario {
       `--snapshot-count=${trial === 'covered-writes' ? 10 : pick(random, [10, 10_000, 10_000])}`,
       // With this limit, a few large values fill the memory for the changes that wait for the database.
       ...(trial === 'hanging-disks' ? ['--memory-limit=128MiB'] : []),
+      ...(trial === 'checkpointed-lease' ? ['--feature-gates=LeaseCheckpoint=true'] : []),
       `--snapshot-catchup-entries=${hasShortLogs ? 2 : 5_000}`,
       `--backend-batch-interval=${pick(random, ['20ms', '100ms', '100ms'])}`,
     ]),

@@ -11,7 +11,7 @@ const key = utf8ToBytes('trial/counter');
 const syncMsMax = 5_000;
 const slowElectionMsMax = 60_000;
 
-function isolate({ cluster }: TrialContext, node: SimulatedNode, how: 'drop' | 'delay', untilMs: number) {
+export function isolate({ cluster }: TrialContext, node: SimulatedNode, how: 'drop' | 'delay', untilMs: number) {
   const others = cluster.nodes.filter((other) => other !== node);
   cluster.network.cutBetween(others, [node], how, untilMs);
 }

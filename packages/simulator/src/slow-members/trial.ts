@@ -1,3 +1,4 @@
+import { services } from '@quorate/api';
 import { nextBelow, type Random } from '@quorate/base';
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import { revocationsOf } from '../checkers/leases.ts';
@@ -6,6 +7,7 @@ import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { TrialName, TrialPlan } from '../scenario.ts';
 import { hangingDisks } from './hanging-disks.ts';
 import { coveredWrites, lostRequests, slowElection } from './leader-failures.ts';
+import { checkpointedLease, distantLeader, etcdSuccessor, replacedLeader } from './lease-trials.ts';
 import { TrialClient } from './trial-client.ts';
 import type { TrialContext } from './trial-context.ts';
 
@@ -45,6 +47,10 @@ export class Trial implements TrialContext {
       'covered-writes': (leader) => coveredWrites(this, leader),
       'hanging-disks': (leader) => hangingDisks(this, leader),
       'slow-election': (leader) => slowElection(this, leader),
+      'replaced-leader': (leader) => replacedLeader(this, leader),
+      'etcd-successor': (leader) => etcdSuccessor(this, leader),
+      'checkpointed-lease': (leader) => checkpointedLease(this, leader),
+      'distant-leader': (leader) => distantLeader(this, leader),
     };
     const highest = Math.max(...plan.priorities);
     const preferred = cluster.nodes.filter((node) => this.priorityOf(node) === highest);
@@ -134,13 +140,14 @@ export class Trial implements TrialContext {
       this.check('leader stays although a minority is refused', hasStayed, cluster.describe());
       return;
     }
-    // The first renewal gives the leader a confirmation. The second renewal must not use it after the election.
-    const lease = await client.grant(leader, 60);
-    await client.renew(leader, lease);
+    // The first request gives the leader a confirmation. The second request must not use it after the election.
+    const { LeaseTimeToLive } = services.Lease.methods;
+    await client.call(leader, LeaseTimeToLive, { id: 1n });
     cluster.refuse(leader, followers, forMs);
-    await client.revoke(await this.leader(leader), lease);
-    await client.renew(leader, lease);
-    cluster.count('renewal at a replaced leader');
+    const { id } = await client.grant(await this.leader(leader), 60);
+    const outcome = await client.call(leader, LeaseTimeToLive, { id });
+    const isDenied = outcome.kind === 'ok' && outcome.response.ttl < 0;
+    this.check('replaced leader denies no lease', !isDenied, `${leader.name} does not know the new lease`);
   }
 
   private async unrenewedLease(first: SimulatedNode): Promise<void> {
