@@ -25,18 +25,24 @@ class MachineClock extends ManualClock {
 /** A member that renews leases. */
 function setUp({ ttl = 9, isSilent = false } = {}) {
   const clock = new MachineClock();
-  const member = { ttl, isSilent, renewals: 0 };
+  const member = { ttl, isSilent, renewals: 0, delayMs: 0, moves: 0 };
   const caller = {
     stream: (_path: string, handlers: StreamHandlers) => ({
       start: () => handlers.onOpen(),
       cancel() {},
-      moveAway: () => handlers.onEnd(14, 'moved'),
+      moveAway: () => {
+        member.moves++;
+        handlers.onEnd(14, 'moved');
+      },
       write: (bytes: Uint8Array) => {
         const { id } = LeaseKeepAliveRequest.decode(bytes);
         if (member.isSilent) return;
         member.renewals++;
         const response = LeaseKeepAliveResponse.create({ id, ttl: member.ttl });
-        clock.defer(() => handlers.onMessage(LeaseKeepAliveResponse.encode(response)));
+        const { moves } = member;
+        clock.setTimer(member.delayMs, () => {
+          if (member.moves === moves) handlers.onMessage(LeaseKeepAliveResponse.encode(response));
+        });
       },
     }),
   } as unknown as Caller;
@@ -67,6 +73,18 @@ test('a lease is renewed while the program grants other leases all the time', ()
     renewal.remove(other);
   }
   assert.deepEqual([lease.isAlive, member.renewals], [true, 6]);
+});
+
+test('a client keeps its lease on a slow cluster, and leaves a silent member quickly again afterwards', () => {
+  const { clock, lease, member } = setUp({ ttl: 30 });
+  member.delayMs = 5_000;
+  clock.advance(120_000);
+  assert.deepEqual([lease.isAlive, member.moves], [true, 2]);
+  member.delayMs = 0;
+  clock.advance(20_000);
+  member.isSilent = true;
+  clock.advance(lease.renewedAtMs + 12_300 - clock.nowMs());
+  assert.equal(member.moves, 3);
 });
 
 test('a lease that nobody renews is lost when its time to live is over, and not later', () => {

@@ -12,6 +12,8 @@ const checkMsMax = 1_000;
 const checkMsMin = 100;
 /** The time after which the client asks another member, if this is shorter than a quarter of the time to live. */
 const responseMsMax = 2_000;
+/** That time doubles with each move, up to this factor. Otherwise no response of a slow cluster would come in time. */
+const backoffMax = 16;
 const reopenMs = 100;
 
 interface Renewal {
@@ -34,6 +36,7 @@ export class LeaseRenewal {
   private timer: Timer | undefined;
   private timerDueMs = 0;
   private openAfterMs = 0;
+  private backoff = 1;
 
   /** @param onExpired receives a lease that was not renewed in time, which the cluster may still have */
   constructor(clock: Clock, caller: Caller, onExpired: (lease: Lease) => void = () => {}) {
@@ -59,6 +62,7 @@ export class LeaseRenewal {
   remove(lease: Lease): void {
     this.renewals.delete(lease.id);
     if (this.renewals.size > 0) return;
+    this.backoff = 1;
     this.timer?.cancel();
     this.timer = undefined;
     this.stream?.cancel();
@@ -95,9 +99,12 @@ export class LeaseRenewal {
       const { lease, sentMs } = renewal;
       if (sentMs === undefined) {
         if (nowMs >= renewal.dueMs) this.send(renewal, nowMs);
-      } else if (nowMs - sentMs >= Math.min(responseMsMax, lease.ttlSeconds * 250)) isUnanswered = true;
+      } else if (nowMs - sentMs >= this.backoff * responseMs(lease)) isUnanswered = true;
     }
-    if (isUnanswered) this.stream?.moveAway('the member does not renew leases');
+    if (isUnanswered) {
+      this.backoff = Math.min(backoffMax, 2 * this.backoff);
+      this.stream?.moveAway('the member does not renew leases');
+    }
     this.schedule();
   }
 
@@ -156,6 +163,7 @@ export class LeaseRenewal {
     if (renewal?.sentMs === undefined) return;
     const { lease, sentMs } = renewal;
     renewal.sentMs = undefined;
+    if (this.clock.nowMs() - sentMs < responseMs(lease)) this.backoff = 1;
     if (ttl <= 0) {
       this.lose(lease, 'the lease has expired or was revoked');
       return;
@@ -169,6 +177,10 @@ export class LeaseRenewal {
     this.remove(lease);
     lease.end(reason);
   }
+}
+
+function responseMs({ ttlSeconds }: Lease): number {
+  return Math.min(responseMsMax, ttlSeconds * 250);
 }
 
 function intervalMs({ ttlSeconds }: Lease): number {
