@@ -69,31 +69,31 @@ export const slowMembers = [
   {
     name: 'lease bound: confirmation lasts beyond the election timeout',
     why: 'A replaced leader promises more time than its successor has added to the lease.',
-    detectedAt: 5,
+    detectedAt: 20,
     edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 1.3')],
   },
   {
     name: 'lease bound: new leader adds half an election timeout',
     why: 'The lease ends before the TTL of the last renewal at the replaced leader.',
-    detectedAt: 5,
+    detectedAt: 70,
     edits: [edit('member/leadership.js', 'promote(this.options.electionMs)', 'promote(this.options.electionMs / 2)')],
   },
   {
     name: 'lease bound: confirmation is short',
     why: 'Nearly every renewal waits for a round.',
-    detectedAt: 5,
+    detectedAt: 50,
     edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 0.05')],
   },
   {
     name: 'lease bound: leader ignores its offer to etcd',
     why: 'etcd drops the added time at its first renewal, so a later renewal at the former leader has no effect.',
-    detectedAt: 5,
+    detectedAt: 15,
     edits: [edit('services/leader-leases.js', '!releases.areAllQuorate()', 'false')],
   },
   {
     name: 'lease bound: renewal ignores a proposed checkpoint',
     why: 'The next leader uses the remaining time from before the renewal.',
-    detectedAt: 5,
+    detectedAt: 10,
     edits: [edit('lease/lease-expiry.js', ' || lease.isCheckpointPending', '')],
   },
   {
