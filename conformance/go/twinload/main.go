@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -49,13 +50,16 @@ func main() {
 			roaming = append(roaming, startWatch("idle watcher", unusedKey, shared, record))
 		}
 	}
+	sessions := newSessions(users, dial(endpoints), record)
 	for i := range roamingClients {
 		user := startUser(fmt.Sprintf("roaming client %d", i+1), dial(endpoints), record)
 		go user.lockForever()
+		go user.waitForever("Lock", callLock)
+		go user.waitForever("Campaign", callCampaign)
 		users = append(users, user)
 	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		settle(users, own, roaming, record)
+		settle(users, sessions, own, roaming, record)
 		check(json.NewEncoder(os.Stdout).Encode(record.takeTally()))
 	}
 }
@@ -81,8 +85,8 @@ func dial(endpoints []string, options ...grpc.DialOption) *clientv3.Client {
 	return client
 }
 
-// settle waits until all earlier calls have ended, each client has written, and each watch has the writes.
-func settle(users []*user, own, roaming []*watch, record *record) {
+// settle waits until all earlier calls have ended, each client has written, each session lives, and each watch has the writes.
+func settle(users []*user, sessions []*session, own, roaming []*watch, record *record) {
 	since := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), settleTimeout)
 	defer cancel()
@@ -97,6 +101,11 @@ func settle(users []*user, own, roaming []*watch, record *record) {
 	}
 	for _, user := range users {
 		waitFor(user.name, func() bool { return user.hasWorkedSince(since) })
+	}
+	var settling sync.WaitGroup
+	defer settling.Wait()
+	for _, session := range sessions {
+		settling.Go(func() { session.settle(ctx) })
 	}
 	revision := record.newest().revision
 	for _, watch := range slices.Concat(own, roaming) {

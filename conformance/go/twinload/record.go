@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"path"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ const (
 type tally struct {
 	Calls               int     `json:"calls"`
 	FailedCalls         int     `json:"failedCalls"`
+	FailedWaits         int     `json:"failedWaits"`
 	EndedWatches        int     `json:"endedWatches"`
 	LostLeases          int     `json:"lostLeases"`
 	SecondsWithoutWrite float64 `json:"secondsWithoutWrite"`
@@ -88,6 +90,15 @@ func (r *record) countCall(client, kind string, took time.Duration, err error) {
 		r.tally.FailedCalls++
 		reason, _, _ := strings.Cut(err.Error(), "\n")
 		r.tally.Causes[fmt.Sprintf("%s: %s: %s", client, kind, reason)]++
+	}
+}
+
+func (r *record) countWait(client, kind string, err error) {
+	defer r.lock()()
+	r.tally.Calls++
+	if err != nil {
+		r.tally.FailedWaits++
+		r.tally.Causes[fmt.Sprintf("%s: %s: %v", client, kind, err)]++
 	}
 }
 
@@ -163,7 +174,7 @@ func (r *record) replay(events []*clientv3.Event) {
 			r.lockKeys[key] = kv.CreateRevision
 		case key == holderKey:
 			for other, created := range r.lockKeys {
-				if created < r.lockKeys[string(kv.Value)] {
+				if path.Dir(other) == path.Dir(string(kv.Value)) && created < r.lockKeys[string(kv.Value)] {
 					r.addProblemLocked("second holder: %s holds the lock at revision %d beside %s", kv.Value, kv.ModRevision, other)
 				}
 			}

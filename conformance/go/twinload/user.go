@@ -134,11 +134,15 @@ func (u *user) keepLeaseForever() {
 	}
 }
 
+func (u *user) currentSession() (session *concurrency.Session) {
+	u.locked(func() { session = u.session })
+	return session
+}
+
 // lockForever writes while it holds the lock. The history then shows whether it was the only holder.
 func (u *user) lockForever() {
 	for ; ; time.Sleep(lockPause/2 + rand.N(lockPause)) {
-		var session *concurrency.Session
-		u.locked(func() { session = u.session })
+		session := u.currentSession()
 		if session == nil {
 			continue
 		}

@@ -13,6 +13,8 @@ export interface ClusterOptions {
   readonly kinds: readonly ServerKind[];
   /** The parent of the data directories. */
   readonly directory: string;
+  /** The first members have their data directories in these directories instead. */
+  readonly volumes?: readonly string[];
   /** With a network, each member advertises the URL of a proxy. */
   readonly network?: PeerNetwork | undefined;
   /** Each member logs to NAME.log in the directory. */
@@ -93,7 +95,7 @@ export class Cluster {
     const [clientPort, peerPort] = reserved.ports as [number, number];
     const advertised = (await this.options.network?.add(name, peerPort)) ?? peerPort;
     const peerUrl = `http://127.0.0.1:${advertised}`;
-    const dataDir = join(this.options.directory, `${name}-${kind}`);
+    const dataDir = join(this.options.volumes?.[this.prepared.length] ?? this.options.directory, `${name}-${kind}`);
     const logFile = this.options.hasLogFiles ? join(this.options.directory, `${name}.log`) : undefined;
     const member = new ClusterMember({ name, kind, dataDir, clientPort, peerPort, peerUrl, logFile });
     this.prepared.push(member);

@@ -1,15 +1,15 @@
+import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
 import { SeededRandom } from '@quorate/base';
-import { cutLink, type PeerNetwork, slowDisk } from '@quorate/harness';
+import { Child, cutLink, type PeerNetwork, type SmallVolume, slowDisk } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { RandomChoices } from '../support/random-choices.ts';
-import type { Restarts } from './restarts.ts';
 import type { Fault, FaultKind } from './schedule.ts';
 
 export interface FaultTarget {
   readonly cluster: Cluster;
   readonly network: PeerNetwork;
-  readonly restarts: Restarts;
+  readonly volumeOf: (member: ClusterMember) => SmallVolume;
   /** The members by their ranks. */
   readonly ranked: readonly ClusterMember[];
   /** A member that has lost its data replaces itself. */
@@ -28,6 +28,9 @@ type End = () => unknown;
 const HANG_MS = 600_000;
 /** etcd goes on voting while it waits for its watches to end. Without a kill, it would hardly be down in a step. */
 const STOP_GRACE_MS = 1000;
+/** Each of the three clusters starts this number of threads, so 30 threads want each core. */
+const BUSY_THREADS = 10 * availableParallelism();
+const ownPriority = getPriority();
 
 function pause(members: readonly ClusterMember[]): End {
   for (const member of members) member.server?.child.signal('SIGSTOP');
@@ -37,13 +40,30 @@ function pause(members: readonly ClusterMember[]): End {
 }
 
 /** Does not wait for the exits before the fault ends, because a process with a hanging disk cannot exit. */
-function takeDown(members: readonly ClusterMember[], signal: NodeJS.Signals, restarts: Restarts): End {
-  const ends = members.map((member) => {
-    const exit = member.server?.child.stop(signal, STOP_GRACE_MS);
-    const start = restarts.plan(member);
-    return () => exit?.then(start);
-  });
-  return () => Promise.all(ends.map((end) => end()));
+function takeDown(members: readonly ClusterMember[], signal: NodeJS.Signals): End {
+  const exits = members.map((member) => member.server?.child.stop(signal, STOP_GRACE_MS));
+  return () => Promise.all(members.map((member, index) => exits[index]?.then(() => member.start())));
+}
+
+/** This process is the network of all clusters, so it must not wait behind the busy threads. */
+function crowd(): End {
+  setPriority(constants.priority.PRIORITY_HIGH);
+  const loop = 'read _; while kill -0 $PPID; do :; done';
+  const threads = Array.from({ length: BUSY_THREADS }, () => new Child('sh', ['-c', loop]));
+  for (const { pid, process } of threads) {
+    setPriority(pid, ownPriority);
+    process.stdin.end();
+  }
+  return () => Promise.all(threads.map((thread) => thread.stop('SIGKILL'))).then(() => setPriority(ownPriority));
+}
+
+function delay({ network, member, others, choices }: Scene, delaysMs: readonly number[]): End {
+  const delayMs = choices.pick(delaysMs);
+  for (const other of others) {
+    network.delay(member.name, other.name, delayMs);
+    network.delay(other.name, member.name, delayMs);
+  }
+  return () => network.heal();
 }
 
 /** Lets an operator work during the fault. The other fault of a pair can delay the work until both end. */
@@ -73,16 +93,12 @@ function reset({ network, member, choices }: Scene, { breaksStreams }: { breaksS
 
 const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   'hanging disk': ({ member }) => (member.server === undefined ? () => {} : slowDisk(member.server, HANG_MS)),
+  'frozen volume': ({ member, volumeOf }) => volumeOf(member).freeze(),
+  'crowded host': crowd,
   resets: (scene) => reset(scene, { breaksStreams: false }),
   'broken streams': (scene) => reset(scene, { breaksStreams: true }),
-  delay: ({ network, member, others, choices }) => {
-    const delayMs = choices.pick([20, 100, 300, 700]);
-    for (const other of others) {
-      network.delay(member.name, other.name, delayMs);
-      network.delay(other.name, member.name, delayMs);
-    }
-    return () => network.heal();
-  },
+  delay: (scene) => delay(scene, [20, 100, 300]),
+  'long delay': (scene) => delay(scene, [500, 700]),
   isolation: ({ network, member, choices }) => {
     network.isolate(member.name, 'both', { reset: choices.chance(50) });
     return () => network.heal();
@@ -104,9 +120,9 @@ const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   },
   pause: ({ member }) => pause([member]),
   'pause of all': ({ ranked }) => pause(ranked),
-  stop: ({ member, restarts }) => takeDown([member], 'SIGTERM', restarts),
-  kill: ({ member, restarts }) => takeDown([member], 'SIGKILL', restarts),
-  'kill of all': ({ ranked, restarts }) => takeDown(ranked, 'SIGKILL', restarts),
+  stop: ({ member }) => takeDown([member], 'SIGTERM'),
+  kill: ({ member }) => takeDown([member], 'SIGKILL'),
+  'kill of all': ({ ranked }) => takeDown(ranked, 'SIGKILL'),
   wipe: async ({ cluster, member, repairsItself }) => {
     await member.kill();
     member.removeData();

@@ -1,25 +1,31 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { worseMeasures } from './figures.ts';
+import { formatSpreads, worseMeasures } from './figures.ts';
 
 const etcd = {
-  failedCalls: 100,
+  failedCalls: 1000,
+  failedWaits: 0,
   endedWatches: 0,
-  lostLeases: 0,
-  elections: 0,
+  lostLeases: 1000,
+  elections: 10,
   secondsWithoutWrite: 2,
   secondsInCalls: 300,
 };
 
-test('a figure is worse only beyond the usual noise', () => {
-  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 140, secondsWithoutWrite: 3 }, etcd), []);
-  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 200, endedWatches: 1 }, etcd), [
+test('a total is worse only beyond the usual noise', () => {
+  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 1100, lostLeases: 1050 }, etcd), []);
+  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 2000, lostLeases: 1250 }, etcd), [
     'failed calls',
-    'ended watches',
+    'lost leases',
   ]);
 });
 
-test('a further election is worse unless the clients wait less', () => {
-  assert.deepEqual(worseMeasures({ ...etcd, elections: 1 }, etcd), ['elections']);
-  assert.deepEqual(worseMeasures({ ...etcd, elections: 1, secondsInCalls: 200 }, etcd), []);
+test('further elections are worse unless the clients wait less', () => {
+  assert.deepEqual(worseMeasures({ ...etcd, elections: 30 }, etcd), ['elections']);
+  assert.deepEqual(worseMeasures({ ...etcd, elections: 30, secondsInCalls: 200 }, etcd), []);
+});
+
+test('the spread is the difference between equal clusters, divided by the root of the figure', () => {
+  const step = [90, 110].map((lostLeases) => ({ ...etcd, lostLeases }));
+  assert.match(formatSpreads([step, step]), /ended watches 0.00, lost leases 2.00/);
 });

@@ -1,6 +1,8 @@
 /** What the clients of a cluster notice of faults. Less is better. */
 export interface Figures {
   readonly failedCalls: number;
+  /** The failed calls of `Lock` and `Campaign`. */
+  readonly failedWaits: number;
   readonly endedWatches: number;
   readonly lostLeases: number;
   /** The growth of the term, so a transfer of the leadership counts too. */
@@ -12,20 +14,21 @@ export interface Figures {
 
 type Measure = keyof Figures;
 
-/** A watch or a lease ends by chance: it depends on the member that its client has chosen, and on its last renewal. */
-const spreadOf = (count: number): number => 2 * Math.sqrt(count);
-
-/** `noise` returns by how much a second run on etcd often exceeds a figure of the first run. */
-const measures: Record<Measure, { readonly title: string; noise(figure: number): number }> = {
-  failedCalls: { title: 'failed calls', noise: () => 20 },
-  endedWatches: { title: 'ended watches', noise: spreadOf },
-  lostLeases: { title: 'lost leases', noise: (count) => 2 + spreadOf(count) },
-  elections: { title: 'elections', noise: () => 0 },
-  secondsWithoutWrite: { title: 'seconds without a write', noise: () => 1 },
-  secondsInCalls: { title: 'seconds in calls', noise: () => 60 },
+/**
+ * Two clusters of etcd with the total n differ by `spread` × √n, as a standard deviation. The spreads come from runs of
+ * etcd against etcd, which print them (conformance/README.md#twin).
+ */
+const measures: Record<Measure, { readonly title: string; readonly spread: number }> = {
+  failedCalls: { title: 'failed calls', spread: 5 },
+  failedWaits: { title: 'failed waits', spread: 1.5 },
+  endedWatches: { title: 'ended watches', spread: 3 },
+  lostLeases: { title: 'lost leases', spread: 1.5 },
+  elections: { title: 'elections', spread: 1 },
+  secondsWithoutWrite: { title: 'seconds without a write', spread: 1 },
+  secondsInCalls: { title: 'seconds in calls', spread: 6 },
 };
 const measureNames = Object.keys(measures) as Measure[];
-const WORSE_FACTOR = 1.25;
+const DEVIATIONS_MAX = 3;
 const REMEDY_FACTOR = 0.9;
 
 export function sumOf(all: readonly Figures[]): Figures {
@@ -35,13 +38,27 @@ export function sumOf(all: readonly Figures[]): Figures {
 
 /** Returns the titles of the measures in which `ours` is clearly worse. */
 export function worseMeasures(ours: Figures, etcd: Figures): string[] {
-  const exceeds = (one: Figures, other: Figures, measure: Measure): boolean =>
-    one[measure] > WORSE_FACTOR * other[measure] + measures[measure].noise(other[measure]);
+  const exceeds = (measure: Measure): boolean =>
+    ours[measure] - etcd[measure] >
+    DEVIATIONS_MAX * measures[measure].spread * Math.sqrt((ours[measure] + etcd[measure]) / 2);
   // An election is a remedy if the clients wait less, as after a transfer away from a slow leader.
   const isRemedy = ours.secondsInCalls < REMEDY_FACTOR * etcd.secondsInCalls;
   return measureNames
-    .filter((measure) => exceeds(ours, etcd, measure) && !(measure === 'elections' && isRemedy))
+    .filter((measure) => exceeds(measure) && !(measure === 'elections' && isRemedy))
     .map((measure) => measures[measure].title);
+}
+
+/** Measures the spreads. Each step has the figures of several clusters that run the same server. */
+export function formatSpreads(steps: readonly (readonly Figures[])[]): string {
+  const pairs = steps.flatMap((step) =>
+    step.flatMap((one, index) => step.slice(0, index).map((other) => ({ one, other }))),
+  );
+  const spreads = measureNames.map((measure) => {
+    const squares = pairs.reduce((sum, { one, other }) => sum + (one[measure] - other[measure]) ** 2, 0);
+    const total = pairs.reduce((sum, { one, other }) => sum + (one[measure] + other[measure]) / 2, 0);
+    return `${measures[measure].title} ${Math.sqrt(squares / (total || 1)).toFixed(2)}`;
+  });
+  return `spreads: ${spreads.join(', ')}`;
 }
 
 const format = (value: number): string => value.toFixed(Number.isInteger(value) || value >= 100 ? 0 : 1);

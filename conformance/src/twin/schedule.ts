@@ -4,9 +4,11 @@ import { RandomChoices } from '../support/random-choices.ts';
 /** The order is also the order in which the faults of a pair begin: strace attaches only to a running member. */
 export const faultKinds = [
   'hanging disk',
+  'frozen volume',
   'resets',
   'broken streams',
   'delay',
+  'long delay',
   'isolation',
   'one-way partition',
   'partial partition',
@@ -19,6 +21,7 @@ export const faultKinds = [
   'wipe',
   'replacement',
   'new member',
+  'crowded host',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -42,13 +45,13 @@ export interface Step {
 const DURATION_MS_MIN = 2000;
 const DURATION_MS_MAX = 7000;
 const membershipKinds: readonly FaultKind[] = ['wipe', 'replacement', 'new member'];
-const kindsOfAll: readonly FaultKind[] = ['pause of all', 'kill of all'];
-const networkKinds = faultKinds.slice(faultKinds.indexOf('resets'), faultKinds.indexOf('transfer'));
+const kindsOfAll: readonly FaultKind[] = ['pause of all', 'kill of all', 'crowded host'];
+const diskAndNetworkKinds = faultKinds.slice(0, faultKinds.indexOf('transfer'));
 
 function canPair(one: FaultKind, other: FaultKind): boolean {
   // Two members without data can be the majority that had a write.
   if (membershipKinds.includes(one) && membershipKinds.includes(other)) return false;
-  if (kindsOfAll.includes(one)) return other === 'hanging disk' || networkKinds.includes(other);
+  if (kindsOfAll.includes(one)) return diskAndNetworkKinds.includes(other);
   return !kindsOfAll.includes(other) || canPair(other, one);
 }
 

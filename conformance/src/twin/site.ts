@@ -1,18 +1,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, PeerNetwork, type ServerKind, sleep, waitUntil } from '@quorate/harness';
+import { Child, PeerNetwork, type ServerKind, SmallVolume, sleep, waitUntil } from '@quorate/harness';
 import { Cluster, snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { beginFault } from './faults.ts';
 import type { Figures } from './figures.ts';
-import type { Restarts } from './restarts.ts';
 import type { Step } from './schedule.ts';
 
 export interface SiteOptions {
   readonly kinds: readonly ServerKind[];
   readonly hasAutopilot: boolean;
   readonly directory: string;
-  readonly restarts: Restarts;
   /** The path of the program `go/twinload`. */
   readonly loadCommand: string;
 }
@@ -27,20 +25,23 @@ export interface Outcome extends Figures {
 }
 
 const RECOVERY_TIMEOUT_MS = 90_000;
+const VOLUME_MEBIBYTES = 2048;
 
 /** A cluster with its network and its clients. */
 export class Site {
   readonly cluster: Cluster;
   private readonly network: PeerNetwork;
+  private readonly volumes: readonly SmallVolume[];
   private readonly options: SiteOptions;
   private readonly load: Child;
   /** A replacement changes the order of the cluster's own list. */
   private readonly members: readonly ClusterMember[];
   private tallies = 0;
 
-  private constructor(cluster: Cluster, network: PeerNetwork, options: SiteOptions) {
+  private constructor(cluster: Cluster, network: PeerNetwork, volumes: readonly SmallVolume[], options: SiteOptions) {
     this.cluster = cluster;
     this.network = network;
+    this.volumes = volumes;
     this.options = options;
     this.members = [...cluster.members];
     const endpoints = this.members.map(({ endpoint }) => endpoint);
@@ -58,7 +59,10 @@ export class Site {
       ...(kind === 'quorate' ? autopilotArgs : []),
     ];
     const network = new PeerNetwork();
-    return new Site(await Cluster.start({ kinds, directory, network, extraArgs, hasLogFiles: true }), network, options);
+    const volumes = await Promise.all(kinds.map(() => SmallVolume.mount('ext4', VOLUME_MEBIBYTES)));
+    const paths = volumes.map(({ path }) => path);
+    const cluster = await Cluster.start({ kinds, directory, volumes: paths, network, extraArgs, hasLogFiles: true });
+    return new Site(cluster, network, volumes, options);
   }
 
   private get isMixed(): boolean {
@@ -75,12 +79,13 @@ export class Site {
     const { cluster, network } = this;
     const leader = await cluster.waitLeader();
     const ranked = [leader, ...this.members.filter((member) => member !== leader)];
-    const { restarts, hasAutopilot, kinds } = this.options;
+    const { hasAutopilot, kinds } = this.options;
+    const volumeOf = (member: ClusterMember) => this.volumes[this.members.indexOf(member)] as SmallVolume;
     const repairsItself = hasAutopilot && kinds.every((kind) => kind === 'quorate');
     const term = await this.term();
     const ends = [];
     for (const fault of step.faults)
-      ends.push(await beginFault(fault, { cluster, network, restarts, ranked, repairsItself }));
+      ends.push(await beginFault(fault, { cluster, network, volumeOf, ranked, repairsItself }));
     await sleep(step.durationMs);
     await Promise.all(ends.map((end) => end()));
     const exits = await this.recover();
@@ -137,5 +142,6 @@ export class Site {
   async close(): Promise<void> {
     await this.load.stop();
     await this.cluster.close();
+    await Promise.all(this.volumes.map((volume) => volume.close()));
   }
 }

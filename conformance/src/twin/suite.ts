@@ -8,12 +8,12 @@ import {
   scratchDir,
   serverProgram,
   twinLoadProgram,
+  volumePrograms,
 } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText, indent } from '../support/text.ts';
-import { type Figures, formatTable, sumOf, worseMeasures } from './figures.ts';
-import { Restarts } from './restarts.ts';
+import { type Figures, formatSpreads, formatTable, sumOf, worseMeasures } from './figures.ts';
 import { describeStep, type FaultKind, faultKinds, Schedule, type Step } from './schedule.ts';
 import { type Outcome, Site } from './site.ts';
 
@@ -30,8 +30,8 @@ interface Result {
 }
 
 const clusterNames = ['etcd', 'Quorate', 'mixed'];
-/** A step is worse only if it is worse in this many runs, because the timing of an election is random. */
-const RUNS_TO_CONFIRM = 5;
+/** From this number of steps on, the lost leases get no allowance. */
+const LONG_RUN_STEPS = 100;
 
 const quickStep = (durationMs: number, leaderIndex: number, ...faults: [FaultKind, number][]): Step => ({
   faults: faults.map(([kind, rank], seed) => ({ kind, rank, seed })),
@@ -49,6 +49,9 @@ const quickRound: Round = {
     quickStep(2200, 0, ['pause of all', 0]),
     quickStep(3000, 1, ['pause', 0]),
     quickStep(4000, 2, ['hanging disk', 1], ['partial partition', 0]),
+    quickStep(7000, 1, ['frozen volume', 2]),
+    quickStep(5000, 0, ['long delay', 0]),
+    quickStep(7000, 0, ['crowded host', 0]),
   ],
 };
 
@@ -79,23 +82,7 @@ class TwinRound {
     this.isVerbose = isVerbose;
   }
 
-  async checkStep(name: string, step: Step): Promise<void> {
-    const runs = [await this.run(name, step)];
-    this.results.push({ step, outcomes: runs[0] as Outcome[] });
-    const worseIn = ([etcd, ...ours]: readonly Outcome[]): string[] =>
-      ours.flatMap((outcome, index) =>
-        worseMeasures(outcome, etcd as Outcome).map((title) => `${clusterNames[index + 1]}: ${title}`),
-      );
-    const alwaysWorse = () => runs.map(worseIn).reduce((left, worse) => left.filter((title) => worse.includes(title)));
-    while (alwaysWorse().length > 0 && runs.length < RUNS_TO_CONFIRM) runs.push(await this.run(name, step));
-    const worse = alwaysWorse();
-    this.report.verdict(
-      `${name}: no worse than etcd`,
-      worse.length === 0 ? [] : [...worse, ...runs.map(describeOutcomes)],
-    );
-  }
-
-  private async run(name: string, step: Step): Promise<Outcome[]> {
+  async run(name: string, step: Step): Promise<void> {
     const before = await this.onAllSites((site) => site.prepare(step));
     const outcomes = await this.onAllSites((site) => site.run(step));
     if (this.isVerbose) this.report.note(`${new Date().toISOString()} ${name}\n${indent(describeOutcomes(outcomes))}`);
@@ -103,7 +90,7 @@ class TwinRound {
       [...(before[index] ?? []), ...outcome.problems].map((problem) => `${clusterNames[index]}: ${problem}`),
     );
     this.report.verdict(`${name}: nothing is lost, doubled or stale`, problems);
-    return outcomes;
+    this.results.push({ step, outcomes });
   }
 
   /** Waits for all clusters even if one fails, so that no fault goes on after the round. */
@@ -122,25 +109,20 @@ async function runRound(name: string, round: Round, options: Options, report: Re
   if (steps.length === 0) return [];
   const root = scratchDir('twin');
   const sites: Site[] = [];
-  const restarts = new Restarts();
   const twin = new TwinRound(sites, report, options.verbose);
   await report.guard(name, async () => {
     for (const [index, kinds] of kindsOfSites(round.size, options).entries()) {
       const directory = join(root, clusterNames[index] as string);
       mkdirSync(directory);
       const loadCommand = commandOf(twinLoadProgram());
-      sites.push(await Site.start({ kinds, directory, restarts, hasAutopilot: round.hasAutopilot, loadCommand }));
+      sites.push(await Site.start({ kinds, directory, hasAutopilot: round.hasAutopilot, loadCommand }));
     }
     for (const { step, stepName } of steps) {
-      if (!(await report.guard(stepName, () => twin.checkStep(stepName, step)))) return;
+      if (!(await report.guard(stepName, () => twin.run(stepName, step)))) return;
     }
     report.verdict(`${name}: the members agree`, (await twin.onAllSites((site) => site.compareMembers())).flat());
   });
   await Promise.all(sites.map((site) => site.close()));
-  if (restarts.waitsMs.length > 0) {
-    const meanMs = restarts.waitsMs.reduce((sum, ms) => sum + ms) / restarts.waitsMs.length;
-    report.note(`${name}: the restarts of etcd have waited for those of Quorate, ${meanMs.toFixed(0)} ms on average`);
-  }
   if (!options.keep) removeScratchDir(root);
   return twin.results;
 }
@@ -179,7 +161,7 @@ function printTable(results: readonly Result[], report: Report): void {
 /** Runs one schedule of faults on etcd, on the server under test and on a mixed cluster, and compares the harm. */
 export async function runTwinSuite(options: Options, report: Report): Promise<void> {
   const servers = [options.reference, mixedKindOf(options)].map(serverProgram);
-  if (report.lacks('suite twin', ...servers, twinLoadProgram(), programOnPath('strace'))) return;
+  if (report.lacks('suite twin', ...servers, twinLoadProgram(), programOnPath('strace'), ...volumePrograms())) return;
   const results: Result[] = [];
   for (const round of options.quick ? [quickRound] : drawRounds(options)) {
     const name = `twin, ${round.size} members ${round.hasAutopilot ? 'with' : 'without'} autopilot`;
@@ -187,10 +169,14 @@ export async function runTwinSuite(options: Options, report: Report): Promise<vo
   }
   if (results.length === 0) return;
   printTable(results, report);
-  // A few steps have been judged with their repetitions. Only a long run can show a small but steady difference.
-  if (results.length < faultKinds.length) return;
-  const [etcd, ...ours] = totalsOf(results) as [Figures, ...Figures[]];
-  for (const [index, figures] of ours.entries()) {
-    report.verdict(`twin: ${clusterNames[index + 1]} is no worse in total`, worseMeasures(figures, etcd));
+  if (options.serverUnderTest === options.reference) {
+    const sameClusters = mixedKindOf(options) === options.reference ? 3 : 2;
+    report.note(formatSpreads(results.map(({ outcomes }) => outcomes.slice(0, sameClusters))));
   }
+  const [etcd, ours, mixed] = totalsOf(results) as [Figures, Figures, Figures];
+  report.verdict('twin: Quorate is no worse in total', worseMeasures(ours, etcd));
+  report.verdict('twin: the mixed cluster is no worse in total', worseMeasures(mixed, etcd));
+  if (options.serverUnderTest !== 'quorate' || results.length < LONG_RUN_STEPS) return;
+  const excess = ours.lostLeases < etcd.lostLeases ? [] : [`${ours.lostLeases} against ${etcd.lostLeases}`];
+  report.verdict('twin: Quorate loses fewer leases than etcd', excess);
 }
