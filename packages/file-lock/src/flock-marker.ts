@@ -14,11 +14,11 @@ const staleMs = 5_000;
 
 export interface FlockMarker {
   /**
-   * Throws if another program has taken this one for crashed. It uses the disk only after the process was suspended or
-   * blocked.
+   * Returns undefined while the marker is fresh. After the process was suspended or the volume has hung, it returns a
+   * promise, which rejects if another program has taken this one for crashed.
    */
-  readonly confirm: () => void;
-  readonly release: () => void;
+  readonly confirm: () => Promise<void> | undefined;
+  readonly release: () => Promise<void>;
 }
 
 /**
@@ -27,42 +27,67 @@ export interface FlockMarker {
  */
 export async function markFlock(target: LockTarget, exclusive: boolean): Promise<FlockMarker> {
   // The caller has the flock, so the owners of these markers have ended.
-  for (const marker of await conflictingMarkers(target, exclusive)) removeLockFile(marker);
+  for (const marker of await conflictingMarkers(target, exclusive)) await removeLockFile(marker);
   const marker = path.join(path.dirname(target.path), `${uniqueLockPrefix(target)}-${exclusive ? 'x' : 's'}.flock`);
   // A reader may not be allowed to write to the directory.
   const isMarked = await fs.promises.writeFile(marker, '').then(
     () => true,
     () => false,
   );
+  if (isMarked) return keepFresh(target, marker);
+  return { confirm: () => undefined, release: () => removeLockFile(marker) };
+}
+
+function keepFresh(target: LockTarget, marker: string): FlockMarker {
   let touchedMs = performance.now();
-  const timer = setInterval(() => {
-    const sinceMs = performance.now();
-    fs.utimes(marker, new Date(), new Date(), (error) => {
-      if (error === null) touchedMs = sinceMs;
+  let touching: Promise<boolean> | undefined;
+  let confirming: Promise<void> | undefined;
+  let isReleased = false;
+  /** Only one call runs at a time, because each call to a hanging volume occupies a thread of the pool. */
+  const touch = (): Promise<boolean> => {
+    const startMs = performance.now();
+    touching ??= touchMarker(target, marker).then((isHeld) => {
+      touching = undefined;
+      if (isHeld) touchedMs = startMs;
+      return isHeld;
     });
-  }, touchMs).unref();
+    return touching;
+  };
+  const confirmOnDisk = async (): Promise<void> => {
+    // A call from before the pause proves nothing.
+    await touching;
+    const isHeld = await touch();
+    confirming = undefined;
+    if (isHeld || isReleased) return;
+    const cause = 'a program without flock may have taken it while this one was suspended';
+    const message = `the lock of ${target.path} is lost: ${marker} was deleted, so ${cause}`;
+    throw Object.assign(new Error(message), { code: 'ELOCKLOST' });
+  };
+  const timer = setInterval(() => touching ?? touch(), touchMs).unref();
   return {
     confirm() {
-      const nowMs = performance.now();
-      if (!isMarked || nowMs - touchedMs < staleMs / 2) return;
-      try {
-        fs.utimesSync(marker, new Date(), new Date());
-      } catch (error) {
-        // A directory that was moved or deleted as a whole has not changed its owner.
-        const isInPlace = fs.statSync(target.path, { bigint: true, throwIfNoEntry: false })?.ino === target.ino;
-        if ((error as NodeJS.ErrnoException).code === 'ENOENT' && isInPlace) {
-          const cause = 'a program without flock may have taken it while this one was suspended';
-          const message = `the lock of ${target.path} is lost: ${marker} was deleted, so ${cause}`;
-          throw Object.assign(new Error(message), { code: 'ELOCKLOST' });
-        }
-      }
-      touchedMs = nowMs;
+      if (performance.now() - touchedMs >= staleMs / 2) confirming ??= confirmOnDisk();
+      return confirming;
     },
     release() {
+      isReleased = true;
       clearInterval(timer);
-      removeLockFile(marker);
+      return removeLockFile(marker);
     },
   };
+}
+
+/** @returns false if another program has deleted the marker */
+async function touchMarker(target: LockTarget, marker: string): Promise<boolean> {
+  try {
+    await fs.promises.utimes(marker, new Date(), new Date());
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return true;
+    // A directory that was moved or deleted as a whole has not changed its owner.
+    const found = await fs.promises.stat(target.path, { bigint: true }).catch(() => undefined);
+    return found?.ino !== target.ino;
+  }
 }
 
 /**
@@ -72,7 +97,7 @@ export async function markFlock(target: LockTarget, exclusive: boolean): Promise
 export async function hasFlockMarker(target: LockTarget, exclusive: boolean): Promise<boolean> {
   for (const marker of await conflictingMarkers(target, exclusive)) {
     if (await isTouched(marker)) return true;
-    removeLockFile(marker);
+    await removeLockFile(marker);
   }
   return false;
 }

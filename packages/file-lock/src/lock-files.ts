@@ -6,9 +6,9 @@ export function uniqueLockPrefix(target: LockTarget): string {
   return `.${target.ino}-${crypto.getRandomValues(new BigUint64Array(1))[0]?.toString(16)}`;
 }
 
-export function removeLockFile(path: string): void {
+export async function removeLockFile(path: string): Promise<void> {
   try {
-    fs.unlinkSync(path);
+    await fs.promises.unlink(path);
   } catch {
     // A socket that stays locks nothing, and a marker that stays only delays a program without flock.
   }

@@ -8,4 +8,4 @@ export interface LockTarget {
 }
 
 /** The result of one way to lock a file: the function that releases the lock, or why there is none. */
-export type LockAttempt = (() => void) | 'locked' | 'unsupported';
+export type LockAttempt = (() => Promise<void> | void) | 'locked' | 'unsupported';

@@ -16,9 +16,12 @@ export interface NodeLock {
   /** The process that has taken a flock(2) on our descriptor. The kernel releases that lock with the descriptor. */
   readonly pid?: number;
   /** Releases the other parts of the lock. */
-  readonly release: () => void;
-  /** Throws an error with the code `ELOCKLOST` if the lock is lost. Only a lock with a marker can be lost. */
-  readonly confirm?: () => void;
+  readonly release: () => Promise<void> | void;
+  /**
+   * Returns undefined if the lock is certainly held. Otherwise the promise rejects with the code `ELOCKLOST` if the
+   * lock is lost. Only a lock with a marker can be lost.
+   */
+  readonly confirm?: () => Promise<void> | undefined;
 }
 
 export interface NodeLockOptions {
@@ -49,7 +52,7 @@ export async function acquireLock(
   if (pid === 'unsupported') {
     const lock = await lockWithoutFlock(target, exclusive, options);
     if (lock === undefined || !(await hasFlockMarker(target, exclusive))) return lock;
-    lock.release();
+    await lock.release();
     return undefined;
   }
   // flock(2) ignores the locks of fcntl(2). These protect segments of etcd's log, which are never empty. The list takes
@@ -58,7 +61,7 @@ export async function acquireLock(
   if (!listed.some((lock) => lock.kind !== 'FLOCK' && (exclusive || lock.exclusive))) {
     const marker = options.isLockFile ? await markFlock(target, exclusive) : { release() {} };
     if (!(await isLockedBySocket(target, exclusive))) return { exclusive, scope: 'all', pid, ...marker };
-    marker.release();
+    await marker.release();
   }
   await runFlock(options.flockProgram, '-u', target.fd);
   return undefined;

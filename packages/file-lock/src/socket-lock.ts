@@ -29,12 +29,12 @@ export async function lockBySocket(target: LockTarget, exclusive: boolean): Prom
     const [newName, name] = [`${prefix}-n.lock`, `${prefix}-${exclusive ? 'x' : 's'}.lock`];
     const close = await withAddress(directory, newName, listen);
     if (typeof close !== 'function') return 'unsupported';
-    const release = (): void => {
-      for (const each of [name, newName]) removeLockFile(path.join(directory, each));
+    const release = async (): Promise<void> => {
+      for (const each of [name, newName]) await removeLockFile(path.join(directory, each));
       close();
     };
-    if (publish(directory, newName, name) && !(await isLockedBySocket(target, exclusive, name))) return release;
-    release();
+    if ((await publish(directory, newName, name)) && !(await isLockedBySocket(target, exclusive, name))) return release;
+    await release();
     await new Promise((resolve) => setTimeout(resolve, Math.random() * collisionPauseMsMax));
   }
   return 'locked';
@@ -60,18 +60,18 @@ export async function isLockedBySocket(target: LockTarget, exclusive: boolean, o
   for (const name of await fs.promises.readdir(directory).catch(() => [])) {
     const [, inode, kind] = namePattern.exec(name) ?? [];
     if (kind === undefined || name === ownName) continue;
-    if ((await withAddress(directory, name, isListening)) === false) removeLockFile(path.join(directory, name));
+    if ((await withAddress(directory, name, isListening)) === false) await removeLockFile(path.join(directory, name));
     else if (inode === String(target.ino) && (kind === 'x' || (kind === 's' && exclusive))) return true;
   }
   return false;
 }
 
 /** @returns false when another contender has removed the socket before it listened */
-function publish(directory: string, from: string, to: string): boolean {
+async function publish(directory: string, from: string, to: string): Promise<boolean> {
   try {
     // A member must be able to test the socket that a killed tool of another user has left.
-    fs.chmodSync(path.join(directory, from), 0o666);
-    fs.renameSync(path.join(directory, from), path.join(directory, to));
+    await fs.promises.chmod(path.join(directory, from), 0o666);
+    await fs.promises.rename(path.join(directory, from), path.join(directory, to));
     return true;
   } catch {
     return false;

@@ -36,17 +36,22 @@ interface Locks extends NodeLockOptions {
   readonly held: Set<NodeLock>;
 }
 
-/** Every change of a file begins with this, because the files may belong to another program once a lock is lost. */
-function confirmLocks({ held }: Locks): void {
-  for (const lock of held) confirmLock(lock);
+/**
+ * Every change of a file begins with this, because the files may belong to another program once a lock is lost.
+ * @returns undefined if the change need not wait, which is the normal case
+ */
+function confirmLocks({ held }: Locks): Promise<unknown> | undefined {
+  let all: Promise<unknown> | undefined;
+  for (const lock of held) {
+    const confirming = confirmLock(lock);
+    if (confirming !== undefined) all = Promise.all([all, confirming]);
+  }
+  return all;
 }
 
-function confirmLock(lock: NodeLock | undefined): void {
-  try {
-    lock?.confirm?.();
-  } catch (error) {
-    throw diskError(error);
-  }
+function confirmLock(lock: NodeLock | undefined): Promise<void> | undefined {
+  const confirming = lock?.confirm?.();
+  return confirming && withDiskErrors(confirming);
 }
 
 /** Gives access to the files of the machine. */
@@ -75,7 +80,7 @@ export class NodeDisk implements Disk {
     const syncsWrites = options.syncsWrites === true && this.syncs && canSyncWrites;
     if (syncsWrites) flags |= fs.constants.O_DSYNC;
     const fd = await promiseOf<number>((done) => fs.open(name, flags, options.mode ?? 0o600, done));
-    if (options.create === true && this.owner !== undefined && fs.fstatSync(fd).size === 0) this.giveAway(name);
+    if (options.create === true && this.owner !== undefined && fs.fstatSync(fd).size === 0) await this.giveAway(name);
     let syncFd: number | undefined;
     if (options.survivesNoSpace === true && this.syncs) {
       syncFd = await promiseOf<number>((done) => fs.open(name, fs.constants.O_RDWR, done)).catch(async (error) => {
@@ -120,7 +125,7 @@ export class NodeDisk implements Disk {
     if (parent !== name && !(await this.exists(parent))) await this.makeDirectory(parent, mode);
     try {
       await fsPromises.mkdir(name, { mode });
-      this.giveAway(name);
+      await this.giveAway(name);
     } catch (error) {
       const hasName = (error as NodeJS.ErrnoException).code === 'EEXIST';
       if (!hasName || !(await withDiskErrors(fsPromises.stat(name))).isDirectory()) throw diskError(error);
@@ -128,26 +133,26 @@ export class NodeDisk implements Disk {
   }
 
   /** It follows no link, because the owner may have put one there. */
-  private giveAway(name: string): void {
+  private async giveAway(name: string): Promise<void> {
     try {
-      if (this.owner !== undefined) fs.lchownSync(name, this.owner.uid, this.owner.gid);
+      if (this.owner !== undefined) await fsPromises.lchown(name, this.owner.uid, this.owner.gid);
     } catch {
       // Some file systems and containers allow no change of the owner.
     }
   }
 
   async rename(from: string, to: string): Promise<void> {
-    confirmLocks(this.locks);
+    await confirmLocks(this.locks);
     return withDiskErrors(fsPromises.rename(from, to));
   }
 
   async remove(name: string): Promise<void> {
-    confirmLocks(this.locks);
+    await confirmLocks(this.locks);
     return withDiskErrors(fsPromises.unlink(name));
   }
 
   async removeAll(name: string): Promise<void> {
-    confirmLocks(this.locks);
+    await confirmLocks(this.locks);
     return withDiskErrors(fsPromises.rm(name, { recursive: true, force: true }));
   }
 
@@ -250,10 +255,20 @@ class NodeFile implements DiskFile {
     return direct === undefined ? this.read(target, position) : withDiskErrors(direct.read(target, position));
   }
 
-  /** A commit may have thousands of writes, so each has only one promise. */
   write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    return this.confirmLocks()?.then(() => this.startWrite(chunks, position)) ?? this.startWrite(chunks, position);
+  }
+
+  private confirmLocks(): Promise<void> | undefined {
+    return confirmLocks(this.locks)?.then(() => {
+      // Another file may have got the number of the descriptor during the wait.
+      if (this.closed) throw diskError(Object.assign(new Error(`${this.path} is closed`), { code: 'EBADF' }));
+    });
+  }
+
+  /** A commit may have thousands of writes, so each has only one promise. */
+  private startWrite(chunks: readonly Uint8Array[], position: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      confirmLocks(this.locks);
       const size = totalBytes(chunks);
       const done = (error: unknown, count: number): void => {
         if (error !== null) resolve(this.failWrite(diskError(error)));
@@ -302,7 +317,7 @@ class NodeFile implements DiskFile {
   }
 
   async truncate(size: number): Promise<void> {
-    confirmLocks(this.locks);
+    await this.confirmLocks();
     return promiseOf<void>((done) => fs.ftruncate(this.fd, size, done));
   }
 
@@ -317,18 +332,19 @@ class NodeFile implements DiskFile {
   }
 
   private async replaceLock(exclusive: boolean): Promise<boolean> {
-    this.releaseLock();
+    await this.releaseLock();
     const target = await this.lockTarget();
     this.lock = await withDiskErrors(acquireLock(target, exclusive, { ...this.locks, ...this.options }));
     if (this.lock !== undefined) this.locks.held.add(this.lock);
     return this.lock !== undefined;
   }
 
-  private releaseLock(): void {
-    if (this.lock === undefined) return;
-    this.locks.held.delete(this.lock);
-    this.lock.release();
+  private async releaseLock(): Promise<void> {
+    const { lock } = this;
+    if (lock === undefined) return;
+    this.locks.held.delete(lock);
     this.lock = undefined;
+    await lock.release();
   }
 
   private async lockTarget(): Promise<LockTarget> {
@@ -350,9 +366,9 @@ class NodeFile implements DiskFile {
   }
 
   async isAt(name: string): Promise<boolean> {
-    confirmLock(this.lock);
     this.identity ??= fs.fstatSync(this.fd, { bigint: true });
     const own = this.identity;
+    await confirmLock(this.lock);
     // path.resolve() would cancel a symbolic link against a following `..`.
     const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);
     // On Windows the two calls do not always report the same device.
@@ -367,7 +383,7 @@ class NodeFile implements DiskFile {
     if (this.closed) return;
     this.closed = true;
     // This comes first: once the file is closed, a new one may get its inode.
-    this.releaseLock();
+    await this.releaseLock();
     if (this.direct !== undefined) await (await this.direct)?.close();
     const { syncFd } = this.options;
     try {
