@@ -11,6 +11,8 @@ export interface Logger {
   error(message: string, fields?: LogFields): void;
   /** Returns the number of lines that the logger could not write. The metrics show this number. */
   droppedLines?(): number;
+  /** A member calls this before it serves. From then on, the logger should not wait for a disk on the event loop. */
+  stopBlocking?(): void;
 }
 
 /** Drops all log lines. */

@@ -47,6 +47,7 @@ export class StartLog implements ProgramLogger {
   readonly fatal: ProgramLogger['fatal'] = (message, fields) => this.inner.fatal(message, fields);
   readonly flush: ProgramLogger['flush'] = () => this.inner.flush();
   readonly droppedLines = (): number => this.inner.droppedLines?.() ?? 0;
+  readonly stopBlocking = (): void => this.inner.stopBlocking?.();
 
   readonly warn: ProgramLogger['warn'] = (message, fields) => {
     if (this.peers?.absorbs(message, fields)) return;

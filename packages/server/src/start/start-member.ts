@@ -173,6 +173,7 @@ async function openAndServe(
       return stopped;
     },
   };
+  logger.stopBlocking?.();
   onReady?.(running);
   clients.serve(grpc, httpServices.handler);
   return running;

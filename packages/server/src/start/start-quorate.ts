@@ -1,3 +1,4 @@
+import { openStandardError } from '@quorate/telemetry/node';
 import { CodedError, silentLogger } from '@quorate/base';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
@@ -55,7 +56,8 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
 }
 
 function problemLogOf({ name }: MemberConfig): ProblemLog {
-  const write = (line: string) => process.stderr.write(`quorate member ${printable(name)}: ${line}\n`);
+  const output = openStandardError();
+  const write = (line: string) => output.write(`quorate member ${printable(name)}: ${line}\n`);
   return new ProblemLog(write, () => performance.now());
 }
 

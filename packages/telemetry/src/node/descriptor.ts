@@ -1,4 +1,5 @@
-import { constants, fstatSync, openSync, write, writeSync } from 'node:fs';
+import { attempt } from '@quorate/base';
+import { constants, fstat, fstatSync, openSync, write, writeSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { BackgroundTarget } from './line-queue.ts';
@@ -17,6 +18,11 @@ export function writeSome(descriptor: number, bytes: Uint8Array): number {
 }
 
 const writeAsync = promisify(write);
+const fstatAsync = promisify(fstat);
+
+export function hasSize(descriptor: number, sizeBytes: number): boolean {
+  return attempt(() => fstatSync(descriptor).size) === sizeBytes;
+}
 
 /** Writes to a regular file in another thread. */
 export async function writeFileInBackground(descriptor: number, bytes: Uint8Array): Promise<number> {
@@ -30,12 +36,17 @@ export function openStandardStream(name: 'stdout' | 'stderr'): BackgroundTarget 
   let target = standardStreams.get(name);
   if (target === undefined) {
     const { descriptor, isFile } = openNonBlocking(name);
+    let sizeBytes = 0;
     target = {
       isFile,
       write: (bytes) => writeSome(descriptor, bytes),
-      prepare: () => setImmediate(),
+      prepare: async () => {
+        if (isFile) sizeBytes = (await fstatAsync(descriptor)).size;
+        else await setImmediate();
+      },
+      isUnchanged: () => hasSize(descriptor, sizeBytes),
       writeInBackground: (bytes) => writeFileInBackground(descriptor, bytes),
-      close: () => {},
+      close: async () => {},
     };
     standardStreams.set(name, target);
   }

@@ -4,10 +4,11 @@ import { Fifo, messageOf } from '@quorate/base';
 export interface LineTarget {
   /**
    * Writes without waiting for a reader.
+   * @param isPrepared `prepare` has just run, so the target need not open or rotate a file
    * @returns the number of written bytes, or 0 if the target is busy
    * @throws the error of the system
    */
-  write(bytes: Uint8Array): number;
+  write(bytes: Uint8Array, isPrepared?: boolean): number;
   /** Resolves when the target has finished its work in the background. */
   flush?(): Promise<void>;
 }
@@ -17,10 +18,12 @@ export interface BackgroundTarget extends LineTarget {
   /** True for a regular file. Other targets never block, so they need no other thread. */
   readonly isFile: boolean;
   /** Prepares the next write, and resolves in a later turn of the event loop. Lines collect in the meantime. */
-  prepare(): Promise<void>;
+  prepare(byteCount: number): Promise<void>;
   /** Passes the bytes to the other thread before it returns. */
   writeInBackground(bytes: Uint8Array): Promise<number>;
-  close(): void;
+  /** Returns whether the file still has the size that `prepare` has found. This call may block. */
+  isUnchanged(): boolean;
+  close(): Promise<void>;
 }
 
 export interface LineQueueOptions {
@@ -44,6 +47,17 @@ const pollMs = 2;
 const retryMsMax = 500;
 const lineFeed = 0x0a;
 
+/** After the event `exit` no background work finishes, but other listeners of that event may still log. */
+let exit: { hasBegun: boolean } | undefined;
+
+function watchExit(): void {
+  if (exit !== undefined) return;
+  exit = { hasBegun: false };
+  process.prependListener('exit', () => {
+    exit = { hasBegun: true };
+  });
+}
+
 /** The lines that the queue is writing. */
 interface Batch {
   /** The bytes that the target has not taken yet. */
@@ -62,7 +76,9 @@ interface Batch {
 export class LineQueue {
   droppedLines = 0;
   private readonly target: LineTarget;
-  private readonly background: BackgroundTarget | undefined;
+  private readonly fileTarget: BackgroundTarget | undefined;
+  /** It is the `fileTarget` once the queue has stopped blocking. */
+  private background: BackgroundTarget | undefined;
   private readonly options: LineQueueOptions;
   private readonly queue = new Fifo<Uint8Array>();
   private queuedBytes = 0;
@@ -81,9 +97,15 @@ export class LineQueue {
   private awaitsExit = false;
 
   constructor(target: LineTarget | { readonly background: BackgroundTarget }, options: LineQueueOptions) {
-    this.background = 'background' in target ? target.background : undefined;
+    this.fileTarget = 'background' in target ? target.background : undefined;
     this.target = 'background' in target ? target.background : target;
     this.options = options;
+  }
+
+  /** Leaves all further calls of the file system to another thread, if the target supports that. */
+  stopBlocking(): void {
+    this.background = this.fileTarget;
+    if (this.background !== undefined) watchExit();
   }
 
   /** Writes a line, which includes its line feed. */
@@ -96,8 +118,9 @@ export class LineQueue {
     }
     this.queue.push(bytes);
     this.queuedBytes += bytes.length;
+    if (exit?.hasBegun) this.writeAtExit();
     // In the background each attempt is expensive, so a busy target gets its next attempt from the timer.
-    if (this.background === undefined || this.timer === undefined) this.resume();
+    else if (this.background === undefined || this.timer === undefined) this.resume();
   }
 
   /** Resolves when all lines are written or dropped, or when the target takes too long. */
@@ -112,16 +135,22 @@ export class LineQueue {
   /** Flushes the queue, drops the lines that remain, and closes a target that writes in the background. */
   async close(): Promise<void> {
     await this.flush();
+    const isIdle = this.state === 'idle';
     this.state = 'closed';
     this.dropAll();
     if (this.droppedLines > this.reportedLines) this.options.onGap?.(this.droppedLines - this.reportedLines);
     this.reportedLines = this.droppedLines;
     this.scheduleRetry();
-    this.background?.close();
+    // Otherwise another thread still uses the descriptor, and `writeInBackground` closes it.
+    if (isIdle) await this.fileTarget?.close();
   }
 
   private get hasLines(): boolean {
     return this.batch !== undefined || this.queue.length > 0;
+  }
+
+  private get hasWork(): boolean {
+    return this.hasLines || (this.options.gapLine !== undefined && this.droppedLines > this.reportedLines);
   }
 
   private get isClosed(): boolean {
@@ -131,14 +160,14 @@ export class LineQueue {
   private resume(): void {
     if (this.state !== 'idle') return;
     if (this.background === undefined) this.writeNow();
-    else if (this.hasLines) void this.writeInBackground(this.background);
+    else if (this.hasWork) void this.writeInBackground(this.background);
     this.scheduleRetry();
   }
 
-  private writeNow(): void {
+  private writeNow(isPrepared = false): void {
     try {
       for (let batch = this.nextBatch(); batch !== undefined; batch = this.nextBatch()) {
-        if (!this.advance(batch, this.target.write(batch.rest))) return;
+        if (!this.advance(batch, this.target.write(batch.rest, isPrepared))) return;
       }
     } catch (error) {
       this.fail(error);
@@ -148,10 +177,11 @@ export class LineQueue {
   private async writeInBackground(target: BackgroundTarget): Promise<void> {
     this.state = 'preparing';
     try {
-      await target.prepare();
+      // A rotation depends on the size of the batch. If the target becomes a file, the next round prepares the batch.
       const batch = target.isFile ? this.nextBatch() : undefined;
-      if (batch === undefined) this.writeNow();
-      else {
+      await target.prepare(batch?.rest.length ?? 0);
+      if (!target.isFile) this.writeNow(true);
+      else if (batch !== undefined && !this.isClosed) {
         this.state = 'writing';
         const written = await target.writeInBackground(batch.rest);
         if (batch === this.batch) this.advance(batch, written);
@@ -159,9 +189,9 @@ export class LineQueue {
     } catch (error) {
       this.fail(error);
     }
-    if (this.isClosed) return;
+    if (this.isClosed) return target.close();
     this.state = 'idle';
-    if (target.isFile) this.resume();
+    if (target.isFile && this.hasLines) this.resume();
     else this.scheduleRetry();
   }
 
@@ -226,7 +256,7 @@ export class LineQueue {
 
   /** Arranges that the waiting lines and the line about a gap are written later, at the latest at the exit. */
   private scheduleRetry(): void {
-    const hasWork = this.hasLines || (this.options.gapLine !== undefined && this.droppedLines > this.reportedLines);
+    const { hasWork } = this;
     if (hasWork && !this.awaitsExit) process.on('exit', this.writeAtExit);
     if (!hasWork && this.awaitsExit) process.off('exit', this.writeAtExit);
     this.awaitsExit = hasWork;
@@ -248,10 +278,16 @@ export class LineQueue {
   /** The event loop no longer runs at the exit, so this function blocks. */
   private readonly writeAtExit = (): void => {
     const startMs = performance.now();
-    // Another thread has this batch, and Node.js waits for that thread.
-    if (this.state === 'writing') this.batch = undefined;
-    for (this.writeNow(); this.shouldWait(startMs); this.writeNow()) {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
+    if (this.state === 'writing') {
+      // Another thread has this batch, and Node.js waits for that thread. The later lines must not overtake the batch.
+      while (this.background?.isUnchanged() && this.shouldWait(startMs)) blockFor(pollMs);
+      this.batch = undefined;
+      this.state = 'idle';
     }
+    for (this.writeNow(); this.shouldWait(startMs); this.writeNow()) blockFor(pollMs);
   };
+}
+
+function blockFor(delayMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
 }

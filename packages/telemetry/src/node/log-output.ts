@@ -2,7 +2,7 @@ import type { LogLevel } from '@quorate/base';
 
 export type LineLevel = LogLevel | 'fatal';
 
-/** Up to this number of bytes waits for the reader of an output. */
+/** Up to this number of bytes waits for the reader or the disk of an output. */
 export const queuedBytesMax = 1024 * 1024;
 
 export interface LogOutput {
@@ -11,6 +11,8 @@ export interface LogOutput {
   write(line: string, level: LineLevel): void;
   /** Resolves when all lines have left this process, or when the reader takes too long. */
   flush(): Promise<void>;
+  /** Leaves the further writes to a file to another thread. */
+  stopBlocking?(): void;
 }
 
 /** Configures when the logger rotates a log file, and which of the rotated files it keeps. */

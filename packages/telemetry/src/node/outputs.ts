@@ -1,3 +1,5 @@
+import { fstatSync } from 'node:fs';
+import { attempt } from '@quorate/base';
 import { openStandardStream } from './descriptor.ts';
 import { openJournal } from './journal.ts';
 import { LineQueue, type LineQueueOptions } from './line-queue.ts';
@@ -6,7 +8,7 @@ import { type LogOutput, type LogRotation, queuedBytesMax } from './log-output.t
 import { RotatingFile } from './rotating-file.ts';
 
 /**
- * Opens an output of the log. A line is written when `write` returns, so a process that crashes loses no lines.
+ * Opens an output of the log. Until `stopBlocking`, a line is written when `write` returns.
  * @throws the file system's error if the output cannot be opened
  */
 export function openOutput(
@@ -17,15 +19,15 @@ export function openOutput(
   const options = { queuedBytesMax, gapLine };
   switch (name) {
     case 'stdout':
-      return new LineQueue(openStandardStream('stdout'), options);
+      return standardOutput('stdout', options);
     case 'default':
     case 'stderr':
-      return new LineQueue(openStandardStream('stderr'), options);
+      return standardOutput('stderr', options);
     case 'systemd/journal':
       return openJournal();
     default:
       return new LineQueue(
-        rotation === undefined ? new LogFile(name, 0o666) : new RotatingFile(name, rotation),
+        { background: rotation === undefined ? new LogFile(name, 0o666) : new RotatingFile(name, rotation) },
         options,
       );
   }
@@ -37,5 +39,18 @@ export function openOutput(
  */
 export function openBackgroundOutput(name: string, options: LineQueueOptions): LineQueue {
   const background = name === 'stdout' || name === 'stderr' ? openStandardStream(name) : new LogFile(name, 0o600);
-  return new LineQueue({ background }, options);
+  const queue = new LineQueue({ background }, options);
+  queue.stopBlocking();
+  return queue;
+}
+
+/** A pipe never blocks, so it always gets each line at once. */
+function standardOutput(name: 'stdout' | 'stderr', options: LineQueueOptions): LineQueue {
+  const target = openStandardStream(name);
+  return new LineQueue(target.isFile ? { background: target } : target, options);
+}
+
+/** Returns `process.stderr`, or an output in the background if that stream would wait for a file. */
+export function openStandardError(): { write(line: string): void } {
+  return attempt(() => fstatSync(2).isFile()) ? openBackgroundOutput('stderr', { queuedBytesMax }) : process.stderr;
 }

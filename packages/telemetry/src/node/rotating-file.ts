@@ -1,8 +1,9 @@
-import { createReadStream, createWriteStream, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
+import { createReadStream, createWriteStream } from 'node:fs';
+import { readdir, rm, unlink } from 'node:fs/promises';
 import { basename, dirname, extname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import type { LineTarget } from './line-queue.ts';
+import { type FileCalls, rename } from './file-calls.ts';
 import { LogFile } from './log-file.ts';
 import type { LogRotation } from './log-output.ts';
 
@@ -16,44 +17,44 @@ const dayMs = 24 * 3_600_000;
  *     etcd-2006-01-02T15-04-05.000.log      a file that was rotated at this time
  *     etcd-2006-01-02T15-04-05.000.log.gz   the same file after its compression
  */
-export class RotatingFile implements LineTarget {
-  private readonly path: string;
+export class RotatingFile extends LogFile {
   private readonly rotation: LogRotation;
   private readonly now: () => Date;
-  private readonly file: LogFile;
+  private isRenaming = false;
   private cleaning: Promise<void> = Promise.resolve();
 
   constructor(path: string, rotation: LogRotation, now = () => new Date()) {
-    this.file = new LogFile(path, 0o600, true);
-    this.path = this.file.path;
+    super(path, 0o600, true);
     this.rotation = rotation;
     this.now = now;
   }
 
   /** If the rotation fails, the write fails too, so that the file never exceeds its limit. */
-  write(bytes: Uint8Array): number {
-    const sizeBytes = this.file.sizeBytes();
-    if (sizeBytes > 0 && sizeBytes + bytes.length > this.rotation.sizeMegabytesMax * megabyte) this.rotate();
-    return this.file.write(bytes);
+  protected override *openFor(byteCount: number): FileCalls<void> {
+    yield* super.openFor(byteCount);
+    const isFull = this.sizeBytes > 0 && this.sizeBytes + byteCount > this.rotation.sizeMegabytesMax * megabyte;
+    // The process may exit while another thread renames the file. A second rename could overwrite the rotated file.
+    if (!isFull || this.isRenaming) return;
+    yield* this.rotate();
+    yield* super.openFor(byteCount);
   }
 
-  /** Lines are written at once, so this waits only for the compression and removal of rotated files. */
+  /** Waits for the compression and removal of rotated files. */
   flush(): Promise<void> {
     return this.cleaning;
   }
 
-  close(): void {
-    this.file.close();
-  }
-
-  private rotate(): void {
-    this.file.release();
+  private *rotate(): FileCalls<void> {
+    yield* this.release();
+    this.isRenaming = true;
     try {
-      renameSync(this.path, this.backupName());
+      yield* rename(this.path, this.backupName());
     } catch (error) {
       // Someone has moved the file or its folder away, which has the same effect.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    }
+    } finally {
+ this.isRenaming = false;
+}
     // If a rotated file cannot be compressed or removed, it stays, and logging continues.
     this.cleaning = this.cleaning.then(() => this.clean()).catch(() => {});
   }
@@ -70,22 +71,22 @@ export class RotatingFile implements LineTarget {
   /** Removes the rotated files that are too many or too old, and compresses the others. */
   private async clean(): Promise<void> {
     const { backupsMax, ageDaysMax, compresses } = this.rotation;
-    const backups = this.backups();
+    const backups = await this.backups();
     const oldestMs = ageDaysMax === 0 ? Number.NEGATIVE_INFINITY : this.now().getTime() - ageDaysMax * dayMs;
     const isKept = ({ timeMs }: { timeMs: number }, i: number) =>
       (backupsMax === 0 || i < backupsMax) && timeMs >= oldestMs;
     // The removal comes first, because it frees the space that the compression needs.
-    for (const [i, backup] of backups.entries()) if (!isKept(backup, i)) unlinkSync(backup.path);
+    for (const [i, backup] of backups.entries()) if (!isKept(backup, i)) await unlink(backup.path);
     for (const { path } of backups.filter(isKept)) if (compresses && !path.endsWith('.gz')) await compress(path);
   }
 
   /** Returns the rotated files, the newest first. */
-  private backups(): { readonly path: string; readonly timeMs: number }[] {
+  private async backups(): Promise<{ readonly path: string; readonly timeMs: number }[]> {
     const extension = extname(this.path);
     const stem = `${basename(this.path, extension)}-`;
     const folder = dirname(this.path);
     const found: { path: string; timeMs: number }[] = [];
-    for (const name of readdirSync(folder)) {
+    for (const name of await readdir(folder)) {
       const bare = name.endsWith('.gz') ? name.slice(0, -3) : name;
       if (!bare.startsWith(stem) || !bare.endsWith(extension)) continue;
       const time = bare.slice(stem.length, bare.length - extension.length);
@@ -104,8 +105,8 @@ async function compress(path: string): Promise<void> {
     await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.gz`, { mode: 0o600 }));
   } catch (error) {
     // A full disk leaves a part of the file, which would count as a rotated file.
-    rmSync(`${path}.gz`, { force: true });
+    await rm(`${path}.gz`, { force: true });
     throw error;
   }
-  unlinkSync(path);
+  await unlink(path);
 }
