@@ -132,6 +132,28 @@ test('every import follows layers.json, and core code is pure', () => {
   assert.deepEqual(found, []);
 });
 
+const nativeTimer = /\b(?:setTimeout|setInterval|AbortSignal\s*\.timeout|scheduler\s*\.wait)\b/;
+/** A native timer overflows after 24.8 days, so only these files may use one. */
+const withNativeTimers = [
+  // These are the clocks.
+  'packages/base/src/node/node-clock.ts',
+  'packages/dashboard/src/gateway/page-clock.ts',
+  // This package is below the clock, and its delays are constants.
+  'packages/file-lock/src/flock-marker.ts',
+  'packages/file-lock/src/socket-lock.ts',
+  // Each byte restarts the idle timeout of a socket. No user sets these two timeouts.
+  'packages/rafthttp/src/node/request-pool.ts',
+  'packages/transport/src/node/sniff.ts',
+];
+
+test('all timers of the product go through a clock', () => {
+  const names = Object.keys(layers).filter((name) => name !== 'harness' && layers[name].folder === undefined);
+  const found = [...textsOf(names.map(folderOf))]
+    .filter(([path]) => !isTestCode(path.slice(path.indexOf('/src/'))))
+    .filter(([, text]) => nativeTimer.test(withoutCommentsAndStrings(text)));
+  assert.deepEqual(found.map(([path]) => path).sort(), withNativeTimers);
+});
+
 /**
  * Returns circles of imports, including imports of types and dynamic imports. Each group of files that depend on each
  * other has at least one.

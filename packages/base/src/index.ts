@@ -42,5 +42,6 @@ export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { joined, type MaybeSplit, SplitBytes } from './split-bytes.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';
+export * from './timers.ts';
 export { TurnQueue } from './turn-queue.ts';
 export * from './value-loss.ts';

@@ -2,7 +2,7 @@ import type { Clock, Timer, Timing } from './clock.ts';
 
 /** Runs an action repeatedly. Each run starts `pauseMs` after the end of the previous one. */
 export class PeriodicTask {
-  private readonly clock: Clock;
+  private readonly clock: Pick<Clock, 'setTimer'>;
   private readonly pauseMs: number;
   private readonly action: () => Promise<void> | void;
   private readonly timing: Timing;
@@ -10,7 +10,12 @@ export class PeriodicTask {
   private isStopped = false;
 
   /** @param action must handle its own errors */
-  constructor(clock: Clock, pauseMs: number, action: () => Promise<void> | void, timing: Timing = 'exact') {
+  constructor(
+    clock: Pick<Clock, 'setTimer'>,
+    pauseMs: number,
+    action: () => Promise<void> | void,
+    timing: Timing = 'exact',
+  ) {
     this.clock = clock;
     this.pauseMs = pauseMs;
     this.action = action;

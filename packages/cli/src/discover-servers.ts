@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import type { Logger } from '@quorate/base';
+import { unrefClock } from '@quorate/base/node';
 import { verifyServerOptions } from '@quorate/tls/node';
 import { srvResolver } from 'quorate';
 
@@ -73,7 +74,8 @@ function isTrusted(logger: Logger, { host, port }: DiscoveredServer, ca: Buffer)
       if (error) logger.warn('a server is not trusted', { address: `${host}:${port}`, error: error.message });
       resolve(isValid);
     };
-    socket.setTimeout(handshakeTimeoutMs, () => finish(false, new Error('handshake timeout')));
+    const timer = unrefClock.setTimer(handshakeTimeoutMs, () => finish(false, new Error('handshake timeout')));
+    socket.once('close', () => timer.cancel());
     socket.on('error', (error) => finish(false, error));
   });
 }

@@ -1,5 +1,6 @@
-import { setTimeout } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
+import { delay } from '@quorate/base';
+import { unrefClock } from '@quorate/base/node';
 import { maySetFlag, type Runtime } from './v8-flags.ts';
 
 /**
@@ -36,7 +37,7 @@ const ration = { rounds: 120, closedMs: 470, openMs: 30 };
  * time of a member that is busy from its start. A function asks again whenever it reaches the threshold, so the hottest
  * ones get in first. A higher threshold would not end with that minute: a function keeps it when the flag changes.
  */
-export async function rationTurboFan(wait = (ms: number) => setTimeout(ms, undefined, { ref: false })): Promise<void> {
+export async function rationTurboFan(wait = (ms: number) => delay(unrefClock, ms)): Promise<void> {
   if (!maySetFlag(process, v8WithThresholds, '--battery-saver-mode')) return;
   for (let round = 0; round < ration.rounds; round++) {
     setFlagsFromString('--battery-saver-mode');

@@ -1,4 +1,4 @@
-import { type LogFields, quorumOf } from '@quorate/base';
+import { type Clock, type LogFields, quorumOf, repeat, type Timer } from '@quorate/base';
 import type { MemberInfo } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
 import { tolerance } from './quorum-text.ts';
@@ -30,9 +30,10 @@ export const describeMember = ({ id, name, peerUrls }: Peer): string =>
 
 /** Tells a person which members are not connected, whenever that changes. */
 export class PeerReport {
+  private readonly clock: Clock;
   private readonly write: (text: string) => void;
   private member: OpenMember | undefined;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: Timer | undefined;
   private isReady = false;
   private lastText = '';
   /** The last error of the probe for each member that is not connected. */
@@ -40,14 +41,15 @@ export class PeerReport {
   /** The members whose clocks the report has named. */
   private readonly drifting = new Set<bigint>();
 
-  constructor(write: (text: string) => void) {
+  constructor(clock: Clock, write: (text: string) => void) {
+    this.clock = clock;
     this.write = write;
   }
 
   /** A member that the autopilot has restarted replaces the earlier one. */
   follow(member: OpenMember): void {
     this.member = member;
-    this.timer ??= setInterval(() => this.check(), checkIntervalMs).unref();
+    this.timer ??= repeat(this.clock, checkIntervalMs, () => this.check());
   }
 
   ready(): void {
@@ -57,7 +59,7 @@ export class PeerReport {
 
   /** A member that stops closes its connections, which says nothing about the other members. */
   stop(): void {
-    clearInterval(this.timer);
+    this.timer?.cancel();
   }
 
   /** Returns true if the report replaces this warning. */

@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
 import { makeConfig, parseArguments } from 'quorate/config';
 import type { Program } from './command-line/command.ts';
 import { runProgram } from './command-line/testing/run-program.ts';
@@ -38,11 +39,16 @@ test('the leader of a session is recognized whatever its name is', () => {
 
 /** Returns a log, its warnings, and a function that ends the start. */
 function startLog(isBrief = true) {
+  const clock = new ManualClock();
   const warnings: string[] = [];
   const warn = (message: string, _fields?: LogFields) => void warnings.push(message);
-  const log = new StartLog({ ...silentLogger, warn, fatal: () => undefined, flush: () => Promise.resolve() }, isBrief);
+  const log = new StartLog(
+    { ...silentLogger, warn, fatal: () => undefined, flush: () => Promise.resolve() },
+    isBrief,
+    clock,
+  );
   const ready = () => log.ready({ stderr: new PassThrough() }, [], makeConfig(parseArguments([])));
-  return { log, warnings, ready };
+  return { clock, log, warnings, ready };
 }
 
 /** Returns the first of three members, which is connected to the members with these ids. */
@@ -81,23 +87,21 @@ test('the reason of a warning names the members of the initial cluster', (t) => 
   ]);
 });
 
-test('a member that stops does not report its own closed connections as a lost quorum', (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
-  const { log, warnings, ready } = startLog();
+test('a member that stops does not report its own closed connections as a lost quorum', () => {
+  const { clock, log, warnings, ready } = startLog();
   log.opened(firstOfThree(new Set()));
   ready();
   log.stopping();
-  t.mock.timers.tick(3_000);
+  clock.advance(3_000);
   assert.deepEqual(warnings, []);
 });
 
-test('a member names the members that are not connected, once for each change', (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
-  const { log, warnings, ready } = startLog();
+test('a member names the members that are not connected, once for each change', () => {
+  const { clock, log, warnings, ready } = startLog();
   const connected = new Set<bigint>();
   const linesAfter = (change: () => unknown): string[] => {
     change();
-    t.mock.timers.tick(3_000);
+    clock.advance(3_000);
     return warnings.splice(0);
   };
   const probe = (error: string) => log.warn('prober detected unhealthy status', { 'remote-peer-id': 3n, error });
@@ -141,15 +145,14 @@ test('a member names the members that are not connected, once for each change', 
   );
 });
 
-test('a member does not count on a connected member that does not work', (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
-  const { log, warnings, ready } = startLog();
+test('a member does not count on a connected member that does not work', () => {
+  const { clock, log, warnings, ready } = startLog();
   const notWorking = new Set([3n]);
   log.opened(firstOfThree(new Set([2n, 3n]), notWorking));
   ready();
-  t.mock.timers.tick(3_000);
+  clock.advance(3_000);
   notWorking.clear();
-  t.mock.timers.tick(3_000);
+  clock.advance(3_000);
   assert.deepEqual(warnings, [
     'Connected voting members: 3 of 3, of which 1 does not work. The next failure stops the cluster.',
     'All members are connected. Connected voting members: 3 of 3. The cluster tolerates 1 failure.',

@@ -1,3 +1,5 @@
+import type { Clock } from '@quorate/base';
+import { unrefClock } from '@quorate/base/node';
 import type { LoggerOptions, ProgramLogger } from '@quorate/telemetry/node';
 import { listed, printable } from '@quorate/text-formats';
 import type { MemberConfig, RawSettings } from 'quorate/config';
@@ -36,9 +38,9 @@ export class StartLog implements ProgramLogger {
   private readonly peers: PeerReport | undefined;
 
   /** @param isBrief replaces the repeated warnings about connections with a report of the changes */
-  constructor(inner: ProgramLogger, isBrief: boolean) {
+  constructor(inner: ProgramLogger, isBrief: boolean, clock: Clock = unrefClock) {
     this.inner = inner;
-    this.peers = isBrief ? new PeerReport((text) => inner.warn(text)) : undefined;
+    this.peers = isBrief ? new PeerReport(clock, (text) => inner.warn(text)) : undefined;
   }
 
   readonly debug: ProgramLogger['debug'] = (message, fields) => this.inner.debug(message, fields);

@@ -1,13 +1,13 @@
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
-import type { Clock, Timer, Timing } from '@quorate/base';
+import { type Clock, type NativeTimers, setLongTimer, type Timer, type Timing } from '@quorate/base';
 import { ApproximateTimers } from './approximate-timers.ts';
 import { loopTurns } from './loop-turns.ts';
 import { timeThreadPool } from './time-io.ts';
 import { usesV8 } from './uses-v8.ts';
 
-/** The longest delay of a Node.js timer (24.8 days). Node.js runs a timer with a longer delay after 1 ms. */
-const delayMsMax = 2 ** 31 - 1;
+const timers: NativeTimers<NodeJS.Timeout> = { set: setTimeout, clear: clearTimeout };
+const unrefTimers: typeof timers = { ...timers, set: (callback, delayMs) => setTimeout(callback, delayMs).unref() };
 
 const lateMsMin = 10;
 
@@ -22,6 +22,12 @@ export class NodeClock implements Clock {
   onLateTimer: (dueMs: number) => void = () => {};
   readonly timeIo: Clock['timeIo'] = usesV8 ? timeThreadPool : undefined;
   private readonly approximate = new ApproximateTimers(this);
+  private readonly native: typeof timers;
+
+  /** @param options With `unref`, the timers do not keep the process alive. */
+  constructor(options: { readonly unref?: boolean } = {}) {
+    this.native = options.unref === true ? unrefTimers : timers;
+  }
 
   nowMs(): number {
     return performance.now();
@@ -41,15 +47,7 @@ export class NodeClock implements Clock {
       callback();
       this.approximate.run(nowMs);
     };
-    let handle: NodeJS.Timeout;
-    const wait = (remainingMs: number): void => {
-      handle =
-        remainingMs > delayMsMax
-          ? setTimeout(() => wait(remainingMs - delayMsMax), delayMsMax)
-          : setTimeout(run, remainingMs);
-    };
-    wait(delayMs);
-    return { cancel: () => clearTimeout(handle) };
+    return setLongTimer(this.native, delayMs, run);
   }
 
   defer(callback: () => void): void {

@@ -1,7 +1,8 @@
 import { createServer, type Server } from 'node:http';
 import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
-import { humanBytes, type Logger, type LogLevel, messageOf } from '@quorate/base';
+import { humanBytes, type Logger, type LogLevel, messageOf, repeat, type Timer } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
 import { bindServer } from '@quorate/transport/node';
@@ -42,12 +43,12 @@ export function runJob(invocation: Invocation): Promise<void> {
     const client = await clientOf(invocation, logger);
     let current: Backup | undefined;
     const server = await listen(flags.text('listen-metrics'), () => current);
-    let timer: NodeJS.Timeout | undefined;
+    let timer: Timer | undefined;
     try {
       const options = { client, to: flags.text('to'), recipients, unencrypted, env: program.env, logger, ...durations };
       const { backup, job, stop } = await openBackup(options, { waitsAtStart: true });
       current = backup;
-      if (isShown) timer = setInterval(() => progress.show(statusText(backup, job.snapshotProgress)), statusMs);
+      if (isShown) timer = repeat(nodeClock, statusMs, () => progress.show(statusText(backup, job.snapshotProgress)));
       await Promise.race([job.finished, nextSignal(program, logger)]);
       const problem = await stop();
       const fields = { 'saved-revision': backup.status.savedRevision };
@@ -58,7 +59,7 @@ export function runJob(invocation: Invocation): Promise<void> {
       const reason = error.symbol === 'ErrGRPCAuthFailed' ? error.symbol : undefined;
       throw new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`, { reason });
     } finally {
-      clearInterval(timer);
+      timer?.cancel();
       progress.end();
       server?.close().closeAllConnections();
       await client.close();

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import { messageOf } from '@quorate/base';
+import { unrefClock } from '@quorate/base/node';
 import { securityLevelOptions } from '@quorate/tls/node';
 import { clientPrefaceText } from '@quorate/transport';
 import { hasKey, haveSameKey } from './authorities.ts';
@@ -135,7 +136,8 @@ export function tryPair(member: Member, port: Port, pair: Pair | undefined, time
       else if (served !== undefined || error?.code?.includes('_ALERT_') === true) resolve({ kind: 'rejected', served });
       else resolve({ kind: 'unreachable', cause: error?.code ?? messageOf(error ?? 'the connection was closed') });
     };
-    socket.setTimeout(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
+    const timer = unrefClock.setTimer(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
+    socket.once('close', () => timer.cancel());
     socket.once('secureConnect', () => {
       served = socket.getPeerCertificate().raw;
       // In HTTP/1.0, a response ends with its connection, and has no chunks.

@@ -1,4 +1,5 @@
-import { humanBytes } from '@quorate/base';
+import { humanBytes, repeat } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import type { Program } from './command.ts';
 
 const intervalMs = 200;
@@ -36,14 +37,13 @@ export class Progress {
   /** Shows the time that has passed until a task ends, for work of a server that reports no progress. */
   async during<Result>(task: Promise<Result>): Promise<Result> {
     if (this.output.isTTY !== true) return task;
-    const timer = setInterval(
-      () => this.show(`${((performance.now() - this.startMs) / 1000).toFixed(1)} s`),
-      intervalMs,
+    const timer = repeat(nodeClock, intervalMs, () =>
+      this.show(`${((performance.now() - this.startMs) / 1000).toFixed(1)} s`),
     );
     try {
       return await task;
     } finally {
-      clearInterval(timer);
+      timer.cancel();
       this.end();
     }
   }

@@ -3,7 +3,8 @@ import { existsSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFil
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
+import { fileURLToPath } from 'node:url';
+import { Child, scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type Outcome, type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
 import { listenOnLoopback, startInMemory } from '../testing/servers.ts';
@@ -336,4 +337,20 @@ test('role revoke-permission prints the end of the range as text', async () => {
   for (const line of ['role add ops', 'role grant-permission ops read app/ --prefix']) await output(line.split(' '));
   const text = await output(['role', 'revoke-permission', 'ops', 'app/', '--prefix']);
   assert.equal(text, 'Permission of range [app/, app0) is revoked from role ops\n');
+});
+
+test('lease keep-alive renews a lease of 90 days once, also with a timeout of 90 days', async (t) => {
+  const keepAlive = async (ttlSeconds: number) => {
+    const id = /lease (\w+) /.exec(await output(['lease', 'grant', `${ttlSeconds}`]))?.[1] ?? '';
+    const main = fileURLToPath(new URL('../main.js', import.meta.url));
+    const flags = [`--endpoints=${member.clientUrls}`, '--command-timeout=2160h'];
+    const child = new Child(process.execPath, [main, 'ctl', ...flags, 'lease', 'keep-alive', id]);
+    t.after(() => child.stop());
+    await child.waitForLog(/keepalived/);
+    return child;
+  };
+  const long = await keepAlive(90 * 24 * 3600);
+  // An overflowing timer runs each millisecond, so it would run many times while another process starts.
+  await keepAlive(60);
+  assert.match(long.log, /^lease \w+ keepalived with TTL\(7776000\)\n$/);
 });

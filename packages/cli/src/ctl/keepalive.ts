@@ -1,4 +1,6 @@
 import { GrpcStatus, services } from '@quorate/api';
+import { type RefreshableTimer, setRefreshableTimer } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { callPolicies, EtcdError } from '@quorate/client';
 import { describeFailure } from './call-failure.ts';
 import { noTimeoutMs } from './connection-settings.ts';
@@ -16,14 +18,14 @@ const defaultTimeoutMs = 20_000;
 export class Keepalive {
   private readonly session: Session;
   private readonly onLost: (error: EtcdError) => void;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: RefreshableTimer | undefined;
   private messageCount = 0;
 
   constructor(session: Session, onLost: (error: EtcdError) => void) {
     this.session = session;
     this.onLost = onLost;
-    const idleMs = Math.min(session.flags.durationMs('keepalive-time'), noTimeoutMs);
-    if (idleMs > 0) this.timer = setTimeout(() => void this.probe(), idleMs);
+    const idleMs = session.flags.durationMs('keepalive-time');
+    if (idleMs > 0) this.timer = setRefreshableTimer(nodeClock, idleMs, () => void this.probe());
   }
 
   /** Records that the member has sent something. */
@@ -33,7 +35,7 @@ export class Keepalive {
   }
 
   stop(): void {
-    clearTimeout(this.timer);
+    this.timer?.cancel();
     this.timer = undefined;
   }
 

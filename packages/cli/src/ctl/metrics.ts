@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
+import { timeoutSignal } from '@quorate/base/node';
 import type { TlsOptions } from '@quorate/client';
 import { connectedIds, notWorkingIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
@@ -51,7 +52,7 @@ export async function readPage(
   const secure = connectionOptions(tls);
   const options = {
     agent: false,
-    signal: AbortSignal.timeout(timeoutMs),
+    signal: timeoutSignal(timeoutMs),
     ...secure,
     ...verifyServerOptions(secure.ca),
   };

@@ -1,5 +1,6 @@
 import { GrpcStatus, loadMethods, type Method, services, timeoutErrors } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
+import { nodeClock, sleep } from '@quorate/base/node';
 import {
   type CallPolicy,
   type Client,
@@ -15,7 +16,7 @@ import type { FlagValues } from '../command-line/flag.ts';
 import { type Format, print, type Rendering, readFormat } from '../command-line/output.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
 import { type CallFailure, describeFailure } from './call-failure.ts';
-import { type ConnectionSettings, connectionSettings, noTimeoutMs } from './connection-settings.ts';
+import { type ConnectionSettings, connectionSettings } from './connection-settings.ts';
 import { addEnvironment } from './environment.ts';
 import { globalFlags } from './global-flags.ts';
 import { writeLog } from './log.ts';
@@ -148,7 +149,7 @@ export class Session {
           if (!isExpected?.(error)) this.logFailure(client, method.path, failure);
           throw error;
         }
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+        await sleep(pauseMs);
       }
     }
   }
@@ -262,9 +263,9 @@ function explainLongWait(session: Session): () => void {
     const reason = await whyNoResponse(session).catch(() => undefined);
     if (reason !== undefined && !hasEnded) tellPerson(session.program, `Warning: the command still waits. ${reason}`);
   };
-  const timer = setTimeout(explain, Math.min(session.timeoutMs + waitMarginMs, noTimeoutMs));
+  const timer = nodeClock.setTimer(session.timeoutMs + waitMarginMs, explain);
   return () => {
     hasEnded = true;
-    clearTimeout(timer);
+    timer.cancel();
   };
 }

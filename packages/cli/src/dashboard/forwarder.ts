@@ -1,7 +1,8 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import { certificateHeader, GrpcStatus } from '@quorate/api';
-import { CodedError, hasCode } from '@quorate/base';
+import { CodedError, hasCode, setRefreshableTimer } from '@quorate/base';
+import { nodeClock, timeoutSignal } from '@quorate/base/node';
 import type { CertificateUser } from './certificate-user.ts';
 import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
@@ -129,17 +130,17 @@ export class Forwarder {
   /** A request may take minutes, so it has no timeout. It fails if its member responds to no other request either. */
   private failIfSilent(endpoint: URL, sent: ClientRequest): void {
     let isWaiting = true;
-    const timer = setTimeout(() => {
-      const probe = open(endpoint, { ...this.tls, signal: AbortSignal.timeout(2 * this.silentMs) }, (answer) => {
+    const timer = setRefreshableTimer(nodeClock, this.silentMs, () => {
+      const probe = open(endpoint, { ...this.tls, signal: timeoutSignal(2 * this.silentMs) }, (answer) => {
         answer.resume();
         if (isWaiting) timer.refresh();
       });
       const silence = () => new CodedError('connection/timeout', `${endpoint.host} does not respond`);
       probe.on('error', () => isWaiting && sent.destroy(silence())).end();
-    }, this.silentMs);
+    });
     const stop = (): void => {
       isWaiting = false;
-      clearTimeout(timer);
+      timer.cancel();
     };
     sent.once('response', stop).once('close', stop);
   }

@@ -1,4 +1,5 @@
-import type { Logger } from '@quorate/base';
+import type { Logger, Timer } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import type { Client, Lease, Mirror } from '@quorate/client';
 import type { ProxyAddress } from '@quorate/proxy';
 
@@ -26,7 +27,7 @@ export class ProxyRegistry {
   private readonly options: RegistryOptions;
   private readonly logger: Logger;
   private entries: Mirror<string> | undefined;
-  private retryTimer: NodeJS.Timeout | undefined;
+  private retryTimer: Timer | undefined;
   private isStopped = false;
 
   /** @param client belongs to the registry */
@@ -47,7 +48,7 @@ export class ProxyRegistry {
     this.run().catch((error: unknown) => {
       if (this.isStopped) return;
       this.logger.warn('failed to register the proxy', { error: String(error) });
-      this.retryTimer = setTimeout(() => this.start(), retryMs);
+      this.retryTimer = nodeClock.setTimer(retryMs, () => this.start());
     });
   }
 
@@ -71,7 +72,7 @@ export class ProxyRegistry {
 
   async stop(): Promise<void> {
     this.isStopped = true;
-    clearTimeout(this.retryTimer);
+    this.retryTimer?.cancel();
     await this.client.close();
   }
 }

@@ -1,5 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
 import { type ErrorSymbol, services } from '@quorate/api';
+import { sleep } from '@quorate/base/node';
 import { EtcdError } from '@quorate/client';
 import type { RecoverySteps } from '@quorate/recovery';
 import type { MemberConfig } from 'quorate/config';
@@ -56,7 +56,7 @@ export function withMembership(invocation: Invocation, config: MemberConfig): Re
 
 async function patiently<Result>(call: () => Promise<Result>): Promise<Result> {
   const endMs = performance.now() + patienceMs;
-  for (; ; await setTimeout(pauseMs)) {
+  for (; ; await sleep(pauseMs)) {
     try {
       return await call();
     } catch (error) {

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { attempt, CleanupStack, hasCode, silentLogger } from '@quorate/base';
+import { sleep } from '@quorate/base/node';
 import {
   describeFindings,
   describeSpace,
@@ -86,7 +86,7 @@ function writeSummary({ flags }: Invocation, { own }: Findings, hasBegun: boolea
 
 async function examine(recovery: MemberRecovery, waitMs: number): Promise<[Findings, Verdict]> {
   const endMs = performance.now() + waitMs;
-  for (; ; await setTimeout(pauseMs)) {
+  for (; ; await sleep(pauseMs)) {
     const findings = await recovery.examine().catch((error: Error) => {
       if (!hasCode(error, 'datadir/locked') && !hasCode(error, 'bbolt/timeout')) throw error;
       throw new ExitError(exitCodes.failure, `${error.message}: stop that program first`);

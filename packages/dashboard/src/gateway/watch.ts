@@ -4,6 +4,7 @@ import { GatewayError } from './errors.ts';
 import type { Gateway } from './gateway.ts';
 import { type KeyValue, keyValueOf } from './keys.ts';
 import type { WatchResponse } from './messages.ts';
+import { pageClock } from './page-clock.ts';
 
 export interface KeyChange {
   readonly type: 'put' | 'delete';
@@ -118,9 +119,9 @@ async function watchOnce(
 
 function delay(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    const timer = setTimeout(finish, ms);
+    const timer = pageClock.setTimer(ms, finish);
     function finish() {
-      clearTimeout(timer);
+      timer.cancel();
       signal.removeEventListener('abort', finish);
       resolve();
     }

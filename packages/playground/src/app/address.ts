@@ -1,4 +1,6 @@
 import { signal } from '@preact/signals';
+import type { Timer } from '@quorate/base';
+import { pageClock } from '@quorate/dashboard/parts';
 import { Run } from '../cluster/run.ts';
 import { lessons } from '../lessons/index.ts';
 import type { Lesson } from '../lessons/lesson.ts';
@@ -24,7 +26,7 @@ export class Address {
   /** The lesson that the user has seen last. */
   readonly lesson = signal(lessons[0] as Lesson);
   private readonly window: Window;
-  private timer: number | undefined;
+  private timer: Timer | undefined;
   private updatedMs = Number.NEGATIVE_INFINITY;
   /** The user may want to compare a damaged link with the original, so it stays until the next command. */
   private keepsLink = false;
@@ -45,15 +47,15 @@ export class Address {
 
   private scheduleUpdate(): void {
     const waitMs = this.updatedMs + updateMs - this.window.performance.now();
-    this.window.clearTimeout(this.timer);
+    this.timer?.cancel();
     if (this.keepsLink) this.keepsLink = false;
     else if (waitMs <= 0) this.update();
-    else this.timer = this.window.setTimeout(() => this.update(), waitMs);
+    else this.timer = pageClock.setTimer(waitMs, () => this.update());
   }
 
   /** Shows what the address names. */
   async open(hash: string = this.window.location.hash): Promise<void> {
-    this.window.clearTimeout(this.timer);
+    this.timer?.cancel();
     const [, kind = '', value = ''] = /^#([^=]*)=?(.*)$/s.exec(cleanLink(hash)) ?? [];
     this.problem.value = '';
     try {

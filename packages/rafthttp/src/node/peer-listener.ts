@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
-import { clearTimeout, setTimeout } from 'node:timers';
 import { addressText, CodedError, type Logger } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
@@ -61,11 +61,11 @@ export async function listenPeers(urls: readonly string[], options: PeerListenOp
     urls: bound.map(({ url }) => url),
     serve: (handler) => requests.serve(handler),
     close: async () => {
-      const timer = setTimeout(() => {
+      const timer = nodeClock.setTimer(closeGraceMs, () => {
         for (const { server } of bound) server.closeAllConnections();
-      }, closeGraceMs);
+      });
       await closeAll();
-      clearTimeout(timer);
+      timer.cancel();
     },
   };
 }

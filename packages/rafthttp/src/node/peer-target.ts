@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
-import { clearTimeout, setTimeout } from 'node:timers';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { nodeClock } from '@quorate/base/node';
 import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
@@ -36,16 +36,16 @@ export function prepareSocket(
   dialTimeoutMs: number,
   fail: (error: Error) => void,
 ): void {
-  let timer = setTimeout(() => fail(new Error('dial timeout')), dialTimeoutMs);
+  let timer = nodeClock.setTimer(dialTimeoutMs, () => fail(new Error('dial timeout')));
   socket.once('connect', () => {
-    clearTimeout(timer);
+    timer.cancel();
     socket.setNoDelay(true);
     socket.setKeepAlive(tcpKeepAlive.keepAlive, tcpKeepAlive.keepAliveInitialDelay);
     if (!isSecure) return;
-    timer = setTimeout(() => fail(new Error('TLS handshake timeout')), handshakeTimeoutMs);
-    socket.once('secureConnect', () => clearTimeout(timer));
+    timer = nodeClock.setTimer(handshakeTimeoutMs, () => fail(new Error('TLS handshake timeout')));
+    socket.once('secureConnect', () => timer.cancel());
   });
-  socket.once('close', () => clearTimeout(timer));
+  socket.once('close', () => timer.cancel());
 }
 
 export interface PeerConnectOptions {

@@ -1,5 +1,5 @@
 import { Session } from 'node:inspector/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '@quorate/base/node';
 import { shownArguments } from '../config/secrets.ts';
 import { openFilesMax } from './process-metrics.ts';
 

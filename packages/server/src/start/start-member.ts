@@ -1,6 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
 import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk, Refusals } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom, sha1, sha256, usesV8 } from '@quorate/base/node';
+import { NodeClock, NodeDisk, NodeRandom, sha1, sha256, sleep, usesV8 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -351,7 +350,7 @@ async function stopServing(
   member.announceStop();
   if (shutdownDelayMs > 0)
     logger.info('serving until load balancers have moved away', { 'shutdown-delay': formatDuration(shutdownDelayMs) });
-  const delayed = shutdownDelayMs > 0 && setTimeout(shutdownDelayMs, undefined, { signal: hurry }).catch(() => {});
+  const delayed = shutdownDelayMs > 0 && sleep(shutdownDelayMs, hurry);
   // Disconnected clients connect to other members immediately, and these need a leader by then.
   await member.giveUpLeadership();
   if (delayed !== false) {

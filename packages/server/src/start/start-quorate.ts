@@ -1,5 +1,5 @@
-import { openStandardError } from '@quorate/telemetry/node';
 import { CodedError, silentLogger } from '@quorate/base';
+import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
 import { type MemberConfig, makeConfig } from '../config/config.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { tryWrite, usesSocketInternals } from '@quorate/base/node';
+import { nodeClock, tryWrite, usesSocketInternals } from '@quorate/base/node';
 import { LineQueue, type LineTarget, stallMs } from './line-queue.ts';
 import { type LineLevel, type LogOutput, queuedBytesMax } from './log-output.ts';
 
@@ -74,9 +74,9 @@ class JournalStream implements LineTarget {
   /** Waits for the last write, which the socket may still have in its buffer. */
   async flush(): Promise<void> {
     if (this.socket.writableLength === 0) return;
-    await new Promise((resolve) => {
-      const timer = setTimeout(resolve, stallMs);
-      this.socket.write('', () => resolve(clearTimeout(timer)));
+    await new Promise<void>((resolve) => {
+      const timer = nodeClock.setTimer(stallMs, resolve);
+      this.socket.write('', () => resolve(timer.cancel()));
     });
   }
 

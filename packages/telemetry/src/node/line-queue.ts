@@ -1,4 +1,5 @@
-import { Fifo, messageOf } from '@quorate/base';
+import { Fifo, messageOf, type Timer } from '@quorate/base';
+import { sleep, unrefClock } from '@quorate/base/node';
 
 /** A file, a pipe or a socket that takes the lines of a {@link LineQueue}. */
 export interface LineTarget {
@@ -92,7 +93,7 @@ export class LineQueue {
   private progressMs = 0;
   /** True from the time that a flush has waited in vain until the next progress. */
   private isStalled = false;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: Timer | undefined;
   private retries = 0;
   private awaitsExit = false;
 
@@ -127,7 +128,7 @@ export class LineQueue {
   async flush(): Promise<void> {
     const startMs = performance.now();
     for (this.resume(); this.shouldWait(startMs); this.resume()) {
-      await new Promise((resolve) => setTimeout(resolve, pollMs));
+      await sleep(pollMs);
     }
     await this.target.flush?.();
   }
@@ -265,7 +266,7 @@ export class LineQueue {
       this.timer = undefined;
       this.resume();
     };
-    this.timer = setTimeout(retry, Math.min(2 ** this.retries++, retryMsMax)).unref();
+    this.timer = unrefClock.setTimer(Math.min(2 ** this.retries++, retryMsMax), retry);
   }
 
   private shouldWait(startMs: number): boolean {

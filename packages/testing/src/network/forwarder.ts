@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { clearTimeout, setTimeout } from 'node:timers';
+import type { Timer } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 
 export interface ForwarderRules {
   isBlocked(): boolean;
@@ -20,7 +21,7 @@ export class Forwarder {
   private readonly rules: ForwarderRules;
   private readonly buffered: { readonly chunk: Buffer; readonly dueMs: number }[] = [];
   private bufferedBytes = 0;
-  private timer: NodeJS.Timeout | undefined;
+  private timer: Timer | undefined;
   private finished = false;
 
   constructor(source: Socket, sink: Socket, rules: ForwarderRules) {
@@ -44,7 +45,7 @@ export class Forwarder {
   }
 
   flush(): void {
-    clearTimeout(this.timer);
+    this.timer?.cancel();
     this.timer = undefined;
     if (this.sink.destroyed) {
       // The receiver has closed the connection. The other direction closes the source.
@@ -58,7 +59,7 @@ export class Forwarder {
       if (next === undefined) break;
       const leftMs = next.dueMs - performance.now();
       if (leftMs > 0) {
-        this.timer = setTimeout(() => this.flush(), leftMs);
+        this.timer = nodeClock.setTimer(leftMs, () => this.flush());
         return;
       }
       this.buffered.shift();

@@ -1,5 +1,5 @@
 import { performance } from 'node:perf_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '@quorate/base/node';
 
 /** Waits until `probe` returns true. Throws an error that contains the text `what` after `timeoutMs`. */
 export async function waitUntil(

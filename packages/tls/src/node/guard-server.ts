@@ -1,9 +1,9 @@
 import { randomBytes, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { setTimeout } from 'node:timers';
 import type { Server, TLSSocket } from 'node:tls';
 import { addressText, type Logger, type Refusals } from '@quorate/base';
+import { sleep } from '@quorate/base/node';
 import {
   addressProblem,
   alternativeNames,
@@ -62,7 +62,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
         if (refusals === undefined) rejected(socket, new Error('too many TLS handshakes at a time'));
         else refusals.report('tls-handshakes', remoteText(socket));
       },
-      pause: () => new Promise((resolve) => setTimeout(resolve, pauseMs)),
+      pause: () => sleep(pauseMs),
       nowMs: () => performance.now(),
     },
     limits,

@@ -1,5 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
 import { backoffMs } from '@quorate/base';
+import { sleep } from '@quorate/base/node';
 import { detailsOf } from './store-error.ts';
 
 const growthMax = 64;
@@ -21,7 +21,7 @@ export class Attempts {
     const { firstDelayMs } = this.options;
     const delayMs = backoffMs(firstDelayMs, this.failures, growthMax * firstDelayMs);
     // After an abort, the next attempt fails with the reason.
-    await setTimeout(delayMs * (0.5 + Math.random() / 2), undefined, { signal: this.signal }).catch(() => {});
+    await sleep(delayMs * (0.5 + Math.random() / 2), this.signal);
   }
 
   reset(): void {

@@ -1,3 +1,6 @@
+import { setRefreshableTimer } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
+
 const checksPerTimeout = 4;
 
 export interface Progress {
@@ -20,16 +23,16 @@ export function startSilenceTimer(
   let lastBytes = 0;
   let silentChecks = 0;
   let isStopped = false;
-  const timer = setTimeout(async () => {
+  const timer = setRefreshableTimer(nodeClock, checkMs, async () => {
     const { bytes, extraMs } = await measure();
     if (isStopped) return;
     silentChecks = bytes === lastBytes ? silentChecks + 1 : 0;
     lastBytes = bytes;
     if (silentChecks < checksPerTimeout + Math.floor(extraMs / checkMs)) timer.refresh();
     else onTimeout(silentChecks * checkMs);
-  }, checkMs);
+  });
   return () => {
     isStopped = true;
-    clearTimeout(timer);
+    timer.cancel();
   };
 }

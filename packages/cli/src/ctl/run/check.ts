@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb, prefixRangeEnd, services } from '@quorate/api';
+import { sleep } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
 import { badFeature, ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
@@ -131,7 +131,7 @@ export async function perf(invocation: Invocation): Promise<void> {
       if (dueMs >= endMs) return false;
       progress.report(count, perfSeconds * load.writesPerSecond);
       const pauseMs = dueMs - performance.now();
-      if (pauseMs > 0) await setTimeout(pauseMs);
+      if (pauseMs > 0) await sleep(pauseMs);
       return performance.now() < endMs;
     });
     const seconds = (performance.now() - startMs) / 1000;

@@ -1,4 +1,6 @@
 import { services } from '@quorate/api';
+import { repeat, setRefreshableTimer } from '@quorate/base';
+import { nodeClock, unrefClock } from '@quorate/base/node';
 import { bytes, CompactedError, type KeyValue } from '@quorate/client';
 import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
@@ -59,7 +61,7 @@ class HistoryPrinter {
   private async printChanges(fromRevision: number): Promise<void> {
     const watch = this.session.client.withValues(bytes).watch(this.key, { fromRevision });
     let check: Promise<void> | undefined;
-    const pause = setTimeout(() => {
+    const pause = setRefreshableTimer(unrefClock, this.session.timeoutMs, () => {
       check = this.checkCluster().then(async () => {
         // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause
         // must do.
@@ -67,8 +69,8 @@ class HistoryPrinter {
         else await watch.close();
       });
       check.catch(() => watch.close());
-    }, this.session.timeoutMs).unref();
-    const asking = setInterval(() => watch.requestProgress(), progressRequestMs);
+    });
+    const asking = repeat(nodeClock, progressRequestMs, () => watch.requestProgress());
     try {
       for await (const { events, revision } of watch.batches()) {
         for (const event of events) this.print(event.revision, event.current);
@@ -77,8 +79,8 @@ class HistoryPrinter {
       }
       await check;
     } finally {
-      clearTimeout(pause);
-      clearInterval(asking);
+      pause.cancel();
+      asking.cancel();
     }
   }
 

@@ -1,4 +1,5 @@
 import { etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
+import { sleep } from '@quorate/base/node';
 import { badFeature, type Program } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
@@ -143,7 +144,7 @@ export async function deleteRequest(
     stderr.write(
       `Warning: Keys between ${first} and ${end} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
     );
-    await new Promise((resolve) => setTimeout(resolve, rangeWarningMs));
+    await sleep(rangeWarningMs);
   }
   return DeleteRange.request.create({ ...range, prevKv: flags.isOn('prev-kv') });
 }

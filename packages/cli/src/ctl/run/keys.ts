@@ -1,4 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { timeoutSignal } from '@quorate/base/node';
 import { shellWord } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
@@ -38,7 +39,7 @@ function nothingFound({ args: [key = '', end], flags }: Invocation): string {
 async function readStream(session: Session, request: etcdserverpb.RangeRequest): Promise<etcdserverpb.RangeResponse> {
   const whole = etcdserverpb.RangeResponse.create({ kvs: [] });
   try {
-    const signal = AbortSignal.timeout(session.timeoutMs);
+    const signal = timeoutSignal(session.timeoutMs);
     for await (const { rangeResponse: part } of session.client.stream(RangeStream, request, { signal })) {
       if (part === undefined) continue;
       whole.header = part.header ?? whole.header;

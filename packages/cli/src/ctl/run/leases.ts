@@ -1,4 +1,5 @@
 import { apiError, services } from '@quorate/api';
+import { sleep, timeoutSignal } from '@quorate/base/node';
 import { parseDurationMs } from '@quorate/text-formats';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
@@ -79,7 +80,7 @@ export async function keepAlive(invocation: Invocation): Promise<void> {
         if (performance.now() + pauseMs > expiresMs) throw session.failure(error, patient);
       }
       if (isOnce) return;
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await sleep(pauseMs);
     }
     if (isOnce) throw session.failure(apiError('ErrGRPCLeaseNotFound'), patient);
     if (session.format === 'simple') invocation.program.stdout.write(`lease ${hexId(id)} expired or revoked.\n`);
@@ -88,7 +89,7 @@ export async function keepAlive(invocation: Invocation): Promise<void> {
 
 /** @returns the seconds that the lease has from now on; 0 if it is lost */
 async function renew(session: Session, id: bigint): Promise<number> {
-  const signal = AbortSignal.timeout(session.timeoutMs);
+  const signal = timeoutSignal(session.timeoutMs);
   for await (const response of session.client.stream(LeaseKeepAlive, { id }, { signal, needsLeader: true })) {
     if (response.ttl > 0) session.print(renewalRendering(response, session.isHex));
     return response.ttl;

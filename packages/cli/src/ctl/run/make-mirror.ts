@@ -1,4 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { repeat } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { bytes, type Client, type KeyEvent } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
@@ -23,18 +25,18 @@ export async function makeMirror(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
     const copier = new Copier(session, target);
     const progress = new Progress(program.stderr, 'mirror', keyCount);
-    const progressTimer = setInterval(() => progress.report(copier.total), progressMs);
-    const timer = setInterval(() => {
+    const progressTimer = repeat(nodeClock, progressMs, () => progress.report(copier.total));
+    const timer = repeat(nodeClock, reportMs, () => {
       progress.end();
       program.stdout.write(`${copier.total}\n`);
-    }, reportMs);
+    });
     try {
       await copier.run();
     } catch (error) {
       throw session.failure(error);
     } finally {
-      clearInterval(timer);
-      clearInterval(progressTimer);
+      timer.cancel();
+      progressTimer.cancel();
       progress.end();
       await target.close();
     }

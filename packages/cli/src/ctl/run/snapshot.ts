@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { advice, type DiskFile, humanBytes, openLocked } from '@quorate/base';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock, NodeDisk, timeoutSignal } from '@quorate/base/node';
 import { hasDigest } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
@@ -84,7 +84,7 @@ async function copySnapshot(session: Session, file: FileHandle): Promise<string>
   writeLog(program, 'info', 'fetching snapshot', { endpoint: endpoints[0] });
   const abort = new AbortController();
   const snapshot = session.client.maintenance.snapshot({ signal: abort.signal });
-  const timeout = flags.isSet('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined;
+  const timeout = flags.isSet('command-timeout') ? timeoutSignal(session.timeoutMs) : undefined;
   timeout?.addEventListener('abort', () => abort.abort(timeout.reason));
   const keepalive = new Keepalive(session, (error) => abort.abort(error));
   const progress = new Progress(program.stderr, 'snapshot');

@@ -1,3 +1,5 @@
+import { repeat } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { bytes } from '@quorate/client';
 import { shownName } from '../../command-line/go-text.ts';
 import { jsonLine } from '../../command-line/output.ts';
@@ -21,11 +23,11 @@ export async function topChanges(session: Session, options: ChangesOptions): Pro
   const watch = session.client.withValues(bytes).watch({ prefix });
   let counts = new Map<string, number>();
   let shown = 0;
-  const timer = setInterval(() => {
+  const timer = repeat(nodeClock, seconds * 1000, () => {
     show(session, counts, options);
     counts = new Map();
     if (++shown === options.count) void watch.close();
-  }, seconds * 1000);
+  });
   try {
     await watch.forEach(({ key }) => {
       // A separator at the start belongs to the name, as in `/registry/`.
@@ -36,7 +38,7 @@ export async function topChanges(session: Session, options: ChangesOptions): Pro
   } catch (error) {
     throw session.failure(error);
   } finally {
-    clearInterval(timer);
+    timer.cancel();
   }
 }
 

@@ -1,5 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
 import { type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
+import { sleep } from '@quorate/base/node';
 import { PermissionDeniedError } from '@quorate/client';
 import type { Invocation } from '../../command-line/command.ts';
 import { jsonLine, missingFormat } from '../../command-line/output.ts';
@@ -55,7 +55,7 @@ async function topLoad(session: Session, options: TopOptions): Promise<boolean> 
   }
   show(session, report, options);
   for (let shown = 1; shown < options.count; shown++) {
-    await setTimeout(options.seconds * 1000);
+    await sleep(options.seconds * 1000);
     try {
       report = await read(() => options.isLive);
       show(session, report, options);

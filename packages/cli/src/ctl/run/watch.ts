@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
+import { unrefClock } from '@quorate/base/node';
 import {
   bytes,
   ClusterReplacedError,
@@ -144,7 +145,7 @@ class Printer {
   requestNotice(): void {
     this.awaitedNotices++;
     const ask = () => {
-      if (!this.events.requestProgress()) setTimeout(ask, noticeRetryMs).unref();
+      if (!this.events.requestProgress()) unrefClock.setTimer(noticeRetryMs, ask);
     };
     ask();
   }

@@ -1,6 +1,6 @@
-import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
+import { sleep } from '@quorate/base/node';
 import { type Client, EtcdError } from '@quorate/client';
 import { type Destination, LeaseTtls, type StoredKey } from '@quorate/transfer';
 import type { Session } from '../session.ts';
@@ -51,7 +51,7 @@ export function destinationOf(session: Session, client: Client): Destination {
         } catch (error) {
           // Several keys also count as too large, so the caller divides them.
           if (keys.length > 1 || !isTooFast(error)) throw error;
-          await setTimeout(backoffMs(firstPauseMs, failures, pauseMsMax));
+          await sleep(backoffMs(firstPauseMs, failures, pauseMsMax));
         }
       }
     },

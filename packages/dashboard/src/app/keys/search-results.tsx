@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
+import { pageClock } from '../../gateway/page-clock.ts';
 import { useDashboard } from '../shell/context.ts';
 import { Checkbox } from '../shell/fields.tsx';
 import { formatCount, formatNumber } from '../shell/format.ts';
@@ -39,15 +40,15 @@ export function SearchResults({ tree, text, refreshes, selected, onSelect }: Sea
     const { prefix, revision } = tree.options;
     const options = { revision, keysOnly: !withValues, signal: controller.signal };
     setState({});
-    const timer = setTimeout(async () => {
+    const timer = pageClock.setTimer(typingMs, async () => {
       try {
         for await (const next of searchKeys(gateway, prefix, text, options)) setState({ progress: next });
       } catch (problem) {
         if (!controller.signal.aborted) setState((last) => ({ ...last, error: problem }));
       }
-    }, typingMs);
+    });
     return () => {
-      clearTimeout(timer);
+      timer.cancel();
       controller.abort();
     };
   }, [gateway, tree, text, withValues, refreshes]);

@@ -1,8 +1,10 @@
 import { batch, type Signal, signal } from '@preact/signals';
 import { GrpcStatus } from '@quorate/api';
+import type { Timer } from '@quorate/base';
 import { isFailure } from '@quorate/doctor';
 import { GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
+import { pageClock } from '../../gateway/page-clock.ts';
 import { type Examination, type ExamineOptions, examineCluster, loadOf, responds } from './examine-cluster.ts';
 import { LoadHistory } from './load-history.ts';
 import { MetricsHistory } from './metrics-history.ts';
@@ -26,7 +28,7 @@ export class ClusterMonitor {
   readonly load = new LoadHistory();
   private readonly gateway: Gateway;
   private round = new AbortController();
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private timer: Timer | undefined;
   /** The number of views that show the load or the state of all members. */
   private viewers = 0;
 
@@ -64,14 +66,14 @@ export class ClusterMonitor {
   /** Examines the cluster now. */
   readonly refresh = (): void => {
     this.round.abort();
-    clearTimeout(this.timer);
+    this.timer?.cancel();
     if (document.hidden) return;
     this.round = new AbortController();
     const { signal } = this.round;
     this.examine(signal)
       .catch((error: unknown) => signal.aborted || this.fail(error instanceof DOMException ? noResponse : error))
       .then(() => {
-        if (!signal.aborted) this.timer = setTimeout(this.refresh, intervalMs);
+        if (!signal.aborted) this.timer = pageClock.setTimer(intervalMs, this.refresh);
       });
   };
 
@@ -94,10 +96,10 @@ export class ClusterMonitor {
 
   /** @throws if the server does not respond */
   private async readMembers(caller: Caller): Promise<ExamineOptions['list']> {
-    const silence = setTimeout(() => caller.signal.aborted || this.fail(noResponse), responseMs);
+    const silence = pageClock.setTimer(responseMs, () => caller.signal.aborted || this.fail(noResponse));
     const call = (signal: AbortSignal) => this.gateway.callOnce('cluster/member/list', {}, caller.token, { signal });
     const list = await attempt(caller, call, patienceMs);
-    clearTimeout(silence);
+    silence.cancel();
     if (isFailure(list) && !list.isRejection) throw list.error;
     return list;
   }

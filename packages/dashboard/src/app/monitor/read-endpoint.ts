@@ -2,6 +2,7 @@ import { type Failure, isFailure, type Reading, readingOf, type StatusFields } f
 import { isFailure as failsWith, GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import type { StatusResponse } from '../../gateway/messages.ts';
+import { pageClock } from '../../gateway/page-clock.ts';
 
 /** An endpoint has this time for each response. */
 export const responseMs = 5_000;
@@ -36,7 +37,7 @@ export async function attempt<Result>(
 ): Promise<Result | CallFailure> {
   const controller = new AbortController();
   const abort = () => controller.abort();
-  const timer = setTimeout(abort, timeoutMs);
+  const timer = pageClock.setTimer(timeoutMs, abort);
   signal.addEventListener('abort', abort);
   if (signal.aborted) abort();
   try {
@@ -50,7 +51,7 @@ export async function attempt<Result>(
     const isRejection = !failsWith(error, 'unreachable');
     return { problem, isTimeout: outage?.isTimeout === true, isRejection, error };
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     signal.removeEventListener('abort', abort);
   }
 }

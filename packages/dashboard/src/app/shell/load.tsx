@@ -1,6 +1,8 @@
+import { repeat } from '@quorate/base';
 import type { ComponentChildren } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { explain, isAbort, isFailure } from '../../gateway/errors.ts';
+import { pageClock } from '../../gateway/page-clock.ts';
 import { useDashboard } from './context.ts';
 
 export type LoadState<Value> =
@@ -54,11 +56,11 @@ export function useLoad<Value>(
   const reload = useCallback(() => setRound((last) => last + 1), []);
   useEffect(() => {
     if (refreshMs === undefined) return;
-    const timer = setInterval(() => {
+    const timer = repeat(pageClock, refreshMs, () => {
       // A refresh would cancel a slow load, which would then never end.
       if (document.visibilityState === 'visible' && !isLoading.current) reload();
-    }, refreshMs);
-    return () => clearInterval(timer);
+    });
+    return () => timer.cancel();
   }, [refreshMs, reload]);
   return { state, reload };
 }

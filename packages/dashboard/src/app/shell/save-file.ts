@@ -1,3 +1,5 @@
+import { pageClock } from '../../gateway/page-clock.ts';
+
 /** Offers a file to the user as a download. */
 export function saveFile(name: string, contents: Blob): void {
   const url = URL.createObjectURL(contents);
@@ -6,5 +8,5 @@ export function saveFile(name: string, contents: Blob): void {
   link.download = name;
   link.click();
   // The browser reads the file after this function has returned.
-  setTimeout(() => URL.revokeObjectURL(url), 60_000);
+  pageClock.setTimer(60_000, () => URL.revokeObjectURL(url));
 }

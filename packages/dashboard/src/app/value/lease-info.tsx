@@ -1,4 +1,6 @@
+import { repeat } from '@quorate/base';
 import { useEffect, useState } from 'preact/hooks';
+import { pageClock } from '../../gateway/page-clock.ts';
 import { useDashboard } from '../shell/context.ts';
 import { formatId, formatSeconds } from '../shell/format.ts';
 import { useLoad } from '../shell/load.tsx';
@@ -18,8 +20,8 @@ export function LeaseInfo({ id }: { readonly id: string }) {
   );
   const [now, setNow] = useState(Date.now);
   useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), 1_000);
-    return () => clearInterval(timer);
+    const timer = repeat(pageClock, 1_000, () => setNow(Date.now()));
+    return () => timer.cancel();
   }, []);
   let remaining = '';
   if (state.status === 'ready') {

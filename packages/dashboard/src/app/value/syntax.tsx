@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { explain } from '../../gateway/errors.ts';
+import { pageClock } from '../../gateway/page-clock.ts';
 import { formatNumber } from '../shell/format.ts';
 import { isYaml } from './content.ts';
 
@@ -52,13 +53,13 @@ export function SyntaxWarning({ text, language }: { readonly text: string; reado
   const [problem, setProblem] = useState<string>();
   useEffect(() => {
     let isCurrent = true;
-    const timer = setTimeout(async () => {
+    const timer = pageClock.setTimer(typingMs, async () => {
       const found = await findProblem(text, language).catch((error) => `The syntax is not checked: ${explain(error)}`);
       if (isCurrent) setProblem(found);
-    }, typingMs);
+    });
     return () => {
       isCurrent = false;
-      clearTimeout(timer);
+      timer.cancel();
     };
   }, [text, language]);
   return <div aria-live="polite">{problem && <p class="message warning">{problem}</p>}</div>;

@@ -1,7 +1,8 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { setImmediate, setTimeout } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import type { Refusals } from '@quorate/base';
+import { sleep } from '@quorate/base/node';
 import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import { type CallBudget, originTarget, type SharedMemory } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
@@ -133,7 +134,7 @@ function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory,
 async function waitAfterFrame(pause: FramePause): Promise<void> {
   // The pause begins after the turn that processes the frame.
   await setImmediate();
-  await setTimeout(longFrame.pauseMs);
+  await sleep(longFrame.pauseMs);
   pause.end = undefined;
 }
 

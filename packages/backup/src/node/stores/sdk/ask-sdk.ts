@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { CodedError } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import { type Env, variable } from '../aws-profile.ts';
 import { type Credentials, type IssuedCredentials, withLifetime } from '../credentials-cache.ts';
 import { type StoreError, storeError } from '../store-error.ts';
@@ -29,7 +30,7 @@ export async function askSdk({ env, ...task }: SdkTask, signal: AbortSignal): Pr
   signal.throwIfAborted();
   const worker = new Worker(workerScript(), { eval: true, env: sdkVariables(env), workerData: task });
   const onTimeout = () => worker.emit('error', storeError(`there is no result after ${task.totalMs / 1000} s`));
-  const timer = setTimeout(onTimeout, task.totalMs);
+  const timer = nodeClock.setTimer(task.totalMs, onTimeout);
   // A failure after the result must not end the process.
   worker.on('error', () => {});
   try {
@@ -39,7 +40,7 @@ export async function askSdk({ env, ...task }: SdkTask, signal: AbortSignal): Pr
   } catch (error) {
     throw signal.aborted ? signal.reason : error;
   } finally {
-    clearTimeout(timer);
+    timer.cancel();
     void worker.terminate();
   }
 }

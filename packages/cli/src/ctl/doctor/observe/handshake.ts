@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectWithTls, TLSSocket } from 'node:tls';
+import { timeoutSignal } from '@quorate/base/node';
 import type { TlsOptions } from '@quorate/client';
 import type { Certificate } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
@@ -25,7 +26,7 @@ export async function handshake(endpoint: string, tls: TlsOptions | undefined, t
   const isUnix = /^unixs?:/i.test(endpoint);
   const target = isUnix ? { path: address.slice('unix:'.length) } : { host, port: Number(address.slice(cut + 1)) };
   const servername = tls?.serverName ?? (isUnix || isIP(host) !== 0 ? undefined : host);
-  const signal = AbortSignal.timeout(timeoutMs);
+  const signal = timeoutSignal(timeoutMs);
   let socket: Socket | undefined;
   let isAccepted = false;
   try {
