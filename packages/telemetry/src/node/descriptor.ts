@@ -1,7 +1,7 @@
-import { attempt } from '@quorate/base';
 import { constants, fstat, fstatSync, openSync, write, writeSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { attempt } from '@quorate/base';
 import type { BackgroundTarget } from './line-queue.ts';
 
 /** With these flags, neither the opening of a pipe nor a write waits for the reader. */

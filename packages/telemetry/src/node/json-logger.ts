@@ -83,8 +83,8 @@ export function createLogger(options: LoggerOptions, callerName?: string): Progr
     fatal: writer('fatal'),
     droppedLines: () => outputs.reduce((sum, output) => sum + output.droppedLines, 0),
     stopBlocking: () => {
- for (const output of outputs) output.stopBlocking?.();
-},
+      for (const output of outputs) output.stopBlocking?.();
+    },
     flush: async () => {
       for (const output of outputs) await output.flush();
     },

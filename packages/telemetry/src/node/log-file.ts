@@ -2,7 +2,17 @@ import { type BigIntStats, constants } from 'node:fs';
 import { constants as system } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { hasSize, nonBlockingFlags, writeFileInBackground, writeSome } from './descriptor.ts';
-import { close, type FileCalls, fstat, makeFolder, open, orUndefined, runInBackground, runNow, stat } from './file-calls.ts';
+import {
+  close,
+  type FileCalls,
+  fstat,
+  makeFolder,
+  open,
+  orUndefined,
+  runInBackground,
+  runNow,
+  stat,
+} from './file-calls.ts';
 import type { BackgroundTarget } from './line-queue.ts';
 
 const flags = nonBlockingFlags | constants.O_APPEND | constants.O_CREAT;

@@ -53,8 +53,8 @@ export class RotatingFile extends LogFile {
       // Someone has moved the file or its folder away, which has the same effect.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     } finally {
- this.isRenaming = false;
-}
+      this.isRenaming = false;
+    }
     // If a rotated file cannot be compressed or removed, it stays, and logging continues.
     this.cleaning = this.cleaning.then(() => this.clean()).catch(() => {});
   }
