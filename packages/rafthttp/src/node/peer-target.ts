@@ -1,3 +1,4 @@
+import dns from 'node:dns';
 import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
@@ -5,6 +6,10 @@ import { nodeClock } from '@quorate/base/node';
 import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
+import { withPreviousAddresses } from './peer-lookup.ts';
+
+/** All members of a process share the thread pool and the resolver, and therefore these addresses. */
+const lookup = withPreviousAddresses(nodeClock, (host, options, callback) => dns.lookup(host, options, callback));
 
 /** Where a peer URL leads. */
 export interface PeerTarget {
@@ -78,7 +83,7 @@ function openSocket({ isSecure, address }: PeerTarget, onread: OnReadOpts, tls: 
     return isSecure ? connectSecurely({ ...where, ...secureOptions(tls) }) : connect(where);
   }
   const { host } = address;
-  const where = { host, port: portOf(address, isSecure), onread };
+  const where = { host, port: portOf(address, isSecure), onread, lookup };
   if (!isSecure) return connect(where);
   // A name goes into the handshake, an address does not (RFC 6066).
   const name = isIP(host) === 0 ? { servername: host } : {};

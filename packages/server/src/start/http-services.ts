@@ -1,5 +1,4 @@
-import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
+import { constants, gzipSync } from 'node:zlib';
 import type { Clock, Logger } from '@quorate/base';
 import {
   type Dashboard,
@@ -34,8 +33,6 @@ export interface HttpServices {
   readonly metricsHandler: HttpHandler;
 }
 
-const zip = promisify(gzip);
-
 export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): HttpServices {
   const { member, grpc, metrics, logger } = deps;
   const shared = {
@@ -45,7 +42,8 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
       metrics,
       expose: () => metrics.expose(),
       exposeProtobuf: () => encodeFamilies(metrics.gather()),
-      gzip: (bytes) => zip(bytes),
+      // The metrics must show a hanging volume, which can occupy the whole thread pool.
+      gzip: async (bytes) => gzipSync(bytes, { level: constants.Z_BEST_SPEED }),
     }),
   };
   const gateway = config.grpcGateway

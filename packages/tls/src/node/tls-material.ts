@@ -7,7 +7,8 @@ import type {
   SecureVersion,
   TlsOptions,
 } from 'node:tls';
-import type { Logger } from '@quorate/base';
+import { type Logger, withTimeout } from '@quorate/base';
+import { nodeClock } from '@quorate/base/node';
 import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
 import { CertificateInventory, type InventoryEntry } from './certificate-inventory.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
@@ -20,6 +21,7 @@ import { readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from
 
 /** etcd's time limit for handshakes. */
 export const handshakeTimeoutMs = 10_000;
+const refreshWaitMs = 1_000;
 
 /**
  * The TLS certificates and trusted authorities of a member, for its clients or for its peers. The object reads the
@@ -140,11 +142,17 @@ export class TlsMaterial {
     return () => this.listeners.delete(listener);
   }
 
-  /** Reads the files again if they have changed. Calls during a refresh get the same promise, which never rejects. */
+  /**
+   * Reads the files again if they have changed. Calls during a refresh get the same promise, which never rejects. A
+   * hanging volume can occupy the whole thread pool, so the promise resolves after `refreshWaitMs` at the latest. With
+   * a revocation list it waits on, because the previous list could admit a revoked client.
+   */
   refresh(): Promise<void> {
-    this.activeRefresh ??= this.reloadIfChanged().finally(() => {
+    if (this.activeRefresh !== undefined) return this.activeRefresh;
+    const reloaded = this.reloadIfChanged().finally(() => {
       this.activeRefresh = undefined;
     });
+    this.activeRefresh = this.crl === undefined ? withTimeout(nodeClock, refreshWaitMs, reloaded, () => {}) : reloaded;
     return this.activeRefresh;
   }
 
