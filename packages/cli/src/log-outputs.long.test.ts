@@ -3,7 +3,8 @@ import { readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { launch, prepareServer, scratchDir } from '@quorate/harness';
+import { attempt } from '@quorate/base';
+import { launch, prepareServer, scratchDir, waitUntil } from '@quorate/harness';
 import { runProgram } from './command-line/testing/run-program.ts';
 import { readConfiguration } from './configuration.ts';
 
@@ -26,6 +27,7 @@ test('a member serves with a full log disk, a closed stderr and a moved log file
   writeFileSync(`${path}.new`, '\n'.repeat(1024 * 1024));
   renameSync(`${path}.new`, path);
   await member.post('kv/compaction', { revision: 1, physical: true });
+  await waitUntil('the rotation', 10_000, () => attempt(() => readFileSync(path, 'utf8'))?.startsWith('{') === true);
   renameSync(path, `${path}.old`);
   await member.put('k', 'v');
   assert.equal(await member.stop(), 'signal SIGTERM');

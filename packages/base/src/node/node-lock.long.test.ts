@@ -114,3 +114,19 @@ test('a lock stays with a renamed file, and a waiting program locks the file tha
     await file.close();
   }
 });
+
+test('after a pause, a holder changes its files only if its marker still exists', { skip }, async (t) => {
+  const [target, disk] = [lockPath(), new NodeDisk(withFlock)];
+  const file = await disk.open(target, create);
+  t.after(() => file.close());
+  assert.equal(await file.tryLock('exclusive'), true);
+  let nowMs = performance.now() + 10_000;
+  t.mock.method(performance, 'now', () => nowMs);
+  await file.write([Buffer.from('a')], 0);
+  const folder = path.dirname(target);
+  for (const name of fs.readdirSync(folder)) if (name.endsWith('.flock')) fs.rmSync(path.join(folder, name));
+  nowMs += 10_000;
+  for (const change of [() => file.write([Buffer.from('b')], 0), () => file.truncate(0), () => disk.remove(target)])
+    await assert.rejects(change, { code: 'disk/locked' });
+  assert.equal(fs.readFileSync(target, 'utf8'), 'a');
+});

@@ -63,7 +63,7 @@ test('a full log file is rotated and compressed, and only a limited number of th
     await file.flush();
     now += 1_000;
   }
-  file.close();
+  await file.close();
   const names = readdirSync(directory).sort();
   assert.deepEqual(names, ['etcd-2026-01-02T03-04-07.678.log.gz', 'etcd-2026-01-02T03-04-08.678.log.gz', 'etcd.log']);
   assert.equal(gunzipSync(readFileSync(join(directory, names[1] as string))).toString(), line('c'));
@@ -82,8 +82,8 @@ test('rotated files that are too old are removed, and other files stay', async (
   file.write(Buffer.from('z'));
   await file.flush();
   assert.deepEqual(readdirSync(directory).sort(), ['e-2026-01-03T00-00-00.000.log', 'e-mail.log', 'e.log']);
-  file.close();
-  other.close();
+  await file.close();
+  await other.close();
 });
 
 /** Opens a journal whose server is the test. `socket` is the server's end of the connection, which is not read yet. */

@@ -118,6 +118,22 @@ test('an output in the background follows a moved file, and reports a failure on
   assert.match(events.join('|'), /^ENOSPC[^|]*\|2$/);
 });
 
+test('a log in the background keeps its order and its size limit, and drops old lines above its limit', async () => {
+  const folder = scratchDir('log');
+  const logger = createLogger({ level: 'info', format: 'json', outputs: [join(folder, 'x.log')], rotation });
+  logger.stopBlocking?.();
+  for (let i = 0; i < 200; i++) logger.info(`${i}`, { text: 'x'.repeat(10_000) });
+  const dropped = logger.droppedLines?.() ?? 0;
+  await logger.flush();
+  const paths = fs
+    .readdirSync(folder)
+    .sort()
+    .map((name) => join(folder, name));
+  const kept = Array.from({ length: 199 - dropped }, (_, i) => `${1 + dropped + i}`);
+  assert.deepEqual(paths.flatMap(messagesIn), ['0', 'log lines are missing', ...kept]);
+  assert.ok(paths.length > 1 && paths.every((path) => fs.statSync(path).size <= 1024 * 1024));
+});
+
 describe('a process', { skip, concurrency: true }, () => {
   const imports = `import { createLogger, openBackgroundOutput } from ${JSON.stringify(import.meta.resolve('./index.js'))};`;
   const flood = `${imports}
@@ -128,6 +144,7 @@ describe('a process', { skip, concurrency: true }, () => {
   const start = (code: string, stderr: 'pipe' | number = 'pipe') =>
     spawn(process.execPath, ['--input-type=module', '-e', code], {
       stdio: ['ignore', 'pipe', stderr],
+      env: { ...process.env, UV_THREADPOOL_SIZE: '1' },
       timeout: 20_000,
     });
 
@@ -151,6 +168,25 @@ describe('a process', { skip, concurrency: true }, () => {
     const pipe = fs.openSync(path, 'r+');
     t.after(() => fs.closeSync(pipe));
     assert.deepEqual(await once(start(flood, pipe), 'exit'), [3, null]);
+  });
+
+  test('keeps the order of its log when it exits while a write waits for a thread', async () => {
+    const path = join(scratchDir('log'), 'x.log');
+    // The only thread computes a key between the preparation of the first line and its write.
+    const code = `${imports}
+      import { pbkdf2 } from 'node:crypto';
+      import { stat } from 'node:fs/promises';
+      const logger = createLogger({ level: 'info', format: 'json', outputs: [${JSON.stringify(path)}] });
+      logger.stopBlocking();
+      process.on('exit', () => logger.info('third'));
+      logger.info('first');
+      const prepared = stat('.');
+      pbkdf2('', '', 30_000, 32, 'sha256', () => {});
+      await prepared;
+      logger.fatal('second');
+      process.exit(1);`;
+    await once(start(code), 'exit');
+    assert.deepEqual(messagesIn(path), ['first', 'second', 'third']);
   });
 
   test('writes the lines of an output in the background when it crashes', async () => {
