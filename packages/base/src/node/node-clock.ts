@@ -6,7 +6,10 @@ import { loopTurns } from './loop-turns.ts';
 import { timeThreadPool } from './time-io.ts';
 import { usesV8 } from './uses-v8.ts';
 
-const timers: NativeTimers<NodeJS.Timeout> = { set: setTimeout, clear: clearTimeout };
+const timers: NativeTimers<NodeJS.Timeout> = {
+  set: (callback, delayMs) => setTimeout(callback, delayMs),
+  clear: (handle) => clearTimeout(handle),
+};
 const unrefTimers: typeof timers = { ...timers, set: (callback, delayMs) => setTimeout(callback, delayMs).unref() };
 
 const lateMsMin = 10;
