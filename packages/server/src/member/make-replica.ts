@@ -60,6 +60,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     node,
     state,
     notify,
+    isLate: (idHigh, idLow) => ids.sequenceOf(idHigh, idLow) >= 0 && !proposer.isAwaited(idHigh, idLow),
     onBatchApplied: context.notifyApplied,
     stallMs: config.electionMs,
     applier: makeApplier(context, quota, proposer, memory.responseBytes),

@@ -1,6 +1,6 @@
 import type { ConfState } from '@quorate/raft';
 import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
-import type { ChangeOutcome, Divergence } from '@quorate/state-machine';
+import type { ApplyResult, ChangeOutcome, Divergence } from '@quorate/state-machine';
 
 /** A part of a member. The member starts, informs and stops its parts, in the order of its list. */
 export interface MemberPart {
@@ -23,6 +23,8 @@ export interface MemberPart {
   entryDiverged?(divergence: Divergence, index: number): void;
   /** An applied entry has these names or passwords, which are not UTF-8. This includes an entry that is read again. */
   invalidTextApplied?(texts: readonly string[]): void;
+  /** A proposal of this member was applied after its call had failed, for example with a timeout. */
+  lateEntryApplied?(data: Uint8Array, result: ApplyResult): void;
   /** The log is now known to have everything that this member has acknowledged. */
   logCompleted?(raft: RaftStatus): void;
 }

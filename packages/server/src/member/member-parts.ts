@@ -27,6 +27,7 @@ import { finishJoin } from '../recovery/finish-join.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
+import { KeyRemover } from '../services/concurrency/key-remover.ts';
 import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
@@ -209,6 +210,11 @@ export function makeParts(context: PartContext): MemberParts {
     replicaParts.spilled,
     context.instance,
   ];
+  const mayWrite = () => context.serving.kind !== 'stalled' && !alarms.hasCorrupt;
+  const remover = new KeyRemover(
+    { clock, random, logger, releases, mayWrite, proposals: replica, auth: state.auth },
+    { bytesMax: memoryBudgetOf(config).waiterBytes },
+  );
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [
     instanceParts.monitor,
@@ -218,6 +224,7 @@ export function makeParts(context: PartContext): MemberParts {
     maintenance,
     noSpace,
     releases,
+    remover,
     reports,
     indexMemory,
     indexAdmission,
@@ -269,6 +276,7 @@ export function makeParts(context: PartContext): MemberParts {
       leases,
       changes,
       releases,
+      remover,
       load,
       appliedIndex,
       storageVersion,

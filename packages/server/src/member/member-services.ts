@@ -13,6 +13,7 @@ import { passwordFormOf } from '../membership/versions/password-form.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { registerAuth } from '../services/auth.ts';
 import { registerCluster } from '../services/cluster.ts';
+import type { KeyRemover } from '../services/concurrency/key-remover.ts';
 import { registerConcurrency } from '../services/concurrency.ts';
 import type { HeaderBytes } from '../services/header-bytes.ts';
 import { registerHealth } from '../services/health.ts';
@@ -41,6 +42,7 @@ export interface ServiceParts {
   readonly leases: LeaderLeases;
   readonly changes: MembershipChanges;
   readonly releases: MemberReleases;
+  readonly remover: KeyRemover;
   readonly load: LoadParts;
   readonly serving: ServingState;
   readonly random: Random;
@@ -92,7 +94,7 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     releases: parts.releases,
     passwordForm: () => passwordFormOf(state.cluster.version, state.cluster.members.length === 1),
   });
-  registerConcurrency(server, member);
+  registerConcurrency(server, member, parts.remover);
   registerLoad(server, member, parts.load);
   registerHealth(server, member, parts.serving);
   registerMaintenance(server, member, {

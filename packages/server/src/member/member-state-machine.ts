@@ -25,6 +25,8 @@ export interface MemberStateMachineDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** The state machine calls it after each entry, with the duration. */
   readonly onApplied: (data: Uint8Array, tookMs: number, isSuccess: boolean) => void;
+  /** Tells whether this member has proposed a request, and no call waits for it any longer. */
+  readonly isLate?: (idHigh: number, idLow: number) => boolean;
   readonly onBatchApplied: () => void;
   readonly notify: Notify;
   /** A commit of the database that takes longer counts as stalled. */
@@ -86,8 +88,13 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     this.startMs = nowMs;
     const result = applied?.result;
     onApplied(entry.data, nowMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
+    if (applied !== undefined && this.deps.isLate?.(applied.idHigh, applied.idLow)) this.reportLate(entry, applied);
     if (!applier.hadValidText) this.reportInvalidText(invalidTextsIn(entry.data));
     return applied;
+  }
+
+  private reportLate({ data }: Entry, { result }: AppliedRequest): void {
+    this.deps.notify((part) => part.lateEntryApplied?.(data, result));
   }
 
   private reportInvalidText(texts: readonly string[]): void {

@@ -1,4 +1,4 @@
-import { errorSymbolOf, type Method, services, v3electionpb } from '@quorate/api';
+import { type Method, services, v3electionpb } from '@quorate/api';
 import { copyBytes, TurnQueue } from '@quorate/base';
 import {
   type Call,
@@ -8,30 +8,33 @@ import {
   GrpcStatusError,
   type StreamCall,
 } from '@quorate/transport';
+import type { AcquireDeps } from './concurrency/acquire.ts';
 import { campaign, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
+import type { KeyRemover } from './concurrency/key-remover.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
 import { Waiters } from './concurrency/waiters.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall, refuseStream } from './preconditions.ts';
+import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
 
 const localCallsPerTurn = 16;
 
 interface Context {
   readonly member: MemberContext;
+  readonly remover: KeyRemover;
   callsFor(call: Call): LocalCalls;
 }
 
 /**
  * Serves v3lockpb.Lock and v3electionpb.Election. The handlers call this member's other services within the process,
- * with the caller's metadata. As in etcd, every error has the code Unknown and the text of its cause.
+ * with the caller's metadata.
  */
-export function registerConcurrency(server: GrpcServer, member: MemberContext): void {
+export function registerConcurrency(server: GrpcServer, member: MemberContext, remover: KeyRemover): void {
   const { Lock, Unlock } = services.Lock.methods;
   const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
   const turns = new TurnQueue(member.clock, localCallsPerTurn);
-  const context: Context = { member, callsFor: (call) => new LocalCalls(server.local, turns, call) };
+  const context: Context = { member, remover, callsFor: (call) => new LocalCalls(server.local, turns, call) };
   const waiters = new Waiters(member.memory.waiterBytes);
   serveUnary(server, context, Lock, lock, waiters);
   serveUnary(server, context, Unlock, unlock);
@@ -46,14 +49,14 @@ export function registerConcurrency(server: GrpcServer, member: MemberContext): 
 
 function serveUnary<Q extends object, A extends object>(
   server: GrpcServer,
-  { member, callsFor }: Context,
+  { member, remover, callsFor }: Context,
   method: Method<Q, A>,
-  handle: (calls: LocalCalls, request: Q, cancellation: Cancellation) => Promise<Omit<A, 'unknown'>>,
+  handle: (deps: AcquireDeps, request: Q) => Promise<Omit<A, 'unknown'>>,
   waiters?: Waiters,
 ): void {
   server.registerUnary(method.path, (call, bytes) => {
     const request = decodeRequest(call, method.request, copyBytes(bytes));
-    if (request === undefined || refuseCall(call, member, false)) return;
+    if (request === undefined || (waiters ? refuseStream(call, member) : refuseCall(call, member, false))) return;
     const leave = waiters?.enter(call, bytes.length);
     if (leave === 'full') {
       failCall(call, 'ErrGRPCRequestTooManyRequests', 'waiters');
@@ -61,7 +64,7 @@ function serveUnary<Q extends object, A extends object>(
     }
     const cancellation = new Cancellation();
     call.onCancel(() => cancellation.cancel());
-    handle(callsFor(call), request, cancellation)
+    handle({ calls: callsFor(call), remover, cancellation }, request)
       .finally(leave)
       .then(
         (response) => replyMessage(call, method.response, response as A),
@@ -92,16 +95,26 @@ function serveObserve({ member, callsFor }: Context, call: StreamCall, waiters: 
       if (!canWrite) call.onDrain(() => flow.resume());
       return canWrite;
     });
-    observing.finally(leave).then(
-      () => (member.serving.kind === 'stalled' ? failCall(call, 'MemberStalled') : call.end()),
-      (error: unknown) => failWith(call, error),
-    );
+    const removeStream = member.streams.add((symbol) => {
+      failCall(call, symbol);
+      cancellation.cancel();
+    }, needsLeader(call));
+    observing
+      .finally(leave)
+      .finally(removeStream)
+      .then(
+        () => call.end(),
+        (error: unknown) => failWith(call, error),
+      );
   });
   call.sendHeaders();
 }
 
-/** The key of a waiter stays on a stalled member, so a client that repeats its call elsewhere keeps its position. */
+/**
+ * As in etcd, an error has the code Unknown and the text of its cause. But Unavailable stays, so that the client
+ * repeats its call.
+ */
 function failWith(call: Call, error: unknown): void {
-  const text = error instanceof GrpcStatusError ? error.details : (error as Error).message;
-  call.fail(errorSymbolOf(text) === 'MemberStalled' ? GrpcStatus.unavailable : GrpcStatus.unknown, text);
+  if (!(error instanceof GrpcStatusError)) call.fail(GrpcStatus.unknown, (error as Error).message);
+  else call.fail(error.code === GrpcStatus.unavailable ? error.code : GrpcStatus.unknown, error.details);
 }

@@ -65,6 +65,18 @@ export class MemberReleases implements MemberPart {
     return new Map(this.others().map((member) => [member, this.polls.get(member.id)?.version?.server]));
   }
 
+  /** Returns the program that each other member has reported last. It omits the members that have never started. */
+  async readPrograms(): Promise<('quorate' | 'etcd' | 'unknown')[]> {
+    await this.refresh((id) => this.deps.activeSince(id) !== undefined);
+    return this.others()
+      .filter(isStarted)
+      .map(({ id }) => {
+        const version = this.polls.get(id)?.version;
+        if (version === undefined) return 'unknown';
+        return version.isQuorate ? 'quorate' : 'etcd';
+      });
+  }
+
   lastKnown(): MemberRelease[] {
     return this.others().map((member) => this.releaseOf(member));
   }

@@ -1,78 +1,18 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import { type Init, type Method, services, v3electionpb } from '@quorate/api';
-import { delay, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { test } from 'node:test';
+import { services, v3electionpb } from '@quorate/api';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { Cancellation, createGrpcServer, type GrpcServer, GrpcStatusError } from '@quorate/transport';
+import { Cancellation } from '@quorate/transport';
 import type { Member } from '../../member/member.ts';
-import { LocalCluster, until } from '../../testing/local-cluster.ts';
+import { until } from '../../testing/local-cluster.ts';
+import { type Client, errorOf, start, startWithLeases } from '../../testing/queue-client.ts';
 
 const clock = new NodeClock();
 const { Lock, Unlock } = services.Lock.methods;
 const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
 const name = utf8ToBytes('q');
 const text = utf8FromBytes;
-
-/** Calls the services of a member as a client does. */
-class Client {
-  readonly server: GrpcServer;
-
-  constructor(member: Member) {
-    this.server = createGrpcServer({ clock, logger: silentLogger }, {});
-    member.serveOn(this.server);
-  }
-
-  async call<Q extends object, A extends object>(
-    method: Method<Q, A>,
-    request: Init<Q>,
-    cancellation = new Cancellation(),
-  ): Promise<A> {
-    const bytes = method.request.encode(method.request.create(request));
-    return method.response.decode(await this.server.local.unary(method.path, bytes, { cancellation }));
-  }
-
-  async lease(id: bigint): Promise<void> {
-    await this.call(services.Lease.methods.LeaseGrant, { id, ttl: 600 });
-  }
-
-  async keys(): Promise<string[]> {
-    const all = { key: utf8ToBytes('q/'), rangeEnd: utf8ToBytes('q0') };
-    const { kvs } = await this.call(services.KV.methods.Range, all);
-    return kvs.map(({ key }) => text(key));
-  }
-
-  /** Resolves when the queue has this number of keys. */
-  async queued(count: number): Promise<void> {
-    while ((await this.keys()).length !== count) await delay(clock, 2);
-  }
-}
-
-async function start(t: TestContext, names = ['a']): Promise<{ cluster: LocalCluster; clients: Client[] }> {
-  const cluster = new LocalCluster(names);
-  await cluster.start();
-  const clients = cluster.members.map((member) => new Client(member));
-  t.after(async () => {
-    for (const { server } of clients) server.close();
-    await cluster.stop();
-  });
-  return { cluster, clients };
-}
-
-/** Starts a single member with these leases, and returns its client. */
-async function startWithLeases(t: TestContext, ...ids: bigint[]): Promise<Client> {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of ids) await client.lease(id);
-  return client;
-}
-
-async function errorOf(promise: Promise<unknown>): Promise<string> {
-  const error = await promise.then(
-    () => assert.fail('the call has succeeded'),
-    (reason: unknown) => reason,
-  );
-  assert.ok(error instanceof GrpcStatusError);
-  return error.message;
-}
 
 test('waiting clients get a lock in the order of their requests, and the fencing token grows', async (t) => {
   const client = await startWithLeases(t, 1n, 2n, 3n);

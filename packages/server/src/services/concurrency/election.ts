@@ -1,8 +1,9 @@
 import { etcdserverpb, mvccpb, services, v3electionpb } from '@quorate/api';
-import { CodedError, equalBytes } from '@quorate/base';
+import { CodedError } from '@quorate/base';
 import type { Cancellation, LocalStream } from '@quorate/transport';
-import { enqueue, hasCreateRevision, leaseOf, oldestKeyRequest, rangeOf, waitForTurn } from './key-queue.ts';
-import { cancelledError, type LocalCalls } from './local-calls.ts';
+import { type AcquireDeps, acquire } from './acquire.ts';
+import { hasCreateRevision, leaseOf, oldestKeyRequest, rangeOf } from './key-queue.ts';
+import type { LocalCalls } from './local-calls.ts';
 
 type Header = etcdserverpb.ResponseHeader | undefined;
 type Flow = Pick<LocalStream, 'pause' | 'resume'>;
@@ -15,39 +16,41 @@ const { PUT, DELETE } = mvccpb.EventType;
  * and keeps its position.
  */
 export async function campaign(
-  calls: LocalCalls,
+  deps: AcquireDeps,
   { name, lease: requestedLease, value }: v3electionpb.CampaignRequest,
-  cancellation: Cancellation,
 ): Promise<{ header: Header; leader: v3electionpb.LeaderKey }> {
-  const lease = await leaseOf(calls, requestedLease);
-  const { key, revision: rev, existing, header } = await enqueue(calls, name, lease, value, cancellation);
-  const leader = v3electionpb.LeaderKey.create({ name, key, rev, lease });
-  try {
-    if (existing !== undefined && !equalBytes(existing.value, value)) await updateValue(calls, leader, lease, value);
-    await waitForTurn(calls, rangeOf(name), rev, cancellation);
-    return { header, leader };
-  } catch (error) {
-    await deleteLeaderKey(calls, leader).catch(() => {});
-    throw error;
-  }
+  const lease = await leaseOf(deps.calls, requestedLease);
+  const { key, createRevision: rev, firstHeader } = await acquire(deps, { name, lease, value });
+  return { header: firstHeader, leader: v3electionpb.LeaderKey.create({ name, key, rev, lease }) };
 }
 
 /** Changes the value of the leader's key, while it is the leader. */
 export async function proclaim(
-  calls: LocalCalls,
+  { calls }: AcquireDeps,
   { leader, value }: v3electionpb.ProclaimRequest,
 ): Promise<{ header: Header }> {
-  const leaderKey = required(leader);
-  return { header: await updateValue(calls, leaderKey, await leaseOf(calls, leaderKey.lease), value) };
+  const { key, rev, lease } = required(leader);
+  const requestPut = etcdserverpb.PutRequest.create({ key, value, lease: await leaseOf(calls, lease) });
+  const success = [etcdserverpb.RequestOp.create({ requestPut })];
+  const { succeeded, header } = await calls.call(Txn, { compare: [hasCreateRevision(key, rev)], success });
+  if (!succeeded) throw new CodedError('concurrency/not-leader', 'election: not leader');
+  return { header };
 }
 
 /** Deletes the leader's key, unless the key belongs to a later candidacy. */
-export async function resign(calls: LocalCalls, { leader }: v3electionpb.ResignRequest): Promise<{ header: Header }> {
-  return { header: await deleteLeaderKey(calls, required(leader)) };
+export async function resign(
+  { calls }: AcquireDeps,
+  { leader }: v3electionpb.ResignRequest,
+): Promise<{ header: Header }> {
+  const { key, rev } = required(leader);
+  const requestDeleteRange = etcdserverpb.DeleteRangeRequest.create({ key });
+  const success = [etcdserverpb.RequestOp.create({ requestDeleteRange })];
+  const { header } = await calls.call(Txn, { compare: [hasCreateRevision(key, rev)], success });
+  return { header };
 }
 
 export async function readLeader(
-  calls: LocalCalls,
+  { calls }: AcquireDeps,
   { name }: v3electionpb.LeaderRequest,
 ): Promise<{ header: Header; kv: mvccpb.KeyValue }> {
   const { header, kvs } = await calls.read(oldestKeyRequest(rangeOf(name)));
@@ -61,32 +64,12 @@ function required(leader: v3electionpb.LeaderKey | undefined): v3electionpb.Lead
   return leader;
 }
 
-async function updateValue(
-  calls: LocalCalls,
-  { key, rev }: v3electionpb.LeaderKey,
-  lease: bigint,
-  value: Uint8Array,
-): Promise<Header> {
-  const requestPut = etcdserverpb.PutRequest.create({ key, value, lease });
-  const success = [etcdserverpb.RequestOp.create({ requestPut })];
-  const { succeeded, header } = await calls.call(Txn, { compare: [hasCreateRevision(key, rev)], success });
-  if (!succeeded) throw new CodedError('concurrency/not-leader', 'election: not leader');
-  return header;
-}
-
-async function deleteLeaderKey(calls: LocalCalls, { key, rev }: v3electionpb.LeaderKey): Promise<Header> {
-  const requestDeleteRange = etcdserverpb.DeleteRangeRequest.create({ key });
-  const success = [etcdserverpb.RequestOp.create({ requestDeleteRange })];
-  const { header } = await calls.call(Txn, { compare: [hasCreateRevision(key, rev)], success });
-  return header;
-}
-
 /** Receives each leader of an election. Returns false to pause, and calls `flow.resume` later. */
 export type LeaderListener = (header: Header, kv: mvccpb.KeyValue, flow: Flow) => boolean;
 
 /**
- * Reports the current leader, each new value of it, and each later leader. Resolves only when one of its watches ends
- * by itself.
+ * Reports the current leader, each new value of it, and each later leader. Resolves only when the member cancels one of
+ * its watches, for example after a compaction.
  * @throws concurrency/cancelled (as a rejection) when the caller cancels
  */
 export async function observe(
@@ -119,13 +102,10 @@ async function firstCandidate(
   cancellation: Cancellation,
 ): Promise<{ readonly kv: mvccpb.KeyValue; readonly revision: number } | undefined> {
   let found: mvccpb.KeyValue | undefined;
-  await ignoreWatchError(
-    calls.watch({ ...range, startRevision }, cancellation, ({ events, canceled }) => {
-      found = events.find((event) => event.type === PUT)?.kv;
-      return found === undefined && !canceled;
-    }),
-    cancellation,
-  );
+  await calls.watch({ ...range, startRevision }, cancellation, ({ events, canceled }) => {
+    found = events.find((event) => event.type === PUT)?.kv;
+    return found === undefined && !canceled;
+  });
   return found && { kv: found, revision: found.modRevision };
 }
 
@@ -138,7 +118,7 @@ async function watchLeader(
   listener: LeaderListener,
 ): Promise<boolean> {
   let isDeleted = false;
-  const watched = calls.watch({ key, startRevision }, cancellation, ({ header, events, canceled }, watch) => {
+  await calls.watch({ key, startRevision }, cancellation, ({ header, events, canceled }, watch) => {
     for (const { type, kv } of events) {
       isDeleted = type === DELETE;
       if (isDeleted || kv === undefined) break;
@@ -146,15 +126,5 @@ async function watchLeader(
     }
     return !isDeleted && !canceled;
   });
-  await ignoreWatchError(watched, cancellation);
   return isDeleted;
-}
-
-/** Treats a failed watch like one that has ended, unless the caller has cancelled. */
-async function ignoreWatchError(watched: Promise<void>, cancellation: Cancellation): Promise<void> {
-  try {
-    await watched;
-  } catch {
-    if (cancellation.cancelled) throw cancelledError();
-  }
 }

@@ -1,7 +1,7 @@
-import { etcdserverpb, type mvccpb, services } from '@quorate/api';
+import { etcdserverpb, services } from '@quorate/api';
 import { concatBytes, utf8ToBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
-import { cancelledError, type LocalCalls } from './local-calls.ts';
+import type { LocalCalls } from './local-calls.ts';
 
 /*
  * Locks and elections use the same structure: a queue of keys with a common prefix, each attached to a lease.
@@ -16,7 +16,6 @@ import { cancelledError, type LocalCalls } from './local-calls.ts';
  */
 
 const { SortOrder, SortTarget, CompareResult, CompareTarget, FilterType } = etcdserverpb;
-const { Txn, DeleteRange } = services.KV.methods;
 
 /** The TTL of a lease that the server grants when the client sends none. */
 const ownLeaseTtlSeconds = 60;
@@ -55,53 +54,6 @@ export function oldestKeyRequest(range: QueueRange): etcdserverpb.RangeRequest {
   });
 }
 
-/** A key in its queue. */
-export interface QueueEntry {
-  readonly key: Uint8Array;
-  /** The create revision of the key. */
-  readonly revision: number;
-  /** The existing key-value if the key was already in the queue. */
-  readonly existing: mvccpb.KeyValue | undefined;
-  /** The oldest key of the queue, which belongs to the owner. It may be this key itself. */
-  readonly owner: mvccpb.KeyValue | undefined;
-  readonly header: etcdserverpb.ResponseHeader | undefined;
-}
-
-/**
- * Appends a key to its queue, unless the queue already contains it. If the caller has cancelled meanwhile, the new key
- * is deleted again.
- */
-export async function enqueue(
-  calls: LocalCalls,
-  name: Uint8Array,
-  lease: bigint,
-  value: Uint8Array,
-  cancellation: Cancellation,
-): Promise<QueueEntry> {
-  const key = keyOf(name, lease);
-  const owner = etcdserverpb.RequestOp.create({ requestRange: oldestKeyRequest(rangeOf(name)) });
-  const put = etcdserverpb.RequestOp.create({ requestPut: etcdserverpb.PutRequest.create({ key, value, lease }) });
-  const get = etcdserverpb.RequestOp.create({ requestRange: etcdserverpb.RangeRequest.create({ key }) });
-  const response = await calls.call(Txn, {
-    compare: [hasCreateRevision(key, 0)],
-    success: [put, owner],
-    failure: [get, owner],
-  });
-  if (cancellation.cancelled) {
-    if (response.succeeded) await dequeue(calls, key);
-    throw cancelledError();
-  }
-  const [own, first] = response.responses;
-  const existing = response.succeeded ? undefined : own?.responseRange?.kvs[0];
-  return {
-    key,
-    existing,
-    revision: existing?.createRevision ?? response.header?.revision ?? 0,
-    owner: first?.responseRange?.kvs[0],
-    header: response.header,
-  };
-}
-
 /** Returns a comparison that is true while the key has this create revision; with 0, while the key does not exist. */
 export function hasCreateRevision(key: Uint8Array, createRevision: number): etcdserverpb.Compare {
   return etcdserverpb.Compare.create({
@@ -112,8 +64,18 @@ export function hasCreateRevision(key: Uint8Array, createRevision: number): etcd
   });
 }
 
-export function dequeue(calls: LocalCalls, key: Uint8Array): Promise<etcdserverpb.DeleteRangeResponse> {
-  return calls.call(DeleteRange, { key });
+/** Returns a comparison that is true until the key is written again; with 0, while the key does not exist. */
+export function hasModRevision(key: Uint8Array, modRevision: number): etcdserverpb.Compare {
+  return etcdserverpb.Compare.create({ key, target: CompareTarget.MOD, result: CompareResult.EQUAL, modRevision });
+}
+
+export function hasNoOlderKey(range: QueueRange, createRevision: number): etcdserverpb.Compare {
+  return etcdserverpb.Compare.create({
+    ...range,
+    target: CompareTarget.CREATE,
+    result: CompareResult.GREATER,
+    createRevision: createRevision - 1,
+  });
 }
 
 /** Resolves when the queue has no key older than `revision`. @throws GrpcStatusError (as a rejection) */

@@ -10,8 +10,11 @@ import {
   type LocalStream,
 } from '@quorate/transport';
 
-/** Headers that describe the caller's connection and not the caller. */
-const connectionHeaders = /^(?:content-type|te|user-agent|grpc-.*)$/;
+/**
+ * These headers describe the served call and not the caller. With `hasleader`, an outage would end the watch of a
+ * waiter.
+ */
+const callHeaders = /^(?:content-type|te|user-agent|hasleader|grpc-.*)$/;
 
 /** Calls the services of this process's member on behalf of the client whose call is served. */
 export class LocalCalls {
@@ -24,7 +27,7 @@ export class LocalCalls {
   constructor(client: LocalClient, turns: TurnQueue, served: Call) {
     this.turns = turns;
     this.client = client;
-    const metadata = served.metadata.entries().filter(([name]) => !connectionHeaders.test(name));
+    const metadata = served.metadata.entries().filter(([name]) => !callHeaders.test(name));
     this.caller = { metadata, peer: served.peer, parent: served };
   }
 

@@ -1,0 +1,130 @@
+import { apiError, etcdserverpb, type mvccpb, services } from '@quorate/api';
+import { emptyBytes, equalBytes } from '@quorate/base';
+import type { Cancellation } from '@quorate/transport';
+import {
+  hasCreateRevision,
+  hasModRevision,
+  hasNoOlderKey,
+  keyOf,
+  oldestKeyRequest,
+  rangeOf,
+  waitForTurn,
+} from './key-queue.ts';
+import type { KeyRemover } from './key-remover.ts';
+import { cancelledError, type LocalCalls } from './local-calls.ts';
+
+/*
+ * Calls with the same name and lease share one key, on any member. The removal after a failed call can commit at any
+ * later time. These rules ensure that it never deletes the key of a holder:
+ *
+ * 1. A removal names one write of the failed call, and has no effect after a later write of the key.
+ * 2. That write has created the key, or has found an older key in the queue. So nobody held the lock with the key.
+ * 3. A call succeeds only if the key is first and has the call's own write as its last write.
+ *
+ * After a success, rule 1 protects the key from the earlier writers, and rule 2 from the later writers. A call that
+ * knows of such a success therefore needs no write.
+ */
+
+const { PutRequest, RangeRequest, RequestOp } = etcdserverpb;
+type Header = etcdserverpb.ResponseHeader | undefined;
+
+/** A call fails after this number of writes. A write is repeated only if the queue has changed since the last read. */
+const writesMax = 16;
+
+export interface AcquireDeps {
+  readonly calls: LocalCalls;
+  readonly remover: Pick<KeyRemover, 'mark' | 'remove' | 'noteHeld' | 'isHeld'>;
+  readonly cancellation: Cancellation;
+}
+
+interface Candidate {
+  readonly name: Uint8Array;
+  readonly lease: bigint;
+  /** Only a candidate of an election has a value. */
+  readonly value?: Uint8Array;
+}
+
+interface Acquired {
+  readonly key: Uint8Array;
+  readonly createRevision: number;
+  /** The header of the request that has added or found the key. */
+  readonly firstHeader: Header;
+  /** The header of the request that has shown the key to be first. */
+  readonly header: Header;
+}
+
+/** Describes the caller's key at one revision. */
+interface Position {
+  readonly header: Header;
+  readonly own: Pick<mvccpb.KeyValue, 'createRevision' | 'modRevision' | 'value'> | undefined;
+  /** An older key of the queue. It is undefined if the caller's key is first. */
+  readonly ahead: mvccpb.KeyValue | undefined;
+}
+
+/** Adds the caller's key to a queue, and resolves when the key exists and is first. A failure removes the key. */
+export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<Acquired> {
+  const { calls, remover, cancellation } = deps;
+  const key = keyOf(candidate.name, candidate.lease);
+  const range = rangeOf(candidate.name);
+  let { value } = candidate;
+  let position: Position = { header: undefined, own: undefined, ahead: undefined };
+  let firstHeader: Header;
+  let written: { readonly revision: number; readonly isRemovable: boolean } | undefined;
+  try {
+    for (let writes = 0; ; ) {
+      if (cancellation.cancelled) throw cancelledError();
+      const { own, ahead, header } = position;
+      const isHeld = own && remover.isHeld(own.createRevision) && equalBytes(own.value, value ?? own.value);
+      if (own === undefined || (own.modRevision !== written?.revision && !isHeld)) {
+        if (++writes > writesMax) throw apiError('ErrGRPCRequestTooManyRequests');
+        const result = await writeKey(deps, { ...candidate, value: value ?? own?.value ?? emptyBytes }, position);
+        position = result.position;
+        written = result.written ?? written;
+        firstHeader ??= position.header;
+      } else if (ahead === undefined) {
+        if (own.createRevision === written?.revision) remover.noteHeld(own.createRevision);
+        return { key, createRevision: own.createRevision, firstHeader, header };
+      } else {
+        await waitForTurn(calls, range, own.createRevision, cancellation);
+        const found = await calls.read({ key }, cancellation);
+        if (found.kvs[0]?.createRevision !== own.createRevision) throw apiError('MutexSessionExpired');
+        position = { header: found.header, own: found.kvs[0], ahead: undefined };
+        // A later Campaign may have replaced the value, and this call must not restore the old value.
+        value = undefined;
+      }
+    }
+  } catch (error) {
+    const isLock = candidate.value === undefined;
+    const isFirst = isLock && position.own ? hasNoOlderKey(range, position.own.createRevision) : undefined;
+    if (written?.isRemovable) await remover.remove({ key, revision: written.revision, isFirst });
+    throw error;
+  }
+}
+
+/** Writes the key if its position is still the given one. A cancellation must not hide the outcome of the write. */
+async function writeKey(
+  { calls, remover }: AcquireDeps,
+  { name, lease, value }: Required<Candidate>,
+  { own, ahead }: Position,
+) {
+  const key = keyOf(name, lease);
+  const isRemovable = own === undefined || ahead !== undefined;
+  const compare = [hasModRevision(key, own?.modRevision ?? 0)];
+  if (own !== undefined && ahead !== undefined) compare.push(hasCreateRevision(ahead.key, ahead.createRevision));
+  if (isRemovable) compare.push(remover.mark(key));
+  const readOldest = RequestOp.create({ requestRange: oldestKeyRequest(rangeOf(name)) });
+  const readOwn = RequestOp.create({ requestRange: RangeRequest.create({ key }) });
+  const { succeeded, header, responses } = await calls.call(services.KV.methods.Txn, {
+    compare,
+    success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) }), readOldest],
+    failure: [readOwn, readOldest],
+  });
+  const revision = header?.revision ?? 0;
+  const [found, oldest] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
+  const current = succeeded ? { createRevision: own?.createRevision ?? revision, modRevision: revision, value } : found;
+  const isFirst = oldest?.createRevision === current?.createRevision;
+  return {
+    position: { header, own: current, ahead: isFirst ? undefined : oldest },
+    written: succeeded ? { revision, isRemovable } : undefined,
+  };
+}
