@@ -46,7 +46,8 @@ export function registerHealth(server: GrpcServer, member: MemberContext, status
       const unsubscribe = status.onChange(sendStatus);
       const removeStream = member.streams.add((symbol) => {
         unsubscribe();
-        failCall(call, symbol);
+        // etcd's health service does not name the lost leader.
+        failCall(call, symbol === 'ErrGRPCNoLeader' ? 'HealthStreamEnded' : symbol);
       }, needsLeader(call));
       call.onCancel(() => {
         unsubscribe();
