@@ -61,6 +61,23 @@ function parseLoadResult({ stdout, exit }: RunResult): Outcome {
 const python = join(builtDir, 'python');
 const rust = join(builtDir, 'rust');
 const java = join(builtDir, 'java');
+export const javaClassPath = `${join(java, 'classes')}:${join(java, 'dependency', '*')}`;
+
+const jetcd: Client = {
+  name: 'Java jetcd',
+  needs: ['java', 'mvn'],
+  prepare: [
+    {
+      command: 'mvn',
+      args: ['--quiet', '--batch-mode', `-DbuildDirectory=${java}`, 'package'],
+      cwd: join(sources, 'java'),
+    },
+  ],
+  check: {
+    command: 'java',
+    args: ['-cp', javaClassPath, 'dev.quorate.check.ClientCheck'],
+  },
+};
 
 const clients: readonly Client[] = [
   {
@@ -111,21 +128,7 @@ const clients: readonly Client[] = [
     ],
     check: { command: join(rust, 'debug', 'quorate-client-check'), args: [] },
   },
-  {
-    name: 'Java jetcd',
-    needs: ['java', 'mvn'],
-    prepare: [
-      {
-        command: 'mvn',
-        args: ['--quiet', '--batch-mode', `-DbuildDirectory=${java}`, 'package'],
-        cwd: join(sources, 'java'),
-      },
-    ],
-    check: {
-      command: 'java',
-      args: ['-cp', `${join(java, 'classes')}:${join(java, 'dependency', '*')}`, 'dev.quorate.check.ClientCheck'],
-    },
-  },
+  jetcd,
 ];
 
 /** Prepares a client. Returns the reason when it is not available here. */
@@ -140,6 +143,8 @@ async function prepare(client: Client): Promise<string | undefined> {
   }
   return undefined;
 }
+
+export const prepareJava = (): Promise<string | undefined> => prepare(jetcd);
 
 function parseChecks({ exit, stdout, stderr }: RunResult): Outcome {
   const outcome = new Map<string, string | undefined>();

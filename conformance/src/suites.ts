@@ -22,6 +22,7 @@ import { runWatchSuite } from './grpc/watch-suite.ts';
 import { runGuardsSuite } from './guards/suite.ts';
 import { runKillSuite } from './kill/suite.ts';
 import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite.ts';
+import { runLockWaitersSuite } from './lock-waiters.ts';
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
@@ -58,6 +59,7 @@ export const suites = {
   metrics: byDefault(runMetricsSuite),
   etcd3: byDefault(runEtcd3Suite),
   clients: slow(runClientsSuite),
+  'lock-waiters': slow(runLockWaitersSuite),
   client: slow(runClientSuite),
   proxy: byDefault(runProxySuite),
   flags: byDefault(runFlagsSuite),
