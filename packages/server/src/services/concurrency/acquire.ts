@@ -94,8 +94,8 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
       }
     }
   } catch (error) {
-    const isLock = candidate.value === undefined;
-    const isFirst = isLock && position.own ? hasNoOlderKey(range, position.own.createRevision) : undefined;
+    const isRemovedBesideEtcd = candidate.value === undefined || cancellation.cancelled;
+    const isFirst = isRemovedBesideEtcd && position.own ? hasNoOlderKey(range, position.own.createRevision) : undefined;
     if (written?.isRemovable) await remover.remove({ key, revision: written.revision, isFirst });
     throw error;
   }

@@ -156,11 +156,11 @@ for (const [method, request] of Object.entries(requests)) {
   });
 }
 
-test('beside etcd, a member removes only the key of a Lock, and only while the key is not first', async (t) => {
+test('beside etcd, a member removes the key of a failed call only for Lock, and only while the key is not first', async (t) => {
   const { client, member, waits, release } = await startHeld(t, ['a', 'b'], false);
   const fail = async (call: Promise<unknown>) => {
     await waits();
-    member.streams.endAll('ErrGRPCStopped');
+    member.streams.memberStalled();
     await errorOf(call);
     return client.keys();
   };
@@ -174,12 +174,23 @@ test('beside etcd, a member removes only the key of a Lock, and only while the k
   assert.deepEqual(await keys, ['q/2']);
 });
 
+test('beside etcd, a cancelled Campaign leaves the queue', async (t) => {
+  const { client, member, waits } = await startHeld(t, ['a', 'b'], false);
+  const cancellation = new Cancellation();
+  requests.Campaign(client, 2n, cancellation).catch(() => {});
+  await waits();
+  const revision = member.revision();
+  cancellation.cancel();
+  await until(() => member.revision() > revision);
+  assert.deepEqual(await client.keys(), ['q/1']);
+});
+
 test('Observe ends with Unavailable when its member loses the leader, stalls or stops', async (t) => {
   const { client, member } = await startHeld(t);
   const { streams } = member;
   for (const end of [
     () => streams.leaderLost(),
-    () => streams.endAll('MemberStalled'),
+    () => streams.memberStalled(),
     () => streams.close('ErrGRPCStopped'),
   ]) {
     const stream = client.server.local.stream(Observe.path, { metadata: [['hasleader', 'true']] });

@@ -38,7 +38,7 @@ export interface KeyRemoverDeps {
 interface Removal {
   readonly key: Uint8Array;
   readonly revision: number;
-  /** A comparison that is true if the key is first. Only a Lock call that has just failed provides it. */
+  /** A comparison that is true if the key is first. It allows one attempt beside etcd. */
   readonly isFirst?: etcdserverpb.Compare | undefined;
 }
 
@@ -116,7 +116,7 @@ export class KeyRemover implements MemberPart {
         if (await this.propose(deletionOf(removal))) return undefined;
       } else {
         // etcd accepts an existing key without a write. But its Lock, unlike its Campaign, reads the key again after
-        // waiting. So only the key of a Lock that still waits can be deleted without creating two holders.
+        // waiting. So only the key of a Lock that still waits can be deleted without creating two holders. A client that cancels its Campaign expects to leave the queue, so that key gets the one attempt that etcd makes too.
         const isFirst = attempt === 1 ? removal.isFirst : undefined;
         const isApplied = isFirst !== undefined && (await this.propose(unless(isFirst, deletionOf(removal))));
         if (programs.includes('etcd')) return isApplied ? undefined : 'a member runs etcd';
