@@ -18,7 +18,7 @@ export const leases = [
     edits: [
       edit(
         'lease/lease-expiry.js',
-        'if (lease.expiryMs <= now) {\n            return new Promise',
+        'if (this.isExpired(lease, now)) {\n            return new Promise',
         'if (false) {\n            return new Promise',
       ),
     ],
@@ -91,8 +91,8 @@ export const leases = [
       ),
       edit(
         'lease/lease-expiry.js',
-        'if (lease.expiryMs <= now) {\n            return new Promise',
-        'if (this.isPromoted && lease.expiryMs <= now) {\n            return new Promise',
+        'if (this.isExpired(lease, now)) {\n            return new Promise',
+        'if (this.isPromoted && this.isExpired(lease, now)) {\n            return new Promise',
       ),
     ],
   },

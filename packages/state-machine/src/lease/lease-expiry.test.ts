@@ -185,6 +185,19 @@ test('a renewal clears a checkpoint that is proposed but not applied, and a late
   assert.deepEqual(proposed, [700, 0, 999]);
 });
 
+test('after a pause, the primary reads the waiting renewals before it expires leases', () => {
+  for (const nextPauseMs of [500, 5_000]) {
+    const { clock, lessor, expiry, proposed, remainingSeconds } = start();
+    expiry.promote(0);
+    for (const id of [1n, 2n]) lessor.grant(id, 10);
+    clock.skip(20_000);
+    clock.advance(100);
+    assert.deepEqual([remainingSeconds(1n), expiry.renew(1n), proposed.length], [0, 10, 0]);
+    clock.skip(nextPauseMs);
+    assert.deepEqual(proposed.flatMap(({ ids }) => ids), [2n]);
+  }
+});
+
 test('the heap removes revoked leases long before their expiry', () => {
   const { lessor, expiry } = start();
   expiry.promote(0);

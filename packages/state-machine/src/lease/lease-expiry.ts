@@ -79,6 +79,9 @@ export class LeaseExpiry implements LeaseObserver {
   private revokedInHeap = 0;
   private scanTimer: Timer | undefined = undefined;
   private scanEpoch = 0;
+  private scannedMs = 0;
+  /** If the last scan has followed a pause of this member, this is the time of the scan before the pause. */
+  private pausedMs: number | undefined = undefined;
   /** Holds the callbacks of renewals that wait until their expired lease is revoked. */
   private readonly pendingRenewals = new Map<Lease, ((result: number) => void)[]>();
   private readonly renewedCounter: Counter;
@@ -108,6 +111,8 @@ export class LeaseExpiry implements LeaseObserver {
     this.demote();
     this.isPromoted = true;
     const now = this.clock.nowMs();
+    this.scannedMs = now;
+    this.pausedMs = undefined;
     for (const lease of spreadExpiries(this.lessor.all(), now + extendMs)) {
       lease.isExpiryEstimated = true;
       lease.isCheckpointPending = false;
@@ -168,7 +173,7 @@ export class LeaseExpiry implements LeaseObserver {
     const lease = this.lessor.get(id);
     if (lease === undefined) return renewError.notFound;
     const now = this.clock.nowMs();
-    if (lease.expiryMs <= now) {
+    if (this.isExpired(lease, now)) {
       return new Promise((resolve) => {
         const others = this.pendingRenewals.get(lease);
         if (others === undefined) this.pendingRenewals.set(lease, [resolve]);
@@ -187,7 +192,7 @@ export class LeaseExpiry implements LeaseObserver {
   beginRenewal(id: bigint): void {
     const lease = this.lessor.get(id);
     const now = this.clock.nowMs();
-    if (this.isPromoted && lease !== undefined && lease.expiryMs > now) this.extend(lease, now);
+    if (this.isPromoted && lease !== undefined && !this.isExpired(lease, now)) this.extend(lease, now);
   }
 
   /**
@@ -196,8 +201,9 @@ export class LeaseExpiry implements LeaseObserver {
    */
   remainingSeconds(lease: Lease): number | undefined {
     if (!this.isPromoted) return undefined;
-    const seconds = Math.trunc((lease.expiryMs - this.clock.nowMs()) / 1000);
-    return seconds === 0 ? 0 : seconds;
+    const now = this.clock.nowMs();
+    const seconds = Math.trunc((lease.expiryMs - now) / 1000);
+    return seconds < 0 && this.isExpired(lease, now) ? seconds : Math.max(0, seconds);
   }
 
   /**
@@ -237,7 +243,7 @@ export class LeaseExpiry implements LeaseObserver {
     if (lease.isRevoked) return renewError.notFound;
     const now = this.clock.nowMs();
     // The lease may have expired while its checkpoint was being cleared. Its renewal then waits for the revocation.
-    return lease.expiryMs <= now ? this.renew(lease.id) : this.completeRenewal(lease, now);
+    return this.isExpired(lease, now) ? this.renew(lease.id) : this.completeRenewal(lease, now);
   }
 
   private completeRenewal(lease: Lease, now: number): number {
@@ -253,8 +259,27 @@ export class LeaseExpiry implements LeaseObserver {
     lease.isExpiryEstimated = false;
   }
 
+  private isExpired(lease: Lease, now: number): boolean {
+    return lease.expiryMs <= this.expiredUntilMs(now);
+  }
+
+  /**
+   * Returns the latest expiry that counts now. Renewals from a pause of this member still wait in its sockets, so the
+   * time of a pause counts only from the second scan after the pause.
+   */
+  private expiredUntilMs(now: number): number {
+    return this.isScanOverdue(now) ? this.scannedMs : (this.pausedMs ?? now);
+  }
+
+  private isScanOverdue(now: number): boolean {
+    return now - this.scannedMs > 2 * this.options.scanIntervalMs;
+  }
+
   private scheduleScan(): void {
     const scan = () => {
+      const now = this.clock.nowMs();
+      this.pausedMs = this.isScanOverdue(now) ? this.scannedMs : undefined;
+      this.scannedMs = now;
       this.scheduleScan();
       this.scan(this.scanEpoch, 0);
       this.scanCheckpoints();
@@ -269,15 +294,16 @@ export class LeaseExpiry implements LeaseObserver {
   private scan(epoch: number, proposedBefore: number): void {
     if (epoch !== this.scanEpoch) return;
     const now = this.clock.nowMs();
+    const untilMs = this.expiredUntilMs(now);
     const expired: bigint[] = [];
     const expiredMax = this.options.expiredPerScanMax - proposedBefore;
     let visits = 0;
-    while (this.expiries.firstKey <= now && expired.length < expiredMax && visits < leasesPerTurnMax) {
+    while (this.expiries.firstKey <= untilMs && expired.length < expiredMax && visits < leasesPerTurnMax) {
       visits++;
       const lease = this.expiries.pop();
       if (lease.isRevoked) {
         this.revokedInHeap--;
-      } else if (lease.expiryMs > now) {
+      } else if (lease.expiryMs > untilMs) {
         this.expiries.push(lease.expiryMs, lease);
       } else {
         expired.push(lease.id);
