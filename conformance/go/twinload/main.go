@@ -76,7 +76,7 @@ func delayStream(ctx context.Context, description *grpc.StreamDesc, connection *
 func dial(endpoints []string, options ...grpc.DialOption) *clientv3.Client {
 	// With gRPC's default, a client finds a restarted member up to several seconds late, by chance.
 	reconnect := grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1, MaxDelay: 100 * time.Millisecond},
+		Backoff:           backoff.Config{BaseDelay: 250 * time.Millisecond, Multiplier: 1, MaxDelay: 250 * time.Millisecond},
 		MinConnectTimeout: 20 * time.Second,
 	}
 	options = append(options, grpc.WithConnectParams(reconnect))

@@ -15,8 +15,8 @@ const (
 	writePrefix = "write/"
 	lockPrefix  = "lock"
 	holderKey   = "holder"
-	// The clients together write about every 25 ms, so a longer pause than this is the cluster's.
-	pauseMin    = 300 * time.Millisecond
+	// Each client writes once in an interval, so a longer pause than this is the cluster's.
+	pauseMin    = callInterval + 100*time.Millisecond
 	problemsMax = 10
 )
 

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	callInterval = 200 * time.Millisecond
+	// Fifteen members share the machine. With more calls, two cores would be crowded in every step.
+	callInterval = 600 * time.Millisecond
 	callTimeout  = 3 * time.Second
 	retryPause   = 500 * time.Millisecond
 	leaseTTL     = 10

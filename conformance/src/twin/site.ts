@@ -55,7 +55,7 @@ export class Site {
     const autopilotArgs = options.hasAutopilot ? ['--autopilot', `--join-token-file=${tokenFile}`] : [];
     // After the longer faults, a member catches up from a snapshot.
     const extraArgs = (kind: ServerKind) => [
-      ...snapshotArgs(kind, 200, 100),
+      ...snapshotArgs(kind, 100, 50),
       ...(kind === 'quorate' ? autopilotArgs : []),
     ];
     const network = new PeerNetwork();

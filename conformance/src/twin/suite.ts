@@ -7,6 +7,7 @@ import {
   type ServerKind,
   scratchDir,
   serverProgram,
+  sleep,
   twinLoadProgram,
   volumePrograms,
 } from '@quorate/harness';
@@ -32,6 +33,8 @@ interface Result {
 const clusterNames = ['etcd', 'Quorate', 'mixed'];
 /** From this number of steps on, the lost leases get no allowance. */
 const LONG_RUN_STEPS = 100;
+/** The clusters begin a kill of all members at this interval, so that the start of one does not slow down another. */
+const RESTART_OFFSET_MS = 4000;
 
 const quickStep = (durationMs: number, leaderIndex: number, ...faults: [FaultKind, number][]): Step => ({
   faults: faults.map(([kind, rank], seed) => ({ kind, rank, seed })),
@@ -84,7 +87,8 @@ class TwinRound {
 
   async run(name: string, step: Step): Promise<void> {
     const before = await this.onAllSites((site) => site.prepare(step));
-    const outcomes = await this.onAllSites((site) => site.run(step));
+    const offsetMs = step.faults.some(({ kind }) => kind === 'kill of all') ? RESTART_OFFSET_MS : 0;
+    const outcomes = await this.onAllSites((site, index) => sleep(index * offsetMs).then(() => site.run(step)));
     if (this.isVerbose) this.report.note(`${new Date().toISOString()} ${name}\n${indent(describeOutcomes(outcomes))}`);
     const problems = outcomes.flatMap((outcome, index) =>
       [...(before[index] ?? []), ...outcome.problems].map((problem) => `${clusterNames[index]}: ${problem}`),
@@ -94,7 +98,7 @@ class TwinRound {
   }
 
   /** Waits for all clusters even if one fails, so that no fault goes on after the round. */
-  async onAllSites<T>(work: (site: Site) => Promise<T>): Promise<T[]> {
+  async onAllSites<T>(work: (site: Site, index: number) => Promise<T>): Promise<T[]> {
     return (await Promise.allSettled(this.sites.map(work))).map((result, index) => {
       if (result.status === 'fulfilled') return result.value;
       throw new Error(`${clusterNames[index]}: ${errorText(result.reason)}\n${this.sites[index]?.cluster.logTails()}`);
