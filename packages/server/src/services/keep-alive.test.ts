@@ -39,6 +39,7 @@ function makeStream() {
     memberId: 1n,
     appliedTerm: () => 1,
     revision: () => 1,
+    isLeaderLost: () => false,
     serving: { kind: 'serving' },
     access: { isAuthEnabled: false, waitForToken: () => true },
   };
@@ -53,6 +54,7 @@ function makeStream() {
   const { LeaseKeepAliveRequest } = etcdserverpb;
   return {
     log,
+    call,
     member,
     leases,
     streams,
@@ -105,4 +107,18 @@ test('a stalled member goes on renewing, unless it would have to apply the entry
   member.access.isAuthEnabled = true;
   send(2n);
   assert.deepEqual(log, ['1: 1', 'fail 14 there is no connection available']);
+});
+
+test('a member without a leader ends a stream that has worked, if its client repeats a waiting renewal', () => {
+  const ends = (ids: readonly bigint[], { isLeaderLost = true, needsLeader = false } = {}) => {
+    const { log, send, member, call } = makeStream();
+    member.isLeaderLost = () => isLeaderLost;
+    call.metadata.set('hasleader', `${needsLeader}`);
+    for (const id of ids) send(id);
+    return log.some((line) => line.startsWith('fail 14'));
+  };
+  const repeated = [1n, 10n, 10n];
+  assert.equal(ends(repeated), true);
+  assert.deepEqual([ends([10n, 10n]), ends([1n, 10n, 11n])], [false, false]);
+  assert.deepEqual([ends(repeated, { isLeaderLost: false }), ends(repeated, { needsLeader: true })], [false, false]);
 });

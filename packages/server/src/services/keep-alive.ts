@@ -34,6 +34,7 @@ export class KeepAliveStream {
   private isWaitingForToken = false;
   private isFull = false;
   private isHalfClosed = false;
+  private hasResponded = false;
 
   constructor(call: StreamCall, member: MemberContext, leases: LeaderLeases) {
     this.call = call;
@@ -60,9 +61,22 @@ export class KeepAliveStream {
       this.removeStream();
       return;
     }
+    if (this.isBetterElsewhere(request.id)) {
+      this.fail('ErrGRPCTimeoutDueToConnectionLost');
+      return;
+    }
     this.queue.push({ id: request.id, header: undefined, result: undefined });
     this.processQueue();
     if (this.queue.length - this.active > waitingMax) this.call.pause();
+  }
+
+  /**
+   * A member that is cut off would hold a renewal for longer than a short lease lives. A client that repeats the
+   * renewal, as etcd's Go client does, also opens a new stream at its next endpoint. That stream may wait, because the
+   * whole cluster may lack a leader. Streams that require a leader end at the same time as in etcd.
+   */
+  private isBetterElsewhere(id: bigint): boolean {
+    return this.hasResponded && this.queue[0]?.id === id && this.member.isLeaderLost() && !needsLeader(this.call);
   }
 
   /** Responds to completed renewals and starts further ones. */
@@ -143,6 +157,7 @@ export class KeepAliveStream {
       this.fail(renewed.symbol);
       return;
     }
+    this.hasResponded = true;
     const ttl = renewed.kind === 'found' ? renewed.lease : 0;
     const response = etcdserverpb.LeaseKeepAliveResponse.create({ header, id, ttl });
     if (writeMessage(call, etcdserverpb.LeaseKeepAliveResponse, response)) return;

@@ -194,7 +194,10 @@ test('after a pause, the primary reads the waiting renewals before it expires le
     clock.advance(100);
     assert.deepEqual([remainingSeconds(1n), expiry.renew(1n), proposed.length], [0, 10, 0]);
     clock.skip(nextPauseMs);
-    assert.deepEqual(proposed.flatMap(({ ids }) => ids), [2n]);
+    assert.deepEqual(
+      proposed.flatMap(({ ids }) => ids),
+      [2n],
+    );
   }
 });
 

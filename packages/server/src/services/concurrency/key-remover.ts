@@ -116,7 +116,8 @@ export class KeyRemover implements MemberPart {
         if (await this.propose(deletionOf(removal))) return undefined;
       } else {
         // etcd accepts an existing key without a write. But its Lock, unlike its Campaign, reads the key again after
-        // waiting. So only the key of a Lock that still waits can be deleted without creating two holders. A client that cancels its Campaign expects to leave the queue, so that key gets the one attempt that etcd makes too.
+        // waiting. So only the key of a Lock that still waits can be deleted without creating two holders. A client
+        // that cancels its Campaign expects to leave the queue, so that key gets the one attempt that etcd makes too.
         const isFirst = attempt === 1 ? removal.isFirst : undefined;
         const isApplied = isFirst !== undefined && (await this.propose(unless(isFirst, deletionOf(removal))));
         if (programs.includes('etcd')) return isApplied ? undefined : 'a member runs etcd';
