@@ -1,15 +1,7 @@
 import { apiError, etcdserverpb, type mvccpb, services } from '@quorate/api';
 import { emptyBytes, equalBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
-import {
-  hasCreateRevision,
-  hasModRevision,
-  hasNoOlderKey,
-  keyOf,
-  oldestKeyRequest,
-  rangeOf,
-  waitForTurn,
-} from './key-queue.ts';
+import { hasCreateRevision, hasNoOlderKey, keyOf, oldestKeyRequest, rangeOf, waitForTurn } from './key-queue.ts';
 import type { KeyRemover } from './key-remover.ts';
 import { cancelledError, type LocalCalls } from './local-calls.ts';
 
@@ -28,7 +20,10 @@ import { cancelledError, type LocalCalls } from './local-calls.ts';
 const { PutRequest, RangeRequest, RequestOp } = etcdserverpb;
 type Header = etcdserverpb.ResponseHeader | undefined;
 
-/** A call fails after this number of writes. A write is repeated only if the queue has changed since the last read. */
+/**
+ * A call fails after this number of writes. A write is repeated only if the key has come or gone, or once if the queue
+ * has moved.
+ */
 const writesMax = 16;
 
 export interface AcquireDeps {
@@ -41,7 +36,7 @@ interface Candidate {
   readonly name: Uint8Array;
   readonly lease: bigint;
   /** Only a candidate of an election has a value. */
-  readonly value?: Uint8Array;
+  readonly value?: Uint8Array | undefined;
 }
 
 interface Acquired {
@@ -69,6 +64,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
   let { value } = candidate;
   let position: Position = { header: undefined, own: undefined, ahead: undefined };
   let firstHeader: Header;
+  let hasWaited = false;
   let written: { readonly revision: number; readonly isRemovable: boolean } | undefined;
   try {
     for (let writes = 0; ; ) {
@@ -77,7 +73,10 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
       const isHeld = own && remover.isHeld(own.createRevision) && equalBytes(own.value, value ?? own.value);
       if (own === undefined || (own.modRevision !== written?.revision && !isHeld)) {
         if (++writes > writesMax) throw apiError('ErrGRPCRequestTooManyRequests');
-        const result = await writeKey(deps, { ...candidate, value: value ?? own?.value ?? emptyBytes }, position);
+        // The first key of a busy queue changes all the time, so only one attempt depends on that key.
+        const result = await writeKey(deps, { ...candidate, value }, { own, ahead: writes > 2 ? undefined : ahead });
+        // Another call with this lease may have got the lock and released it. Its key must not return.
+        if (hasWaited && result.written === undefined) throw apiError('MutexSessionExpired');
         position = result.position;
         written = result.written ?? written;
         firstHeader ??= position.header;
@@ -91,6 +90,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
         position = { header: found.header, own: found.kvs[0], ahead: undefined };
         // A later Campaign may have replaced the value, and this call must not restore the old value.
         value = undefined;
+        hasWaited = true;
       }
     }
   } catch (error) {
@@ -101,30 +101,38 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
   }
 }
 
-/** Writes the key if its position is still the given one. A cancellation must not hide the outcome of the write. */
+/**
+ * Writes the key if its position is still the given one. Without a value, an existing key keeps its value. A
+ * cancellation must not hide the outcome of the write.
+ */
 async function writeKey(
   { calls, remover }: AcquireDeps,
-  { name, lease, value }: Required<Candidate>,
-  { own, ahead }: Position,
+  { name, lease, value }: Candidate,
+  { own, ahead }: Omit<Position, 'header'>,
 ) {
   const key = keyOf(name, lease);
-  const isRemovable = own === undefined || ahead !== undefined;
-  const compare = [hasModRevision(key, own?.modRevision ?? 0)];
+  const compare = [hasCreateRevision(key, own?.createRevision ?? 0)];
   if (own !== undefined && ahead !== undefined) compare.push(hasCreateRevision(ahead.key, ahead.createRevision));
-  if (isRemovable) compare.push(remover.mark(key));
+  if (own === undefined || ahead !== undefined) compare.push(remover.mark(key));
+  const ignoreValue = own !== undefined && value === undefined;
   const readOldest = RequestOp.create({ requestRange: oldestKeyRequest(rangeOf(name)) });
   const readOwn = RequestOp.create({ requestRange: RangeRequest.create({ key }) });
   const { succeeded, header, responses } = await calls.call(services.KV.methods.Txn, {
     compare,
-    success: [RequestOp.create({ requestPut: PutRequest.create({ key, value, lease }) }), readOldest],
+    success: [
+      RequestOp.create({ requestPut: PutRequest.create({ key, value: value ?? emptyBytes, lease, ignoreValue }) }),
+      readOldest,
+    ],
     failure: [readOwn, readOldest],
   });
   const revision = header?.revision ?? 0;
   const [found, oldest] = responses.map(({ responseRange }) => responseRange?.kvs[0]);
-  const current = succeeded ? { createRevision: own?.createRevision ?? revision, modRevision: revision, value } : found;
+  const current = succeeded
+    ? { createRevision: own?.createRevision ?? revision, modRevision: revision, value: value ?? emptyBytes }
+    : found;
   const isFirst = oldest?.createRevision === current?.createRevision;
   return {
     position: { header, own: current, ahead: isFirst ? undefined : oldest },
-    written: succeeded ? { revision, isRemovable } : undefined,
+    written: succeeded ? { revision, isRemovable: own === undefined || !isFirst } : undefined,
   };
 }

@@ -28,13 +28,13 @@ async function startHeld(t: TestContext, names = ['a'], isQuorate = true) {
   return { cluster, client, other, member, waits, release: () => other.call(Unlock, { key }) };
 }
 
-/** Holds back the member's next proposal that is not a put of a queue's key, as a slow network would. */
-function holdRemoval(t: TestContext, { proposals }: Member) {
+/** Holds back the member's next proposal that is, or is not, a put of a queue's key, as a slow network would. */
+function holdProposal(t: TestContext, { proposals }: Member, { putsKey }: { putsKey: boolean }) {
   return new Promise<{ commit(): Promise<unknown>; lose(): void }>((resolve) => {
     const propose = proposals.propose.bind(proposals);
     const hold: Proposals['propose'] = (field, request, outcome, ...rest) => {
-      if (field === RequestField.txn && etcdserverpb.TxnRequest.decode(request).success[0]?.requestPut)
-        return propose(field, request, outcome, ...rest);
+      const put = field === RequestField.txn && etcdserverpb.TxnRequest.decode(request).success[0]?.requestPut;
+      if (Boolean(put) !== putsKey) return propose(field, request, outcome, ...rest);
       mock.restore();
       const bytes = request.slice();
       const commit = async () =>
@@ -44,6 +44,8 @@ function holdRemoval(t: TestContext, { proposals }: Member) {
     const { mock } = t.mock.method(proposals, 'propose', hold);
   });
 }
+
+const holdRemoval = (t: TestContext, member: Member) => holdProposal(t, member, { putsKey: false });
 
 for (const [method, request] of Object.entries(requests)) {
   /** Starts a call with lease 2, and returns the function that cancels it. */
@@ -60,6 +62,30 @@ for (const [method, request] of Object.entries(requests)) {
     await waits();
     member.streams.leaderLost();
     await Promise.all([release(), waiting]);
+  });
+
+  test(`forty calls of ${method} with one lease all succeed`, async (t) => {
+    const { client, member, release } = await startHeld(t);
+    const calls = Promise.all(Array.from({ length: 40 }, () => request(client, 2n)));
+    await Promise.race([calls, until(() => member.streams.size === 40)]);
+    await Promise.all([release(), calls]);
+    assert.deepEqual(await client.keys(), ['q/2']);
+  });
+
+  test(`an earlier ${method} does not create the key again that its repetition has released`, async (t) => {
+    const { client, member, waits, release } = await startHeld(t);
+    const earlier = errorOf(request(client, 2n));
+    await waits();
+    // The put and the Unlock are those of a repeated call at another member.
+    const key = utf8ToBytes('q/2');
+    await client.call(services.KV.methods.Put, { key, lease: 2n });
+    const rewrite = holdProposal(t, member, { putsKey: true });
+    await release();
+    const { commit } = await rewrite;
+    await client.call(Unlock, { key });
+    await commit();
+    assert.match(await earlier, /session is expired/);
+    assert.deepEqual(await client.keys(), []);
   });
 
   test(`a member that stops removes the key of a waiting ${method}, and responds with Unavailable`, async (t) => {
