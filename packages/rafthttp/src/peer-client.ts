@@ -68,6 +68,8 @@ export interface PeerClient {
   hashKeys(url: string, revision: number, clusterId: bigint, timeoutMs: number): Promise<PeerHash>;
   /** Renews the lease and returns its TTL in seconds. */
   renewLease(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>>;
+  /** Tells whether the renewals at this member are known to share their requests. */
+  batchesRenewals?(url: string): boolean;
   leaseTimeToLive(url: string, id: bigint, wantsKeys: boolean, timeoutMs: number): Promise<PeerLeaseResult<PeerLease>>;
   /** Sends a request to the autopilot of the member. Returns undefined if the member has no autopilot. */
   autopilot?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;

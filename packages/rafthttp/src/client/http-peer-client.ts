@@ -113,6 +113,10 @@ class HttpPeerClient implements PeerClient {
     return renewals.renew(id, timeoutMs);
   }
 
+  batchesRenewals(url: string): boolean {
+    return this.renewalsByUrl.get(url)?.acceptsBatches === true;
+  }
+
   async leaseTimeToLive(
     url: string,
     id: bigint,

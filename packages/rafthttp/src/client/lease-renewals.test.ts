@@ -102,13 +102,25 @@ test('etcd gets a request for each lease, until Quorate replaces it', async () =
   assert.deepEqual(log, ['3', '[1,2]']);
 });
 
-test('etcd gets at most 256 requests at a time, and none for a renewal that has timed out', async () => {
-  const { clock, leader, renew } = makeRenewals();
-  Object.assign(leader, { status: 404, delayMs: 4000 });
-  const results = Promise.all(Array.from({ length: 257 }, () => renew(1n)));
-  await clock.advanceAsync(9000);
-  assert.deepEqual((await results).slice(-2), [10, 'retry']);
-  assert.equal(leader.inFlightMax, 256);
+test('renewals that wait at etcd do not hold other renewals', async () => {
+  const { clock, leader, renew, renewAll } = makeRenewals();
+  leader.status = 404;
+  await renewAll(1n);
+  leader.delayMs = 7000;
+  for (let i = 0; i < 300; i++) void renew(1n);
+  await clock.advanceAsync(1);
+  leader.delayMs = 0;
+  assert.deepEqual(await renewAll(2n), [20]);
+});
+
+test('a lease stays apart from the others until the leader responds for it', async () => {
+  const { log, leader, renewAll } = makeRenewals();
+  leader.respond = () => emptyBytes;
+  await renewAll(1n);
+  leader.respond = ttlsOf;
+  await renewAll(1n, 2n);
+  await renewAll(1n, 2n);
+  assert.deepEqual(log, ['[1]', '[1]', '[2]', '[1,2]']);
 });
 
 test('a failed batch fails all its renewals, and causes no further request', async () => {

@@ -27,71 +27,78 @@ interface Renewal {
 
 /** A request has at most 64 KiB. The pauses let all requests be in flight only after six seconds without a response. */
 const batchLimits: BatchQueueOptions = { itemsPerBatchMax: 4096, inFlightMax: 16, pauseMs: 50 };
-const singleLimits: BatchQueueOptions = { itemsPerBatchMax: 1, inFlightMax: 256, pauseMs: 0 };
+/** Above this number, the member forgets which leases are slow. */
+const slowIdsMax = 65_536;
 
 /**
  * Renews leases at one other member (docs/spec/peer-protocol.md#leases). The renewals go in batches, because a request
  * costs much more than a renewal. Only a member without batches, such as etcd, gets a request for each lease.
  */
 export class LeaseRenewals {
+  /** The value is undefined until the member has responded. */
+  acceptsBatches: boolean | undefined;
   private readonly deps: LeaseRenewalsDeps;
   private readonly batches: BatchQueue<Renewal>;
-  /** Has the renewals that a response has omitted. Beside quick renewals, they would be omitted again and again. */
   private readonly slowBatches: BatchQueue<Renewal>;
-  private readonly singles: BatchQueue<Renewal>;
-  private acceptsBatches = true;
+  /** The last response has omitted these leases. They have their own queue, so that they delay no other lease. */
+  private readonly slowIds = new Set<bigint>();
 
   constructor(deps: LeaseRenewalsDeps) {
     this.deps = deps;
-    this.batches = this.makeQueue(batchLimits, this.renewBatch.bind(this));
-    this.slowBatches = this.makeQueue(batchLimits, this.renewBatch.bind(this));
-    this.singles = this.makeQueue(singleLimits, ([renewal], timeoutMs) => this.renewOne(renewal as Renewal, timeoutMs));
+    const queueDeps = { clock: deps.clock, send: this.send.bind(this) };
+    this.batches = new BatchQueue(queueDeps, batchLimits);
+    this.slowBatches = new BatchQueue(queueDeps, batchLimits);
   }
 
   renew(id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>> {
     const endMs = this.deps.clock.nowMs() + timeoutMs;
-    const queue = this.acceptsBatches ? this.batches : this.singles;
+    if (this.acceptsBatches === false) return this.renewOne(id, endMs);
+    const queue = this.slowIds.has(id) ? this.slowBatches : this.batches;
     return new Promise((resolve, reject) => queue.add({ id, endMs, resolve, reject }));
   }
 
-  private makeQueue(
-    limits: BatchQueueOptions,
-    request: (renewals: readonly Renewal[], timeoutMs: number) => Promise<void>,
-  ): BatchQueue<Renewal> {
-    const { clock } = this.deps;
-    const send = async (batch: readonly Renewal[]): Promise<void> => {
-      const nowMs = clock.nowMs();
-      for (const { endMs, resolve } of batch) if (endMs <= nowMs) resolve({ kind: 'retry', reason: 'timed out' });
-      const renewals = batch.filter(({ endMs }) => endMs > nowMs);
-      try {
-        if (renewals.length > 0) await request(renewals, Math.max(...renewals.map(({ endMs }) => endMs)) - nowMs);
-      } catch (error) {
-        for (const { reject } of renewals) reject(error);
-      }
-    };
-    return new BatchQueue({ clock, send }, limits);
-  }
-
-  private async renewOne({ id, resolve }: Renewal, timeoutMs: number): Promise<void> {
-    const response = await this.deps.post('/leases', encodeRenewRequest(id), timeoutMs);
+  private async renewOne(id: bigint, endMs: number): Promise<PeerLeaseResult<number>> {
+    const { clock, post } = this.deps;
+    const response = await post('/leases', encodeRenewRequest(id), Math.max(0, endMs - clock.nowMs()));
     if (response.header(PeerHeader.implementation) === implementationName) this.acceptsBatches = true;
-    resolve(leaseResult(response, () => decodeRenewResponse(response.body, id)));
+    return leaseResult(response, () => decodeRenewResponse(response.body, id));
   }
 
-  private async renewBatch(renewals: readonly Renewal[], timeoutMs: number): Promise<void> {
-    const request = encodeRenewRequests(renewals.map(({ id }) => id));
-    const { status, body } = await this.deps.post(renewalsPath, request, timeoutMs);
-    if (status === 404) {
-      this.acceptsBatches = false;
-      for (const renewal of renewals) this.singles.add(renewal);
+  private async send(batch: readonly Renewal[]): Promise<void> {
+    const { clock, post } = this.deps;
+    const nowMs = clock.nowMs();
+    for (const { endMs, resolve } of batch) if (endMs <= nowMs) resolve({ kind: 'retry', reason: 'timed out' });
+    const renewals = batch.filter(({ endMs }) => endMs > nowMs);
+    if (renewals.length === 0) return;
+    const timeoutMs = Math.max(...renewals.map(({ endMs }) => endMs)) - nowMs;
+    try {
+      this.handleResponse(
+        renewals,
+        await post(renewalsPath, encodeRenewRequests(renewals.map(({ id }) => id)), timeoutMs),
+      );
+    } catch (error) {
+      for (const { reject } of renewals) reject(error);
+    }
+  }
+
+  private handleResponse(renewals: readonly Renewal[], { status, body }: PeerResponse): void {
+    this.acceptsBatches = status !== 404;
+    if (!this.acceptsBatches) {
+      for (const { id, endMs, resolve, reject } of renewals) this.renewOne(id, endMs).then(resolve, reject);
       return;
     }
     const ttlById = status === 200 ? decodeRenewResponses(body) : new Map<bigint, number>();
     const hasProgress = renewals.some(({ id }) => ttlById.has(id));
+    if (this.slowIds.size > slowIdsMax) this.slowIds.clear();
     for (const renewal of renewals) {
       const ttl = ttlById.get(renewal.id);
-      if (ttl !== undefined) renewal.resolve(ttl === 0 ? { kind: 'not-found' } : { kind: 'found', lease: ttl });
-      else if (hasProgress) this.slowBatches.add(renewal);
+      if (ttl !== undefined) {
+        this.slowIds.delete(renewal.id);
+        renewal.resolve(ttl === 0 ? { kind: 'not-found' } : { kind: 'found', lease: ttl });
+        continue;
+      }
+      this.slowIds.add(renewal.id);
+      if (hasProgress) this.slowBatches.add(renewal);
       else renewal.resolve({ kind: 'retry', reason: `status ${status}: no lease is renewed` });
     }
   }

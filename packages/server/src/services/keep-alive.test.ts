@@ -45,7 +45,7 @@ function makeStream() {
   };
   const renew = (id: bigint) =>
     id < 10n ? found(Number(id)) : new Promise<LeaseResult<number>>((resolve) => pending.set(id, resolve));
-  const leases = { renew, isBusy: false };
+  const leases = { renew, activePerStreamMax: 32 };
   new KeepAliveStream(
     call as unknown as StreamCall,
     member as unknown as MemberContext,
@@ -56,7 +56,6 @@ function makeStream() {
     log,
     call,
     member,
-    leases,
     streams,
     send: (id: bigint) =>
       events.emit('message', LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id })).slice()),
@@ -88,15 +87,12 @@ test('a failed renewal ends the stream with its error, and queued renewals get n
   assert.equal(streams.size, 0);
 });
 
-test('a stream starts 1,024 renewals, or one on a busy member, and stops reading after 128 more', () => {
-  for (const isBusy of [false, true]) {
-    const { log, send, leases } = makeStream();
-    leases.isBusy = isBusy;
-    for (let i = 0; i < (isBusy ? 1 : 1024) + 128; i++) send(10n);
-    assert.deepEqual(log, []);
-    send(10n);
-    assert.deepEqual(log, ['pause']);
-  }
+test('a stream starts as many renewals as the member allows, and stops reading after 128 more', () => {
+  const { log, send } = makeStream();
+  for (let i = 0; i < 32 + 128; i++) send(10n);
+  assert.deepEqual(log, []);
+  send(10n);
+  assert.deepEqual(log, ['pause']);
 });
 
 test('a stalled member goes on renewing, unless it would have to apply the entry of the token', () => {

@@ -16,9 +16,6 @@ interface Renewal {
 /** The limit of the renewals of one stream that have not started. Above it the stream is paused. */
 const waitingMax = 128;
 
-/** The number of renewals of one stream that may wait for the leader at the same time. */
-const activeMax = 1024;
-
 /**
  * A LeaseKeepAlive stream. The responses have the order of the requests. A renewal may have to wait for the leader's
  * response, or until an expired lease is revoked; meanwhile the next ones start.
@@ -97,7 +94,7 @@ export class KeepAliveStream {
   }
 
   private mayStart(): boolean {
-    if (this.active > 0 && (this.active >= activeMax || this.leases.isBusy)) return false;
+    if (this.active > 0 && this.active >= this.leases.activePerStreamMax) return false;
     const { access } = this.member;
     if (!access.isAuthEnabled || this.isWaitingForToken) return !this.isWaitingForToken;
     this.isWaitingForToken = access.waitForToken(this.call, () => {

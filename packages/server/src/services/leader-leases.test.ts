@@ -165,13 +165,19 @@ test('a leader says that a lease does not exist only if no other member can lead
   }
 });
 
-test('a member is busy while 4,096 renewals wait', async () => {
-  const { leases, clock, confirmation } = start();
-  clock.advance(1_000);
-  const renewals = [];
-  while (!leases.isBusy) renewals.push(leases.renew(5n));
-  assert.equal(renewals.length, 4096);
-  confirmation.confirm(clock.nowMs());
-  await Promise.all(renewals);
-  assert.equal(leases.isBusy, false);
+test('streams get a smaller limit while many renewals wait, and much smaller limits without batches', async () => {
+  for (const [hasBatches, ...expected] of [
+    [true, 1024, 4096, 32],
+    [false, 32, 64, 1],
+  ] as const) {
+    const { leases, peerClient, follow } = start();
+    peerClient.batchesRenewals = () => hasBatches;
+    follow(2n);
+    const limit = leases.activePerStreamMax;
+    const renewals = [];
+    while (leases.activePerStreamMax === limit) renewals.push(leases.renew(5n));
+    assert.deepEqual([limit, renewals.length, leases.activePerStreamMax], expected);
+    await Promise.all(renewals);
+    assert.equal(leases.activePerStreamMax, limit);
+  }
 });

@@ -44,8 +44,10 @@ const lagging = { kind: 'failed', symbol: 'ErrGRPCTimeoutWaitAppliedIndex' } as 
 const notPrimary = { kind: 'failed', symbol: 'NotPrimaryLessor' } as const;
 const leaderChanged = { kind: 'failed', symbol: 'ErrGRPCLeaderChanged' } as const;
 
-/** While this many renewals wait, each stream waits for its last one. */
-const waitingMax = 4096;
+/** The numbers of waiting renewals. When the member has reached its number, each stream gets the smaller one. */
+const batchedLimits = { memberMax: 4096, streamMax: 1024, streamMin: 32 };
+/** Without batches, each waiting renewal occupies a connection. etcd itself forwards one renewal of each stream. */
+const singleLimits = { memberMax: 64, streamMax: 32, streamMin: 1 };
 
 /** The pause between two attempts to reach the leader. The value is the same as in etcd. */
 const pauseMs = 50;
@@ -84,9 +86,13 @@ export class LeaderLeases {
     this.options = options;
   }
 
-  /** Tells whether so many renewals wait that a stream should not start another one while it has one. */
-  get isBusy(): boolean {
-    return this.waiting >= waitingMax;
+  /** The number of renewals of one stream that may wait now. */
+  get activePerStreamMax(): number {
+    const { cluster, expiry, peerClient, replica } = this.deps;
+    const urls = cluster.member(replica.leader)?.peerUrls;
+    const limits =
+      expiry.isPrimary || urls?.some((url) => peerClient.batchesRenewals?.(url)) ? batchedLimits : singleLimits;
+    return this.waiting < limits.memberMax ? limits.streamMax : limits.streamMin;
   }
 
   /** Renews a lease and returns its TTL in seconds. A healthy leader does so at once. */
