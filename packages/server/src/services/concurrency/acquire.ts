@@ -79,7 +79,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
         if (hasWaited && result.written === undefined) throw apiError('MutexSessionExpired');
         position = result.position;
         written = result.written ?? written;
-        firstHeader ??= position.header;
+        if (position.own?.createRevision !== own?.createRevision) firstHeader = position.header;
       } else if (ahead === undefined) {
         if (own.createRevision === written?.revision) remover.noteHeld(own.createRevision);
         return { key, createRevision: own.createRevision, firstHeader, header };
