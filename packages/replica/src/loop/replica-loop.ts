@@ -52,6 +52,8 @@ export class ReplicaLoop<Result, Failure, Author> {
   readonly candidacy: Candidacy;
   readonly priorities: Priorities;
   readonly confirmation: LeaderConfirmation;
+  /** These functions are called when the role, the leader or the term has changed. */
+  readonly roleListeners = new Set<() => void>();
   /** The transport delivers to the replica, so it is created later. Its creator sets it once, before {@link start}. */
   network: PeerTransport = noPeers;
   protected readonly deps: ReplicaDeps<Result, Failure, Author>;
@@ -218,6 +220,7 @@ export class ReplicaLoop<Result, Failure, Author> {
       this.needsReadIndex ||= this.reads.hasRequests;
       this.confirmation.roleChanged(status.isLeader);
       onRoleChange(status);
+      for (const listener of this.roleListeners) listener();
     };
     const onNewLeader = () => {
       this.voters.leaderChanged();

@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { type Clock, delay, type Timer } from '@quorate/base';
+import { type Clock, delay } from '@quorate/base';
 import type { Cluster } from '@quorate/state-machine';
 
 export const retry = { kind: 'retry' } as const;
@@ -8,7 +8,7 @@ type Retry = typeof retry;
 export interface LeaderCallDeps {
   readonly clock: Clock;
   readonly cluster: Cluster;
-  readonly replica: { readonly leader: bigint };
+  readonly replica: { readonly leader: bigint; readonly roleListeners: Set<() => void> };
 }
 
 export interface LeaderCall<Result> {
@@ -40,7 +40,7 @@ export async function callLeader<Result extends { readonly kind: string }>(
     for (const url of leader?.peerUrls ?? []) {
       const remainingMs = endMs - clock.nowMs();
       if (remainingMs <= 0 || isLeader() || replica.leader !== leader?.id) break;
-      const response = await unlessReplaced(deps, request(url, remainingMs), pauseMs, endMs);
+      const response = await unlessReplaced(deps, request(url, remainingMs), remainingMs);
       if (response.kind !== 'retry') return response as Result;
     }
     await delay(clock, pauseMs);
@@ -48,28 +48,24 @@ export async function callLeader<Result extends { readonly kind: string }>(
   return { kind: 'failed', symbol: hasLeader ? 'ErrGRPCTimeout' : 'ErrGRPCNoLeader' };
 }
 
-/**
- * Waits for the response of the leader until this member knows another leader, at most until `endMs`. A frozen leader
- * never responds.
- */
+/** Waits for the response of the leader until this member knows another leader. A frozen leader never responds. */
 function unlessReplaced<Result>(
   { clock, replica }: LeaderCallDeps,
   response: Promise<Result>,
-  everyMs: number,
-  endMs: number,
+  timeoutMs: number,
 ): Promise<Result | Retry> {
-  const { leader } = replica;
+  const { leader, roleListeners } = replica;
   return new Promise((resolve) => {
-    let timer: Timer | undefined;
     const check = () => {
-      if ((replica.leader !== leader && replica.leader !== 0n) || clock.nowMs() >= endMs) resolve(retry);
-      else timer = clock.setTimer(everyMs, check);
+      if (replica.leader !== leader && replica.leader !== 0n) end(retry);
     };
     const end = (result: Result | Retry) => {
-      timer?.cancel();
+      timer.cancel();
+      roleListeners.delete(check);
       resolve(result);
     };
-    check();
+    const timer = clock.setTimer(timeoutMs, () => end(retry));
+    roleListeners.add(check);
     response.then(end, () => end(retry));
   });
 }

@@ -20,6 +20,7 @@ function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigChe
       network: { activeSince: (id) => (dead.includes(id) ? undefined : -10_000) },
       replica: {
         leader: 1n,
+        roleListeners: new Set(),
         isLeader: true,
         committedIndex: 5,
         workingSince: (id) => (dead.includes(id) || idle.includes(id) ? undefined : -10_000),
@@ -100,6 +101,7 @@ function promoteOnFollower(onLost: (follower: { leader: bigint; promote(): void 
   let requests = 0;
   const replica = {
     leader: 3n,
+    roleListeners: new Set<() => void>(),
     isLeader: false,
     committedIndex: 5,
     workingSince: () => 0,

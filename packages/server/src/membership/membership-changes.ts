@@ -41,6 +41,7 @@ export interface MembershipChangesDeps {
   readonly peerClient: PeerClient;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     readonly leader: bigint;
+    readonly roleListeners: Set<() => void>;
     readonly isLeader: boolean;
     readonly committedIndex: number;
     workingSince(id: bigint): number | undefined;

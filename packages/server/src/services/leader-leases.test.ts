@@ -18,6 +18,7 @@ function start() {
   const confirmation = new LeaderConfirmation(clock);
   const replica = {
     leader: 1n,
+    roleListeners: new Set<() => void>(),
     term: 2,
     committedIndex: 10,
     hasOfferedLeadership: false,
@@ -41,6 +42,7 @@ function start() {
     replica.leader = leader;
     confirmation.roleChanged(false);
     expiry.demote();
+    for (const listener of replica.roleListeners) listener();
   };
   /** Returns the result of a call after some time, or 'waiting'. */
   const after = async (delayMs: number, result: unknown) => {

@@ -16,6 +16,7 @@ export type LeaseResult<Found> =
 
 interface LeaderStatus {
   readonly leader: bigint;
+  readonly roleListeners: Set<() => void>;
   readonly term: number;
   readonly committedIndex: number;
   readonly confirmation: LeaderConfirmation;
