@@ -14,7 +14,7 @@ const etcd = {
 
 test('a total is worse only beyond the usual noise', () => {
   assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 1100, lostLeases: 1050 }, etcd), []);
-  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 2000, lostLeases: 1250 }, etcd), [
+  assert.deepEqual(worseMeasures({ ...etcd, failedCalls: 2000, lostLeases: 1300 }, etcd), [
     'failed calls',
     'lost leases',
   ]);

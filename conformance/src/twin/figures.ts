@@ -16,16 +16,17 @@ type Measure = keyof Figures;
 
 /**
  * Two clusters of etcd with the total n differ by `spread` × √n, as a standard deviation. The spreads come from runs of
- * etcd against etcd, which print them (conformance/README.md#twin).
+ * etcd against etcd, which print them (conformance/README.md#twin). Elections and the ends of a member's 17 watches
+ * differ too rarely to be measured, so their spreads are those of random events of that size.
  */
 const measures: Record<Measure, { readonly title: string; readonly spread: number }> = {
-  failedCalls: { title: 'failed calls', spread: 5 },
-  failedWaits: { title: 'failed waits', spread: 1.5 },
-  endedWatches: { title: 'ended watches', spread: 3 },
-  lostLeases: { title: 'lost leases', spread: 1.5 },
+  failedCalls: { title: 'failed calls', spread: 2.9 },
+  failedWaits: { title: 'failed waits', spread: 1.3 },
+  endedWatches: { title: 'ended watches', spread: Math.sqrt(17) },
+  lostLeases: { title: 'lost leases', spread: 2.3 },
   elections: { title: 'elections', spread: 1 },
-  secondsWithoutWrite: { title: 'seconds without a write', spread: 1 },
-  secondsInCalls: { title: 'seconds in calls', spread: 6 },
+  secondsWithoutWrite: { title: 'seconds without a write', spread: 0.6 },
+  secondsInCalls: { title: 'seconds in calls', spread: 4.1 },
 };
 const measureNames = Object.keys(measures) as Measure[];
 const DEVIATIONS_MAX = 3;

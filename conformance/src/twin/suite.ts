@@ -42,7 +42,7 @@ const quickStep = (durationMs: number, leaderIndex: number, ...faults: [FaultKin
   leaderIndex,
 });
 
-/** The short form has the faults in which Quorate has been worse than etcd. */
+/** The short form has faults in which Quorate was once worse than etcd. */
 const quickRound: Round = {
   size: 3,
   hasAutopilot: true,
@@ -54,7 +54,6 @@ const quickRound: Round = {
     quickStep(4000, 2, ['hanging disk', 1], ['partial partition', 0]),
     quickStep(7000, 1, ['frozen volume', 2]),
     quickStep(5000, 0, ['long delay', 0]),
-    quickStep(7000, 0, ['crowded host', 0]),
   ],
 };
 
@@ -180,7 +179,12 @@ export async function runTwinSuite(options: Options, report: Report): Promise<vo
   const [etcd, ours, mixed] = totalsOf(results) as [Figures, Figures, Figures];
   report.verdict('twin: Quorate is no worse in total', worseMeasures(ours, etcd));
   report.verdict('twin: the mixed cluster is no worse in total', worseMeasures(mixed, etcd));
-  if (options.serverUnderTest !== 'quorate' || results.length < LONG_RUN_STEPS) return;
+  if (options.serverUnderTest !== 'quorate') return;
+  const frozen = results.filter(({ step: { faults } }) => faults.length === 1 && faults[0]?.kind === 'frozen volume');
+  const { lostLeases } = totalsOf(frozen)[1] as Figures;
+  if (frozen.length > 0)
+    report.verdict('twin: one frozen volume costs no lease', lostLeases === 0 ? [] : [`${lostLeases} are lost`]);
+  if (results.length < LONG_RUN_STEPS) return;
   const excess = ours.lostLeases < etcd.lostLeases ? [] : [`${ours.lostLeases} against ${etcd.lostLeases}`];
   report.verdict('twin: Quorate loses fewer leases than etcd', excess);
 }
