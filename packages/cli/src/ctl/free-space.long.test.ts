@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
-import { freePort, launchCluster, type ServerKind, serverProgram, skipWithout } from '@quorate/harness';
+import { freePort, launchCluster, PeerNetwork, type ServerKind, serverProgram, skipWithout } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { startInMemory } from '../testing/servers.ts';
@@ -63,6 +63,19 @@ for (const kind of ['quorate', 'etcd34', 'etcd37'] as const) {
     assert.match((await ctl('alarm list')).stdout, /NOSPACE/);
   });
 }
+
+test('free-space waits until a member of etcd knows the token', {
+  skip: skipWithout(serverProgram('etcd37')),
+}, async (t) => {
+  const network = new PeerNetwork();
+  const servers = await launchCluster(['etcd37', 'etcd37', 'etcd37'], network, { extraArgs: ['--bcrypt-cost=4'] });
+  t.after(() => Promise.all(servers.map((server) => server.kill())).then(() => network.close()));
+  const endpoints = `--endpoints=${servers.map(({ clientUrl }) => clientUrl)}`;
+  await enableAuth(ctlWith(endpoints));
+  for (const from of [1, 2, 3]) for (const to of [1, 2, 3]) network.delay(`member-${from}`, `member-${to}`, 50);
+  const { code, stderr } = await ctlWith(`${endpoints} --user=root:secret`)('free-space');
+  assert.deepEqual([code, stderr], [0, '']);
+});
 
 test('free-space frees the members that respond, and fails because of an unreachable member', async (t) => {
   const { servers, endpoints } = await startThree(t, 'quorate');

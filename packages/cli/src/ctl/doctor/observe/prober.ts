@@ -83,6 +83,19 @@ export class Prober {
     request: Request,
     timeoutMs = this.timeoutMs,
   ): Promise<Response | CallProblem> {
+    const result = await this.callOnce(endpoint, method, request, timeoutMs);
+    // etcd rejects the token of another member until it has applied the login. A linearizable read waits for that.
+    const mayLag = isFailure(result) && (result as CallProblem).symbol === 'ErrGRPCInvalidAuthToken';
+    if (!mayLag || (await this.readLinearizably(endpoint)) !== 'served') return result;
+    return this.callOnce(endpoint, method, request, timeoutMs);
+  }
+
+  private async callOnce<Request, Response extends object>(
+    endpoint: string,
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs = this.timeoutMs,
+  ): Promise<Response | CallProblem> {
     try {
       return await this.clientOf(endpoint).call(method, request, { timeoutMs, policy });
     } catch (error) {
@@ -108,7 +121,7 @@ export class Prober {
   }
 
   async readLinearizably(endpoint: string): Promise<'served' | Failure> {
-    const result = await this.call(
+    const result = await this.callOnce(
       endpoint,
       Range,
       Range.request.create({ key: Buffer.from('health'), countOnly: true }),
