@@ -14,6 +14,10 @@ COPY --from=build /quorate /usr/lib/quorate
 # A new volume gets the owner of its mount point, so the usual data directories of etcd exist too.
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && for folder in /var/lib/quorate /var/lib/etcd /etcd-data /default.etcd; do mkdir $folder && chown 65532:65532 $folder; done
+# The first start of a member keeps its compiled code for later starts, which cannot write to the image.
+RUN /usr/lib/quorate/dist/bin/quorate --data-dir=/tmp/first --log-level=error & member=$! \
+  && until ls /usr/lib/quorate/code-cache/serve-* > /dev/null 2>&1; do kill -0 $member && sleep 1 || exit 1; done \
+  && kill $member && wait && rm -r /tmp/first
 USER 65532:65532
 VOLUME /var/lib/quorate
 EXPOSE 2379 2380

@@ -105,6 +105,8 @@ const embeddedWorkers = (inputs = []) => ({
 
 /** The package `ws` would look for native modules. */
 const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
+const commonJsDefines = { ...withoutNativeModules, 'import.meta.url': 'fileUrl' };
+const fileUrlBanner = "const fileUrl = require('node:url').pathToFileURL(__filename).href;\n";
 
 /**
  * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names
@@ -144,28 +146,45 @@ function positionTable(sourceMap, bundled, folder) {
  * @param {import('esbuild').Plugin[]} plugins
  * @returns {Promise<Bundle>}
  */
-export async function bundleModules(folder, entryPoints, imported = [], plugins = []) {
+export function bundleModules(folder, entryPoints, imported = [], plugins = []) {
+  return bundleWithPositions(
+    folder,
+    {
+      entryPoints,
+      outdir: folder,
+      chunkNames: '[name]-[hash]',
+      splitting: true,
+      format: 'esm',
+      define: withoutNativeModules,
+      plugins: [...plugins, importedBuiltins],
+    },
+    imported,
+  );
+}
+
+/**
+ * @param {string} folder
+ * @param {import('esbuild').BuildOptions} options
+ * @param {readonly string[]} imported
+ * @returns {Promise<Bundle>}
+ */
+async function bundleWithPositions(folder, { plugins = [], ...options }, imported = []) {
   /** @type {string[]} */
   const workerInputs = [];
   const { outputFiles, metafile } = await bundle(
     {
       ...forNode,
-      entryPoints,
-      outdir: folder,
-      chunkNames: '[name]-[hash]',
-      splitting: true,
+      ...options,
       sourcemap: 'external',
       sourcesContent: false,
-      format: 'esm',
-      define: withoutNativeModules,
-      plugins: [...plugins, embeddedWorkers(workerInputs), importedBuiltins],
+      plugins: [...plugins, embeddedWorkers(workerInputs)],
     },
     imported,
   );
   /** @type {Map<string, Buffer>} */
   const files = new Map();
   for (const { path, contents, text } of outputFiles) {
-    if (path.endsWith('.js')) files.set(path, Buffer.from(contents));
+    if (!path.endsWith('.map')) files.set(path, Buffer.from(contents));
     else {
       const bundled = path.slice(0, -'.map'.length);
       const file = outputFiles.find((candidate) => candidate.path === bundled);
@@ -190,17 +209,14 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
       format: 'cjs',
       minifyWhitespace: true,
       minifySyntax: true,
-      define: { ...withoutNativeModules, 'import.meta.url': 'fileUrl' },
+      define: commonJsDefines,
       plugins: [...plugins, embeddedWorkers()],
     },
     imported,
   );
   const code = outputFiles[0]?.text ?? '';
   // A library that needs nothing of Node.js also runs in browsers.
-  const banner = code.includes('fileUrl')
-    ? "const fileUrl = require('node:url').pathToFileURL(__filename).href;\n"
-    : '';
-  return Buffer.from(banner + code);
+  return Buffer.from(code.includes('fileUrl') ? fileUrlBanner + code : code);
 }
 
 /**
@@ -214,6 +230,42 @@ function toAscii(code) {
   );
 }
 
+/** @param {Buffer} code */
+const digestOf = (code) => createHash('sha256').update(code).digest('hex').slice(0, 16);
+
+/**
+ * Bundles entry points that include the command. A member gets one CommonJS file, which it loads with the compiled code
+ * of an earlier start. That halves the time of a restart, in which clients cannot renew their leases.
+ * @param {string} folder
+ * @param {Record<string, string>} entryPoints
+ * @param {import('esbuild').Plugin[]} plugins
+ * @returns {Promise<Bundle>}
+ */
+export async function bundleWithCommand(folder, entryPoints, plugins = []) {
+  const path = join(folder, 'serve.cjs');
+  const member = await bundleWithPositions(folder, {
+    entryPoints: ['packages/cli/src/serve.ts'],
+    outfile: path,
+    format: 'cjs',
+    define: commonJsDefines,
+    banner: { js: fileUrlBanner },
+    plugins,
+  });
+  const code = toAscii(String(member.files.get(path)));
+  const contents = `import { fileURLToPath } from 'node:url';
+import { cacheFolder } from './compile-cache.ts';
+import { loadCompiled } from './load-compiled.ts';
+const path = fileURLToPath(new URL('./serve.cjs', import.meta.url));
+export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)}', cacheFolder });`;
+  /** @type {import('esbuild').Plugin} */
+  const loader = {
+    name: 'load-serve',
+    setup: ({ onLoad }) => onLoad({ filter: /load-serve\.ts$/ }, () => ({ contents })),
+  };
+  const { files, inputs } = await bundleModules(folder, entryPoints, [], [...plugins, loader]);
+  return { files: new Map([...member.files, [path, code], ...files]), inputs: [...member.inputs, ...inputs] };
+}
+
 /**
  * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules
  * of the whole command: the first one loads the compiled code of the second one.
@@ -223,11 +275,12 @@ export async function bundleCtl() {
   const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
   // Short names save a quarter of the file, which every start reads.
   const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node20.19' })).code);
-  const tag = createHash('sha256').update(commands).digest('hex').slice(0, 16);
   const loader = `import { cacheFolder } from './packages/cli/src/compile-cache.ts';
-import { loadCompiled } from './packages/cli/src/ctl/load-compiled.ts';
+import { loadCompiled } from './packages/cli/src/load-compiled.ts';
 const path = \`\${__dirname}/ctl-commands.cjs\`;
-loadCompiled({ path, tag: 'ctl-${tag}', cacheFolder }).run();`;
+const loaded = loadCompiled({ path, tag: 'ctl-${digestOf(commands)}', cacheFolder });
+process.once('exit', loaded.saveCode);
+loaded.exports.run();`;
   return { 'ctl.cjs': await bundleCommonJs(loader), 'ctl-commands.cjs': commands };
 }
 

@@ -1,7 +1,7 @@
 // Builds the package `quorate`: the member for programs, the command, and their types.
 import { cpSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { bundleCommonJs, bundleCtl, bundleModules, replaceFile } from '../bundling.mjs';
+import { bundleCommonJs, bundleCtl, bundleWithCommand, replaceFile } from '../bundling.mjs';
 import { root } from '../checkout.mjs';
 import { bundlePage, pages } from '../web-pages.mjs';
 import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
@@ -21,7 +21,7 @@ export async function buildPackage(dist) {
     main: 'packages/cli/src/main.ts',
     'member-worker': 'packages/server/src/start/worker/member-worker.ts',
   };
-  const { files, inputs } = await bundleModules(dist, entryPoints, [], [embeddedPages, textCodecs]);
+  const { files, inputs } = await bundleWithCommand(dist, entryPoints, [embeddedPages, textCodecs]);
   for (const [path, contents] of files) write(path, contents);
   for (const [path, text] of collectDeclarations(Object.values(modules).map(declarationsOf))) write(path, text);
   // Node.js loads modules from CommonJS too, but Jest does not.

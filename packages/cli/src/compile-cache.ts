@@ -1,12 +1,8 @@
 import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** The functions of newer versions of Node.js: `enableCompileCache` since 22.8, `flushCompileCache` since 22.10. */
-interface CompileCache {
-  enableCompileCache?(directory: string): unknown;
-  flushCompileCache?(): void;
-}
-const newer = nodeModule as CompileCache & typeof nodeModule;
+/** Node.js has this function from version 22.8 on. */
+const newer = nodeModule as { enableCompileCache?(directory: string): unknown };
 
 /** The folder is beside that of the program. */
 export const cacheFolder: string = fileURLToPath(new URL('../code-cache', import.meta.url));
@@ -18,9 +14,4 @@ export const cacheFolder: string = fileURLToPath(new URL('../code-cache', import
  */
 export function useCompileCache(): void {
   newer.enableCompileCache?.(cacheFolder);
-}
-
-/** Writes new compiled code. Node.js does it only when a process ends by itself, and a signal ends a member. */
-export function saveCompileCache(): void {
-  newer.flushCompileCache?.();
 }

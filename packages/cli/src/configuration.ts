@@ -20,6 +20,7 @@ import {
   type UsageErrorData,
   usageText,
 } from 'quorate/config';
+import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
 import { detectDefaultHost } from './default-host.ts';
@@ -39,7 +40,11 @@ export interface Configuration {
 export type ConfigurationOutcome = Configuration | { readonly exitCode: number };
 
 /** Reads the command line, the environment and the configuration file, and logs messages about them. */
-export async function readConfiguration(args: readonly string[], program: Program): Promise<ConfigurationOutcome> {
+export async function readConfiguration(
+  args: readonly string[],
+  program: Program,
+  adviceForCommand: CommandAdvisor,
+): Promise<ConfigurationOutcome> {
   const reporter = new ErrorReporter(args, program);
   try {
     const given = parseArguments(args);
@@ -55,7 +60,7 @@ export async function readConfiguration(args: readonly string[], program: Progra
     }
     return makeConfiguration(given, settings, file, program, reporter);
   } catch (error) {
-    const exitCode = await reporter.report(error);
+    const exitCode = await reporter.report(error, adviceForCommand);
     return { exitCode };
   }
 }
@@ -208,11 +213,11 @@ class ErrorReporter {
   }
 
   /** Reports a UsageError and returns the exit code. Throws any other error. */
-  async report(error: unknown): Promise<number> {
+  async report(error: unknown, adviceForCommand: CommandAdvisor): Promise<number> {
     if (!(error instanceof UsageError)) throw error;
     const data = error.data as UsageErrorData;
     if (this.program.stderr.isTTY !== true || error.format === 'help') this.print(error, data);
-    else await (await import('./explain-start.ts')).explainUsageError(this.program, this.args, error);
+    else await (await import('./explain-start.ts')).explainUsageError(this.program, this.args, error, adviceForCommand);
     await this.logger.flush();
     return data.exitCode;
   }

@@ -2,14 +2,14 @@ import { reasonOf } from '@quorate/base';
 import {
   type Explanation,
   ExtraArgumentError,
-  nearestName,
   UnknownFlagError,
   type UsageError,
   type UsageErrorData,
 } from 'quorate/config';
 import { explainError } from './advice.ts';
+import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
-import { didYouMean, suggestCommands } from './command-line/suggest-command.ts';
+import { didYouMean } from './command-line/suggest-command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
 import { commandNames } from './command-names.ts';
 import { failureText, stackOf } from './describe-error.ts';
@@ -25,10 +25,15 @@ export function explainStartFailure(program: Program, error: unknown, explanatio
 }
 
 /** Reports a wrong command line, variable or configuration file. */
-export async function explainUsageError(program: Program, args: readonly string[], error: UsageError): Promise<void> {
+export async function explainUsageError(
+  program: Program,
+  args: readonly string[],
+  error: UsageError,
+  adviceForCommand: CommandAdvisor,
+): Promise<void> {
   const { message, explanation } = error;
   if (error instanceof ExtraArgumentError) {
-    explainError(program, message, await explainWord(args, error.position));
+    explainError(program, message, await explainWord(args, error.position, adviceForCommand));
     return;
   }
   const { hint } = (error.data as UsageErrorData).fields ?? {};
@@ -50,7 +55,11 @@ async function adviceForFlag(name: string): Promise<string> {
 }
 
 /** Explains the argument at `position`, which is neither a command nor a flag. */
-async function explainWord(args: readonly string[], position: number): Promise<Explanation> {
+async function explainWord(
+  args: readonly string[],
+  position: number,
+  adviceForCommand: CommandAdvisor,
+): Promise<Explanation> {
   const [word = '', ...rest] = args.slice(position);
   const shown = JSON.stringify(word);
   const previous = args[position - 1];
@@ -68,23 +77,4 @@ async function explainWord(args: readonly string[], position: number): Promise<E
     return { problem, advice: `Write ${previous}=${word}.` };
   if (commandNames.includes(word)) return { problem, advice: 'Write the command first, and its flags after it.' };
   return { problem, advice: 'Separate several values with commas and no spaces. Begin each flag with "--".' };
-}
-
-/** Says what to write instead of a word that is not a command of `quorate`. */
-export async function adviceForCommand(word: string, rest: readonly string[]): Promise<string> {
-  if (/^(?:start|run|serve|server|up)$/.test(word)) return 'A member starts without a command: quorate [flags]';
-  const tools = await Promise.all([import('./ctl/main.ts'), import('./utl/main.ts'), import('./backup/main.ts')]);
-  const trees = tools.map(({ tree }) => tree);
-  const nearest =
-    nearestName(word.toLowerCase(), commandNames) ??
-    commandNames.find((name) => word.length > 3 && name.includes(word));
-  const suggestions =
-    [suggestCommands(trees, 'quorate', word), nearest === undefined ? [] : [`quorate ${nearest}`]].find(
-      ({ length }) => length > 0,
-    ) ?? [];
-  // Of `ctl snapshot` and `utl snapshot`, the next word selects one.
-  const fitting = suggestions.filter((command) =>
-    suggestCommands(trees, command, rest[0] ?? '').includes(`${command} ${rest[0]}`),
-  );
-  return didYouMean(fitting.length > 0 ? fitting : suggestions, rest) ?? '"quorate help" lists the commands.';
 }

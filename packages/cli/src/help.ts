@@ -29,7 +29,7 @@ export async function runHelp(
     program.stdout.write(text);
     return 0;
   }
-  const { adviceForCommand } = await import('./explain-start.ts');
+  const { adviceForCommand } = await import('./command-advice.ts');
   const advice = topic.startsWith('-')
     ? '"quorate help flags" lists the flags.'
     : await adviceForCommand(topic, [...rest, '--help']);

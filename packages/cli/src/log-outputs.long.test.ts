@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { attempt } from '@quorate/base';
 import { launch, prepareServer, scratchDir, waitUntil } from '@quorate/harness';
+import { adviceForCommand } from './command-advice.ts';
 import { runProgram } from './command-line/testing/run-program.ts';
 import { readConfiguration } from './configuration.ts';
 
@@ -41,7 +42,7 @@ test('every kind of log warns of the flags and variables that a configuration fi
     const [file, log] = [join(folder, 'quorate.yaml'), join(folder, 'member.log')];
     writeFileSync(file, JSON.stringify({ name: 'm1', 'log-format': format, 'log-outputs': [log] }));
     await runProgram(async (program) => {
-      const outcome = await readConfiguration([`--config-file=${file}`, ...args], program);
+      const outcome = await readConfiguration([`--config-file=${file}`, ...args], program, adviceForCommand);
       assert.ok('logger' in outcome);
       await outcome.logger.flush();
       return 0;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, scratchDir } from '@quorate/harness';
 import { helpText, overviewText, usageText } from 'quorate/config';
+import { adviceForCommand } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { runProgram } from './command-line/testing/run-program.ts';
 import { commandNames } from './command-names.ts';
@@ -65,7 +66,7 @@ function environmentFor(args: readonly string[], { DIR, PORT, FREE, PEER }: Plac
 
 /** Reads the settings of a member, and starts none. */
 async function readSettings(args: readonly string[], program: Program): Promise<number> {
-  const outcome = await readConfiguration(args, program);
+  const outcome = await readConfiguration(args, program, adviceForCommand);
   return 'exitCode' in outcome ? outcome.exitCode : 0;
 }
 

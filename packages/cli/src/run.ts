@@ -1,5 +1,6 @@
 import type { Program } from './command-line/command.ts';
 import { ownProgram } from './command-line/own-program.ts';
+import { loadServe } from './load-serve.ts';
 import { etcdName, showAsEtcd } from './process-name.ts';
 
 /** Runs this process with these arguments. */
@@ -46,8 +47,14 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
         program.stdout.write((await import('./version-text.ts')).versionText());
         return 0;
       }
-      const { serve } = await import('./serve.ts');
-      return serve(args, program);
+      const {
+        exports: { serve },
+        saveCode,
+      } = await loadServe();
+      return serve(args, program, {
+        saveCode,
+        adviceForCommand: async (...words) => (await import('./command-advice.ts')).adviceForCommand(...words),
+      });
     }
   }
 }

@@ -2,10 +2,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CodedError, hasCode } from '@quorate/base';
 import type { ProgramLogger } from '@quorate/telemetry/node';
+import { startMember } from 'quorate';
 import type { Explanation } from 'quorate/config';
+import { memoryBudgetOf, withContainerLimit } from 'quorate/parts';
+import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
-import { saveCompileCache } from './compile-cache.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
 import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
@@ -19,13 +21,19 @@ import { systemErrorText } from './system-error.ts';
 import { StartLog, warnOfOtherMembers } from './terminal.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
+export interface ServeDeps {
+  readonly adviceForCommand: CommandAdvisor;
+  /** Keeps the compiled code for the next start. */
+  readonly saveCode: () => void;
+}
+
 /**
  * Starts a member, which runs until a signal stops it. An error of the member is logged as one entry and ends the
  * process.
  * @returns the exit code
  */
-export async function serve(args: readonly string[], program: Program): Promise<number> {
-  const outcome = await readConfiguration(args, program);
+export async function serve(args: readonly string[], program: Program, deps: ServeDeps): Promise<number> {
+  const outcome = await readConfiguration(args, program, deps.adviceForCommand);
   if ('exitCode' in outcome) return outcome.exitCode;
   const { logger, settings } = outcome;
   const image = program.env.QUORATE_IMAGE ? await import('./container-image.ts') : undefined;
@@ -56,11 +64,12 @@ export async function serve(args: readonly string[], program: Program): Promise<
   const onUncaught = (error: unknown) => void (hasCode(error, 'bbolt/corrupt') || onFatal(error));
   process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
   try {
-    // A wrong flag or `--version` does not need the code of a member.
-    const { startMember, memoryBudgetOf, withContainerLimit } = await import('./member.ts');
     const { limitBytes, semiSpaceBytes } = memoryBudgetOf(withContainerLimit(config));
     // Without a limit, the start is faster with a young generation that grows freely.
-    if (Number.isFinite(limitBytes)) limitYoungGeneration(semiSpaceBytes);
+    if (Number.isFinite(limitBytes)) {
+      deps.saveCode();
+      limitYoungGeneration(semiSpaceBytes);
+    }
     const status = new StartStatus(logger, program.env);
     const member = await startMember(config, {
       logger,
@@ -86,7 +95,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     await status.end();
     await notifyServiceManager(logger, program.env);
     if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
-    saveCompileCache();
+    deps.saveCode();
     optimizeEarly();
     if (!Number.isFinite(limitBytes)) limitYoungGeneration();
     collectOldBuffers(limitBytes);

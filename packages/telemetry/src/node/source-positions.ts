@@ -17,7 +17,7 @@ const tables = new Map<string, PositionTable | undefined>();
  * @param stack the stack trace of an error, or lines of it
  */
 export function withSourcePositions(stack: string): string {
-  return stack.replace(/(file:\/\/\S+?\.js):(\d+):\d+/g, (position, url: string, line: string) => {
+  return stack.replace(/(file:\/\/\S+?\.c?js):(\d+):\d+/g, (position, url: string, line: string) => {
     const table = readTable(url);
     const offset = (Number(line) - 1) * 4;
     if (table === undefined || offset + 4 > table.lines.byteLength) return position;

@@ -13,7 +13,7 @@ test('a module runs with the code of an earlier process, and without a place for
   const cacheFolder = join(folder, 'cache');
   const run = (tag: string, place = cacheFolder): string => {
     const options = JSON.stringify({ path, tag, cacheFolder: place });
-    const program = `import { loadCompiled } from ${JSON.stringify(loader)}; console.log(loadCompiled(${options}).run('x'));`;
+    const program = `import { loadCompiled } from ${JSON.stringify(loader)}; const loaded = loadCompiled(${options}); console.log(loaded.exports.run('x')); loaded.saveCode();`;
     return execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
   };
   writeFileSync(path, "exports.run = (text) => text + require('node:path').basename(__filename) + 1;");
@@ -22,6 +22,11 @@ test('a module runs with the code of an earlier process, and without a place for
   const { mtimeMs } = statSync(join(cacheFolder, name));
   assert.equal(run('first'), 'xmodule.cjs1\n');
   assert.deepEqual([readdirSync(cacheFolder), statSync(join(cacheFolder, name)).mtimeMs], [[name], mtimeMs]);
+  // V8 itself does not notice this damage.
+  const code = readFileSync(join(cacheFolder, name), 'latin1');
+  assert.match(code, /basename/);
+  writeFileSync(join(cacheFolder, name), code.replace('basename', 'basenamf'), 'latin1');
+  assert.equal(run('first'), 'xmodule.cjs1\n');
   // A changed module has another tag, so that it never runs with old code.
   writeFileSync(path, "exports.run = (text) => text + require('node:path').basename(__filename) + 2;");
   assert.equal(run('second'), 'xmodule.cjs2\n');
@@ -32,6 +37,8 @@ test('a module runs with the code of an earlier process, and without a place for
 });
 
 test('the bundled commands use no dynamic import, which fails in a module that is loaded this way', () => {
-  const source = readFileSync(new URL('../bundle/ctl-commands.cjs', import.meta.url), 'utf8');
-  assert.deepEqual(source.match(/\bimport\("[^"]*"\)/g), null);
+  for (const name of ['ctl-commands', 'serve']) {
+    const source = readFileSync(new URL(`./bundle/${name}.cjs`, import.meta.url), 'utf8');
+    assert.deepEqual(source.match(/\bimport\("[^"]*"\)/g), null);
+  }
 });
