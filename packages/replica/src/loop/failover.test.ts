@@ -76,3 +76,50 @@ test('a follower that must not campaign only votes for the successor of a dead l
   await clock.advanceAsync(electionMs / 2);
   assert.deepEqual(leaders().slice(1), [3n, 3n]);
 });
+
+test('followers replace a leader that receives nothing as soon as it steps down', async () => {
+  const { clock, links, members, leaders } = await startThree();
+  const { term } = members[0].replica;
+  links.isCut = ({ to }) => to === 1n;
+  while (leaders()[0] === 1n) await clock.advanceAsync(1);
+  await clock.advanceAsync(electionMs / 4);
+  assert.deepEqual([leaders(), members[1].replica.term], [[0n, 2n, 2n], term + 1]);
+});
+
+/** Starts three members after their first term. A member in `cut` has no connections. */
+async function startWithConnections() {
+  const cluster = await startThree();
+  const cut = new Set<bigint>();
+  cluster.members[0].replica.withNode((node) => node.transferLeader(3n));
+  await cluster.clock.advanceAsync(heartbeatMs);
+  cluster.links.isCut = ({ from, to }) => cut.has(from) || cut.has(to);
+  for (const [index, { replica }] of cluster.members.entries()) {
+    const activeSince = (id: bigint) => (cut.has(id) || cut.has(BigInt(index + 1)) ? undefined : 0);
+    replica.network = { ...replica.network, activeSince };
+  }
+  return { ...cluster, cut, term: cluster.members[0].replica.term };
+}
+
+test('a quorum that is connected again elects a leader in one term, without waiting for a timeout', async () => {
+  for (let ticks = 0; ticks < 20; ticks++) {
+    const { clock, members, leaders, cut, term } = await startWithConnections();
+    cut.add(2n).add(3n);
+    await clock.advanceAsync(3 * electionMs + ticks * heartbeatMs);
+    cut.delete(2n);
+    await clock.advanceAsync(heartbeatMs + 2 * leaseMs);
+    assert.deepEqual([leaders()[0] !== 0n, members[0].replica.term], [true, term + 1], `${ticks} ticks`);
+  }
+});
+
+test('a member that is connected again follows the leader, and does not leave it', async () => {
+  const { clock, links, members, leaders, cut, term } = await startWithConnections();
+  cut.add(1n);
+  await clock.advanceAsync(3 * electionMs);
+  links.latencyMs = heartbeatMs / 2;
+  cut.clear();
+  while (leaders()[0] === 0n) await clock.advanceAsync(1);
+  for (let ms = 0; ms < electionMs; ms++) {
+    await clock.advanceAsync(1);
+    assert.deepEqual([leaders(), members[0].replica.term], [[3n, 3n, 3n], term]);
+  }
+});

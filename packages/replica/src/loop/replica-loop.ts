@@ -176,6 +176,7 @@ export class ReplicaLoop<Result, Failure, Author> {
         node,
         role: this.role,
         candidacy: this.candidacy,
+        failover: this.failover,
         voters: this.voters,
         leaderContact: this.leaderContact,
         priorities: this.priorities,

@@ -3,6 +3,7 @@ import type { RawNode } from '@quorate/raft';
 import type { Candidacy } from './candidacy.ts';
 import type { ReplicaOptions } from './contract.ts';
 import { ElectionTimer } from './election-timer.ts';
+import type { Failover } from './failover.ts';
 import type { LeaderContact } from './leader-contact.ts';
 import type { Priorities } from './priorities.ts';
 import { ReluctantLeader } from './reluctant-leader.ts';
@@ -20,6 +21,7 @@ export interface TickerDeps {
   readonly node: RawNode;
   readonly role: ReplicaRole;
   readonly candidacy: Candidacy;
+  readonly failover: Pick<Failover, 'tick'>;
   readonly voters: WorkingVoters;
   readonly leaderContact: LeaderContact;
   readonly priorities: Priorities;
@@ -153,6 +155,7 @@ export class Ticker {
     if (role.isLeader) this.tickLeader(wasBlocked);
     else this.elections.tick(this.lastTickMs, this.lastTickMs - (syncSinceMs ?? this.lastTickMs));
     role.refresh();
+    this.deps.failover.tick();
     this.leaveStalledDisk(syncSinceMs !== undefined);
     this.leaveToHigherPriority();
   }
