@@ -56,7 +56,8 @@ class HttpPeerClient implements PeerClient {
   async version(url: string, timeoutMs: number): Promise<PeerVersion> {
     const reply = checkStatus(await this.request(get(url, '/version'), timeoutMs));
     const isQuorate = reply.header(PeerHeader.implementation) === implementationName;
-    return { ...parseVersionJson(reply.body), ...(isQuorate ? { isQuorate } : {}) };
+    const isPreview = isQuorate && reply.header(PeerHeader.protocol) === undefined;
+    return { ...parseVersionJson(reply.body), ...(isQuorate && { isQuorate }), ...(isPreview && { isPreview }) };
   }
 
   async isDowngradeEnabled(url: string, timeoutMs: number): Promise<boolean> {

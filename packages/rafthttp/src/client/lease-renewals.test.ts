@@ -90,6 +90,21 @@ test('the leases that a response omits get a batch without the later renewals', 
   assert.deepEqual(log.sort(), ['[1,2,3]', '[2,3]', '[5]']);
 });
 
+test('the member forgets which leases are slow when there are too many', async () => {
+  for (const [count, batches] of [
+    [1, 2],
+    [80_000, 1],
+  ] as const) {
+    const { clock, log, leader, renew, renewAll } = makeRenewals();
+    leader.respond = () => ttlsOf([]);
+    for (let i = 0; i < count; i++) void renew(BigInt(10 + i));
+    await clock.advanceAsync(1000);
+    log.length = 0;
+    await renewAll(1n, 10n);
+    assert.equal(log.length, batches);
+  }
+});
+
 test('etcd gets a request for each lease, until Quorate replaces it', async () => {
   const { log, leader, renewAll } = makeRenewals();
   leader.status = 404;

@@ -341,7 +341,7 @@ describe('the other requests between members', () => {
 
   test('GET /version returns the versions, decided or not', async () => {
     const path = '/version';
-    const headers = { ...json, 'x-server-implementation': 'quorate' };
+    const headers = { ...json, 'x-server-implementation': 'quorate', 'x-quorate-protocol': '1' };
     await expectResponse({ path }, 200, headers, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
     source.version = undefined;
     await expectResponse(

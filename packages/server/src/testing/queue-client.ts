@@ -49,10 +49,10 @@ export class Client {
 export async function start(
   t: TestContext,
   names = ['a'],
-  isQuorate = true,
+  peers: Partial<LocalCluster['peerVersion']> = {},
 ): Promise<{ cluster: LocalCluster; clients: Client[] }> {
   const cluster = new LocalCluster(names, ['--bcrypt-cost=4']);
-  cluster.peerVersion = { ...cluster.peerVersion, isQuorate };
+  cluster.peerVersion = { ...cluster.peerVersion, ...peers };
   await cluster.start();
   const clients = cluster.members.map((member) => new Client(member));
   t.after(async () => {

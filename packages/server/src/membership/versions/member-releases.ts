@@ -24,6 +24,9 @@ export interface MemberRelease {
   has(id: DifferenceId): boolean;
 }
 
+/** A preview build counts as etcd, because it has etcd's rules for leases and locks. */
+type Program = 'quorate' | 'etcd' | 'unknown';
+
 interface Poll {
   readonly startMs: number;
   readonly hasResponded: boolean;
@@ -66,15 +69,11 @@ export class MemberReleases implements MemberPart {
   }
 
   /** Returns the program that each other member has reported last. It omits the members that have never started. */
-  async readPrograms(): Promise<('quorate' | 'etcd' | 'unknown')[]> {
+  async readPrograms(): Promise<Program[]> {
     await this.refresh((id) => this.deps.activeSince(id) !== undefined);
     return this.others()
       .filter(isStarted)
-      .map(({ id }) => {
-        const version = this.polls.get(id)?.version;
-        if (version === undefined) return 'unknown';
-        return version.isQuorate ? 'quorate' : 'etcd';
-      });
+      .map(({ id }) => this.programOf(id));
   }
 
   lastKnown(): MemberRelease[] {
@@ -84,7 +83,13 @@ export class MemberReleases implements MemberPart {
   /** Tells whether each other member has reported Quorate since it has connected. Otherwise it asks them again. */
   areAllQuorate(): boolean {
     this.attributesChanged();
-    return this.others().every(({ id }) => !this.isStale(id) && this.polls.get(id)?.version?.isQuorate === true);
+    return this.others().every(({ id }) => !this.isStale(id) && this.programOf(id) === 'quorate');
+  }
+
+  private programOf(id: bigint): Program {
+    const version = this.polls.get(id)?.version;
+    if (version === undefined) return 'unknown';
+    return version.isQuorate && !version.isPreview ? 'quorate' : 'etcd';
   }
 
   private async refresh(isWanted: (id: bigint) => boolean): Promise<void> {

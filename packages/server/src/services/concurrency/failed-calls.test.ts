@@ -19,8 +19,8 @@ const requests = {
 };
 
 /** Starts a cluster in which lease 1 holds the lock. */
-async function startHeld(t: TestContext, names = ['a'], isQuorate = true) {
-  const { cluster, clients } = await start(t, names, isQuorate);
+async function startHeld(t: TestContext, names = ['a'], peers = {}) {
+  const { cluster, clients } = await start(t, names, peers);
   const [client, other, member] = [clients[0] as Client, clients.at(-1) as Client, cluster.members[0] as Member];
   for (const id of [1n, 2n]) await client.lease(id);
   const { key } = await client.call(Lock, { name, lease: 1n });
@@ -182,26 +182,27 @@ for (const [method, request] of Object.entries(requests)) {
   });
 }
 
-test('beside etcd, a member removes the key of a failed call only for Lock, and only while the key is not first', async (t) => {
-  const { client, member, waits, release } = await startHeld(t, ['a', 'b'], false);
-  const fail = async (call: Promise<unknown>) => {
-    await waits();
-    member.streams.memberStalled();
-    await errorOf(call);
-    return client.keys();
-  };
-  assert.deepEqual(await fail(requests.Lock(client, 2n)), ['q/1']);
-  assert.deepEqual(await fail(requests.Campaign(client, 2n)), ['q/1', 'q/2']);
-  const removal = holdRemoval(t, member);
-  const keys = fail(requests.Lock(client, 2n));
-  const { commit } = await removal;
-  await release();
-  await commit();
-  assert.deepEqual(await keys, ['q/2']);
-});
+for (const [program, peers] of Object.entries({ etcd: { isQuorate: false }, 'a preview build': { isPreview: true } }))
+  test(`beside ${program}, a member removes the key of a failed call only for Lock, and only while the key is not first`, async (t) => {
+    const { client, member, waits, release } = await startHeld(t, ['a', 'b'], peers);
+    const fail = async (call: Promise<unknown>) => {
+      await waits();
+      member.streams.memberStalled();
+      await errorOf(call);
+      return client.keys();
+    };
+    assert.deepEqual(await fail(requests.Lock(client, 2n)), ['q/1']);
+    assert.deepEqual(await fail(requests.Campaign(client, 2n)), ['q/1', 'q/2']);
+    const removal = holdRemoval(t, member);
+    const keys = fail(requests.Lock(client, 2n));
+    const { commit } = await removal;
+    await release();
+    await commit();
+    assert.deepEqual(await keys, ['q/2']);
+  });
 
 test('beside etcd, a cancelled Campaign leaves the queue', async (t) => {
-  const { client, member, waits } = await startHeld(t, ['a', 'b'], false);
+  const { client, member, waits } = await startHeld(t, ['a', 'b'], { isQuorate: false });
   const cancellation = new Cancellation();
   requests.Campaign(client, 2n, cancellation).catch(() => {});
   await waits();
@@ -228,4 +229,13 @@ test('Observe ends with Unavailable when its member loses the leader, stalls or 
     assert.equal(await ended, 14);
     await until(() => streams.size === 0);
   }
+});
+
+test('Campaign returns the revision that has added its key, also after a wait', async (t) => {
+  const { client, waits, release } = await startHeld(t);
+  const campaign = requests.Campaign(client, 2n);
+  await waits();
+  await release();
+  const { header, leader } = await campaign;
+  assert.deepEqual([header?.revision, leader?.rev], [3, 3]);
 });
