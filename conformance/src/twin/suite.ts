@@ -1,4 +1,5 @@
 import { mkdirSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import {
   commandOf,
@@ -31,6 +32,8 @@ interface Result {
 }
 
 const clusterNames = ['etcd', 'Quorate', 'mixed'];
+/** More members and their clients leave no idle time even without a fault, so each step would be a crowded host. */
+const MEMBERS_MAX = 5 * availableParallelism();
 /** From this number of steps on, the lost leases get no allowance. */
 const LONG_RUN_STEPS = 100;
 /** The clusters begin a kill of all members at this interval, so that the start of one does not slow down another. */
@@ -68,7 +71,7 @@ function describeOutcomes(outcomes: readonly Outcome[]): string {
     `${clusterNames[index]}:`,
     ...Object.entries(outcome.causes).map(([cause, count]) => `  ${count} × ${cause}`),
   ]);
-  return [formatTable(new Map([[clusterNames.join(' / '), outcomes]])), ...causes].join('\n');
+  return [formatTable(new Map([[clusterNames.slice(0, outcomes.length).join(' / '), outcomes]])), ...causes].join('\n');
 }
 
 /** Runs each step on all clusters at the same time, so that a busy machine slows them all down. */
@@ -135,30 +138,36 @@ const mixedKindOf = ({ mixWith }: Options): ServerKind => mixWith?.[0] ?? 'etcd3
 function kindsOfSites(size: number, options: Options): ServerKind[][] {
   const { reference, serverUnderTest } = options;
   const ours = Array<ServerKind>(size).fill(serverUnderTest);
+  const theirs = ours.map(() => reference);
   // While the only older member is replaced, the version of the cluster rises, and that member cannot join again.
-  return [
-    ours.map(() => reference),
-    ours,
-    ours.map((kind, at) => (at === 1 || at === 2 ? mixedKindOf(options) : kind)),
-  ];
+  const mixed = ours.map((kind, at) => (at === 1 || at === 2 ? mixedKindOf(options) : kind));
+  return size === 3 || 3 * size <= MEMBERS_MAX || options.mixWith !== undefined
+    ? [theirs, ours, mixed]
+    : [theirs, ours];
 }
 
-function totalsOf(results: readonly Result[]): Figures[] {
-  return clusterNames.map((_, index) => sumOf(results.map(({ outcomes }) => outcomes[index] as Outcome)));
+/** Returns the totals of etcd and of the cluster with this index. */
+function totalsOf(results: readonly Result[], index: number): [Figures, Figures] {
+  const totalOf = (at: number) => sumOf(results.map(({ outcomes }) => outcomes[at] as Outcome));
+  return [totalOf(0), totalOf(index)];
 }
 
-function printTable(results: readonly Result[], report: Report): void {
-  const groupOf = ({ step: { faults } }: Result) => (faults.length > 1 ? 'pairs' : faults[0]?.kind);
+/** Prints and judges the figures of one cluster. A pair of faults counts for its second kind, which harms more. */
+function compareWithEtcd(all: readonly Result[], index: number, report: Report): void {
+  const results = all.filter(({ outcomes }) => index < outcomes.length);
+  if (results.length === 0) return;
   const rows = new Map<string, Figures[]>();
-  for (const group of [...faultKinds, 'pairs', 'all']) {
-    const members = results.filter((result) => group === 'all' || groupOf(result) === group);
-    if (members.length > 0) rows.set(`${group} (${members.length})`, totalsOf(members));
+  for (const kind of [...faultKinds, 'all']) {
+    const steps = results.filter(({ step }) => kind === 'all' || step.faults.at(-1)?.kind === kind);
+    if (steps.length > 0) rows.set(`${kind} (${steps.length})`, totalsOf(steps, index));
   }
   const faultCount = results.flatMap(({ step }) => step.faults).length;
-  const calls = results.reduce((sum, { outcomes }) => sum + (outcomes[1]?.calls ?? 0), 0);
+  const calls = results.reduce((sum, { outcomes }) => sum + (outcomes[index]?.calls ?? 0), 0);
   report.note(
-    `${faultCount} faults, ${calls} calls on each cluster; ${clusterNames.join(' / ')}:\n${formatTable(rows)}`,
+    `${faultCount} faults, ${calls} calls on each cluster; etcd / ${clusterNames[index]}:\n${formatTable(rows)}`,
   );
+  const [etcd, other] = totalsOf(results, index);
+  report.verdict(`twin: the ${clusterNames[index]} cluster is no worse in total`, worseMeasures(other, etcd));
 }
 
 /** Runs one schedule of faults on etcd, on the server under test and on a mixed cluster, and compares the harm. */
@@ -171,20 +180,18 @@ export async function runTwinSuite(options: Options, report: Report): Promise<vo
     results.push(...(await runRound(name, round, options, report)));
   }
   if (results.length === 0) return;
-  printTable(results, report);
+  for (const index of [1, 2]) compareWithEtcd(results, index, report);
   if (options.serverUnderTest === options.reference) {
     const sameClusters = mixedKindOf(options) === options.reference ? 3 : 2;
     report.note(formatSpreads(results.map(({ outcomes }) => outcomes.slice(0, sameClusters))));
   }
-  const [etcd, ours, mixed] = totalsOf(results) as [Figures, Figures, Figures];
-  report.verdict('twin: Quorate is no worse in total', worseMeasures(ours, etcd));
-  report.verdict('twin: the mixed cluster is no worse in total', worseMeasures(mixed, etcd));
   if (options.serverUnderTest !== 'quorate') return;
   const frozen = results.filter(({ step: { faults } }) => faults.length === 1 && faults[0]?.kind === 'frozen volume');
-  const { lostLeases } = totalsOf(frozen)[1] as Figures;
+  const [, { lostLeases }] = totalsOf(frozen, 1);
   if (frozen.length > 0)
     report.verdict('twin: one frozen volume costs no lease', lostLeases === 0 ? [] : [`${lostLeases} are lost`]);
   if (results.length < LONG_RUN_STEPS) return;
+  const [etcd, ours] = totalsOf(results, 1);
   const excess = ours.lostLeases < etcd.lostLeases ? [] : [`${ours.lostLeases} against ${etcd.lostLeases}`];
   report.verdict('twin: Quorate loses fewer leases than etcd', excess);
 }
