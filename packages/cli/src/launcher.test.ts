@@ -53,7 +53,7 @@ test('both launchers give each command the same options of V8', options, () => {
   ] as const) {
     for (const command of [script, launcher('quorate')]) {
       const { stdout } = spawnSync(command, [...words.split(' '), '--no-such-flag'], { env, encoding: 'utf8' });
-      assert.equal(stdout === '2\n', hasOptions, `${command} ${words}`);
+      assert.equal(stdout === '1\n', hasOptions, `${command} ${words}`);
     }
   }
 });

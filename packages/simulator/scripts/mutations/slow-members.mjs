@@ -64,7 +64,7 @@ export const slowMembers = [
     name: 'follower forgets its leader at once',
     why: 'The former leader still uses its last confirmation, and denies a lease that the new leader has granted.',
     detectedAt: 14,
-    edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, ', 'this.after(0, ')],
+    edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, id, ', 'this.after(0, id, ')],
   },
   {
     name: 'lease bound: confirmation lasts beyond the election timeout',
@@ -103,8 +103,8 @@ export const slowMembers = [
     edits: [
       edit(
         'loop/failover.js',
-        'node.campaign();',
-        'const { settings } = node.raft; settings.preVote = false; node.campaign(); settings.preVote = true;',
+        'this.campaignAfter(followers * ',
+        'const { settings } = node.raft; settings.preVote = false; node.campaign(); settings.preVote = true; this.campaignAfter(followers * ',
       ),
     ],
   },
