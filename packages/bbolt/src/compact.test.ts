@@ -30,20 +30,32 @@ test('a compact copy of a tree of any size is valid and can be written to', asyn
   }
 });
 
-test('long values take no more space than in pairs, as in etcd, also in a compact copy', async () => {
-  for (const size of [4100, 7000, 8192, 18_300, 29_200]) {
-    const disk = new MemoryDisk();
-    const database = await Database.open({ disk, clock }, '/db');
-    const transaction = database.beginWrite();
-    const bucket = transaction.createBucket(name);
-    for (let i = 0; i < 100; i++) bucket.put(Buffer.of(i), Buffer.alloc(size, i));
-    await transaction.commit();
-    await database.compactTo('/copy');
-    for (const one of [database, await Database.open({ disk, clock }, '/copy')]) {
-      const read = one.beginRead();
-      assert.ok(read.highWaterMark < 50 * Math.ceil((2 * size + 50) / 4096) + 10, `${size} bytes`);
-      for (let i = 0; i < 100; i++)
-        assert.ok(Buffer.alloc(size, i).equals(read.bucket(name)?.get(Buffer.of(i)) ?? name));
+/** etcd fills a leaf of its keys to 90%, with at least two elements. */
+function slotsOfEtcd(count: number, valueBytes: number, pageSize: number): number {
+  const elementBytes = 16 + 1 + valueBytes;
+  const perLeaf = Math.max(2, Math.floor((0.9 * pageSize - 16) / elementBytes));
+  return Math.ceil(count / perLeaf) * Math.ceil((16 + perLeaf * elementBytes) / pageSize);
+}
+
+test('values take at most a tenth more space than in etcd, after a commit and in a compact copy', async () => {
+  const count = 40;
+  for (const pageSize of [4096, 16_384, 65_536]) {
+    for (const share of [0.28, 0.31, 0.44, 0.46, 0.49, 0.51, 0.95, 1.001, 1.49, 1.7, 2, 4.47, 7.13, 8.01]) {
+      const size = Math.floor(share * pageSize);
+      const disk = new MemoryDisk();
+      const database = await Database.open({ disk, clock }, '/db', { pageSize });
+      const transaction = database.beginWrite();
+      const bucket = transaction.createBucket(name);
+      bucket.fillPercent = 0.9;
+      for (let i = 0; i < count; i++) bucket.put(Buffer.of(i), Buffer.alloc(size, i));
+      await transaction.commit();
+      await database.compactTo('/copy');
+      for (const one of [database, await Database.open({ disk, clock }, '/copy')]) {
+        const read = one.beginRead();
+        assert.ok(read.highWaterMark <= 1.1 * slotsOfEtcd(count, size, pageSize) + 6, `${size} of ${pageSize} bytes`);
+        for (let i = 0; i < count; i++)
+          assert.ok(Buffer.alloc(size, i).equals(read.bucket(name)?.get(Buffer.of(i)) ?? name));
+      }
     }
   }
 });

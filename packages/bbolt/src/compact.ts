@@ -3,7 +3,7 @@ import type { Bucket } from './bucket.ts';
 import { bucketHeaderBytes, inlinePageDivisor, writeBucketHeader } from './bucket-header.ts';
 import { bboltError } from './errors.ts';
 import { encodeMeta, type Meta } from './meta.ts';
-import { Node, needsSecondElement, pairedSlotsMax } from './node.ts';
+import { leafAccepts, Node, pairedSlotsMax } from './node.ts';
 import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './page.ts';
 import { appendJoined, PageBuffers } from './page-buffers.ts';
 import { PageChecksums } from './page-checksums.ts';
@@ -69,7 +69,7 @@ class CompactWriter {
   /** @returns the page id of the root. */
   private async copyTree(bucket: Bucket): Promise<number> {
     const levels: Level[] = [];
-    const threshold = this.pageSize * compactFillPercent;
+    const fill = { pageSize: this.pageSize, fillPercent: compactFillPercent };
     let leaf = new Node(true);
     const finishLeaf = () => {
       this.writePage(leaf, leaf.count, levels, 0);
@@ -84,9 +84,8 @@ class CompactWriter {
       const value = inner === undefined ? (cursor.value ?? emptyBytes) : await this.copyBucket(inner);
       const flags = isBucket ? bucketElementFlag : 0;
       const bytes = elementBytes + key.length + value.length;
-      const isSecond = leaf.count === 1 && needsSecondElement(leaf.bytes, this.pageSize);
-      if (leaf.count > 0 && leaf.bytes + bytes > threshold && !isSecond) finishLeaf();
-      if (isSecond || (leaf.bytes + bytes > threshold && !needsSecondElement(leaf.bytes + bytes, this.pageSize))) {
+      if (!leafAccepts(leaf.bytes, leaf.count, bytes, fill)) finishLeaf();
+      if (leaf.bytes + bytes > held.length) {
         leaf.pushLeaf(key, 0, key.length, value, 0, value.length, flags);
         finishLeaf();
       } else {

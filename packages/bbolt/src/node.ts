@@ -244,16 +244,15 @@ export class Node {
     const { count } = this;
     if (this.bytes <= pageSize && count <= elementsMax) return [count];
     const ends: number[] = [];
-    const threshold = Math.floor(pageSize * fillPercent);
+    const fill = { pageSize, fillPercent };
     const countMin = this.isLeaf ? 1 : 2;
     let size = pageHeaderBytes;
     let begin = 0;
     for (let i = 0; i < count; i++) {
       const element = this.elementSize(i);
       const partCount = i - begin;
-      const full = size + element > threshold || partCount >= elementsMax;
-      const wasteful = this.isLeaf && partCount === 1 && needsSecondElement(size, pageSize);
-      if (partCount >= countMin && full && !wasteful && count - i >= countMin) {
+      const fits = this.isLeaf ? leafAccepts(size, partCount, element, fill) : size + element <= pageSize * fillPercent;
+      if (partCount >= countMin && (!fits || partCount >= elementsMax) && count - i >= countMin) {
         ends.push(i);
         begin = i;
         size = pageHeaderBytes;
@@ -386,10 +385,18 @@ function copySpan(source: Uint8Array, start: number, length: number, target: Uin
 export const pairedSlotsMax = 8;
 
 /**
- * Decides for a leaf of this size with one element. A long element is read and deleted faster if it stays alone, but
- * two of them save a slot if each would leave half of its last slot empty.
+ * Tells whether a leaf with this size and number of elements gets the next element. Beyond its fill it gets only a
+ * second element, and only if that saves a slot: a long element is read and deleted faster if it stays alone.
  */
-export function needsSecondElement(size: number, pageSize: number): boolean {
-  const unused = -size & (pageSize - 1);
-  return size > pageSize && size < pairedSlotsMax * pageSize && 2 * unused + pageHeaderBytes >= pageSize;
+export function leafAccepts(
+  bytes: number,
+  count: number,
+  nextBytes: number,
+  { pageSize, fillPercent }: { readonly pageSize: number; readonly fillPercent: number },
+): boolean {
+  if (count === 0 || bytes + nextBytes <= pageSize * fillPercent) return true;
+  const slots = Math.ceil(bytes / pageSize);
+  const nextSlots = Math.ceil((pageHeaderBytes + nextBytes) / pageSize);
+  if (count > 1 || Math.max(slots, nextSlots) > pairedSlotsMax) return false;
+  return Math.ceil((bytes + nextBytes) / pageSize) < slots + nextSlots;
 }

@@ -1,6 +1,6 @@
 import { emptyBytes } from '@quorate/base';
 import { compactFillPercent } from './compact.ts';
-import { Node } from './node.ts';
+import { leafAccepts, Node } from './node.ts';
 import { childIndexOf, type Page } from './page.ts';
 import type { Slice } from './slice.ts';
 import { depthMax, keyAt } from './tree.ts';
@@ -104,8 +104,9 @@ export class SweepStep {
 
   /** A leaf that has no room for another element like its own is as full as it can be. */
   private isSparse(leaf: Page): boolean {
-    const fill = Node.fromPage(leaf).bytes / leaf.bytes.length;
-    return fill < sparseFillPercent && fill + fill / leaf.count <= compactFillPercent;
+    const { bytes, count } = Node.fromPage(leaf);
+    const fill = { pageSize: this.transaction.pageSize, fillPercent: compactFillPercent };
+    return bytes < leaf.bytes.length * sparseFillPercent && leafAccepts(bytes, count, bytes / count, fill);
   }
 
   /** Reads a leaf without filling the cache. */
