@@ -54,8 +54,8 @@ export class ClientConnection extends Http2Connection<ClientCall> {
   private nextId = 1;
   private lastTimeoutMs = 0;
   private lastTimeoutField: Uint8Array = emptyBytes;
-  /** The code and the debug data of the server's GOAWAY; empty before it arrives. */
-  private goawayReason = '';
+  /** Says why the connection is draining, and is empty before that. */
+  private drainReason = '';
   private pingSentMs = Number.POSITIVE_INFINITY;
 
   constructor(deps: Http2Deps, stream: ByteStream, options: GrpcClientOptions, owner: ClientConnectionOwner) {
@@ -68,7 +68,7 @@ export class ClientConnection extends Http2Connection<ClientCall> {
 
   /** The reason why the connection has ended or is going to end. */
   get endReason(): string {
-    return this.goawayReason === '' ? this.closeReason : this.goawayReason;
+    return this.drainReason === '' ? this.closeReason : this.drainReason;
   }
 
   /** True if a call can become a stream now. The client must know the server's limits first. */
@@ -89,13 +89,19 @@ export class ClientConnection extends Http2Connection<ClientCall> {
   start(call: ClientCall, timeoutMs: number): void {
     const id = this.nextId;
     this.nextId += 2;
-    if (this.nextId > streamIdMax - 2) this.isDraining = true;
     call.open(this, id);
     this.streams.set(call);
     this.sendRequestHeaders(call, timeoutMs);
     this.onSent();
     this.scheduleFlush();
     call.onOpened(this);
+    if (this.nextId > streamIdMax - 2) this.drain('the stream ids are used up');
+  }
+
+  private drain(reason: string): void {
+    this.isDraining = true;
+    this.drainReason = reason;
+    this.owner.onDraining(this);
   }
 
   private sendRequestHeaders(call: ClientCall, timeoutMs: number): void {
@@ -207,9 +213,7 @@ export class ClientConnection extends Http2Connection<ClientCall> {
   }
 
   protected override onGoaway(lastStreamId: number, code: number, debug: string): void {
-    this.isDraining = true;
-    this.goawayReason = `server sent GOAWAY with code ${code}${debug === '' ? '' : `: ${debug}`}`;
-    this.owner.onDraining(this);
+    this.drain(`server sent GOAWAY with code ${code}${debug === '' ? '' : `: ${debug}`}`);
     for (const call of this.streams.values()) {
       if (call.id <= lastStreamId) continue;
       call.localClosed = true;

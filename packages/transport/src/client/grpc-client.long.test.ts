@@ -160,6 +160,33 @@ test('after a GOAWAY, unprocessed calls move to a new connection and the others 
   assert.ok(old.closed);
 });
 
+test('after the last stream id, calls use a new connection and the others finish on the old one', () => {
+  const harness = new ClientHarness();
+  harness.call();
+  harness.call();
+  const lastId = 2 ** 31 - 3;
+  (harness.client as unknown as { state: { connection: { nextId: number } } }).state.connection.nextId = lastId;
+  const old = harness.last;
+  old.feed(settings);
+  harness.clock.settle();
+  assert.equal(harness.streams.length, 2);
+  harness.last.feed(settings);
+  assert.deepEqual(harness.requests(), [1]);
+  harness.respond(1, new Uint8Array(7));
+  old.feed(
+    headersFrame(
+      lastId,
+      headerBlock([
+        [':status', '200'],
+        ['grpc-status', '5'],
+      ]),
+      true,
+    ),
+  );
+  harness.clock.settle();
+  assert.deepEqual([harness.results, old.closed], [['ok 7', '5 '], true]);
+});
+
 test('calls fail at once during the backoff, and calls with waitForReady wait for a connection', () => {
   const harness = new ClientHarness({ backoffMinMs: 100, backoffMaxMs: 1000 });
   harness.connectError = 'connect ECONNREFUSED';
