@@ -78,3 +78,21 @@ test('a failure goes to the caller of the work, and other work continues', async
   await runTurn(clock);
   assert.equal(await last, 8);
 });
+
+test('the time of a class does not depend on the number of pieces in another class', () => {
+  for (const [share, expectedMs] of [
+    ['compaction', 2],
+    ['lateCompaction', 3.2],
+    ['watch', 2],
+  ] as const) {
+    for (const others of [1, 200]) {
+      const clock = new ManualClock();
+      const slices = new SliceScheduler(clock);
+      const seen: (number | 'other')[] = [];
+      for (let i = 0; i < others; i++) slices.defer(() => seen.push('other'));
+      slices.defer(({ endMs }) => seen.push(Number((endMs - clock.nowMs()).toFixed(1))), share);
+      clock.settle();
+      assert.deepEqual([seen[0], seen.length], [expectedMs, 1 + others]);
+    }
+  }
+});

@@ -27,10 +27,22 @@ export interface SliceSchedulerOptions {
 }
 
 /**
- * The kind of work. `apply` means committed entries: all writes and linearizable reads wait for them, so they get half
- * of each turn.
+ * Committed entries get half of each turn, because all writes and linearizable reads wait for them. The other classes
+ * that have work divide the rest by these weights, however many pieces each class has.
  */
-export type SliceShare = 'apply' | 'other';
+const weights = {
+  compaction: 1,
+  /** A compaction that falls behind the writes, or that a caller waits for. */
+  lateCompaction: 4,
+  /** The catch-up of watchers. */
+  watch: 1,
+  /** This class is the last, because its asynchronous work ends a turn. */
+  other: 1,
+};
+const weightedShares = Object.keys(weights) as (keyof typeof weights)[];
+
+/** The class of a piece of work. `apply` means committed entries. */
+export type SliceShare = 'apply' | keyof typeof weights;
 
 interface Work {
   readonly run: (slice: Slice) => void;
@@ -43,15 +55,21 @@ interface Work {
 
 /**
  * Divides the time of the event loop among all long work of a member. All work together uses at most `turnMs` of a
- * turn, so that requests, heartbeats and new connections wait no longer for two hundred long ranges than for one. Work
- * runs in the order in which it was added.
+ * turn, so that requests, heartbeats and new connections wait no longer for two hundred long ranges than for one. The
+ * work of a class runs in the order in which it was added.
  */
 export class SliceScheduler {
   private readonly clock: Clock;
   private readonly turnMs: number;
   private readonly sliceMs: number;
   private readonly beforeWork: () => void;
-  private readonly queues: Record<SliceShare, Work[]> = { apply: [], other: [] };
+  private readonly queues: Record<SliceShare, Work[]> = {
+    apply: [],
+    compaction: [],
+    lateCompaction: [],
+    watch: [],
+    other: [],
+  };
   private isScheduled = false;
 
   constructor(clock: Clock, options: SliceSchedulerOptions = {}) {
@@ -116,16 +134,32 @@ export class SliceScheduler {
 
   private turn(): void {
     this.isScheduled = false;
-    const { apply, other } = this.queues;
+    const { clock, queues, turnMs } = this;
     try {
       this.beforeWork();
-      const endMs = this.clock.nowMs() + this.turnMs;
-      // Entries get the time that other work does not need, and at least half of it.
-      if (apply.length > 0) this.runWaiting(apply, other.length > 0 ? endMs - this.turnMs / 2 : endMs, this.turnMs);
-      if (other.length > 0) this.runWaiting(other, endMs, this.sliceMs);
+      const endMs = clock.nowMs() + turnMs;
+      // Each class also gets the time that the classes before it have not used.
+      if (queues.apply.length > 0)
+        this.runWaiting(queues.apply, this.weightFrom(0) > 0 ? endMs - turnMs / 2 : endMs, turnMs);
+      for (const [index, share] of weightedShares.entries()) {
+        if (queues[share].length === 0) continue;
+        const laterShare = this.weightFrom(index + 1) / this.weightFrom(index);
+        this.runWaiting(
+          queues[share],
+          laterShare === 0 ? endMs : endMs - (endMs - clock.nowMs()) * laterShare,
+          this.sliceMs,
+        );
+      }
     } finally {
-      if (apply.length > 0 || other.length > 0) this.schedule();
+      if (queues.apply.length > 0 || this.weightFrom(0) > 0) this.schedule();
     }
+  }
+
+  /** Returns the weight of the classes that have work, from this position of the table on. */
+  private weightFrom(index: number): number {
+    return weightedShares
+      .slice(index)
+      .reduce((sum, share) => sum + (this.queues[share].length > 0 ? weights[share] : 0), 0);
   }
 
   /** Runs the waiting work until the time is used up, but at least one piece. */

@@ -22,7 +22,7 @@ async function runSlices({ otherMs = 0, writtenSlices = 0, mayPause = true }) {
     },
   };
   const store = { clock, slices: new SliceScheduler(clock), currentRevision: 1 };
-  const slices = new BackgroundSlices(store, () => mayPause);
+  const slices = new BackgroundSlices(store, () => (mayPause ? 'compaction' : 'lateCompaction'));
   let longestMs = 0;
   for (let i = 0; i < 1000; i++) {
     if (i < writtenSlices) store.currentRevision++;

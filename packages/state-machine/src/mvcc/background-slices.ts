@@ -1,4 +1,4 @@
-import { type Clock, delay, Slice, type SliceScheduler } from '@quorate/base';
+import { type Clock, delay, Slice, type SliceScheduler, type SliceShare } from '@quorate/base';
 
 interface Store {
   readonly clock: Clock;
@@ -29,14 +29,15 @@ export class BackgroundSlices {
   /** The total time of the pauses. */
   pausedMs = 0;
   private readonly store: Store;
-  private readonly mayPause: () => boolean;
+  private readonly share: () => SliceShare;
   private revision: number;
   private writtenMs = Number.NEGATIVE_INFINITY;
   private mustPause = false;
 
-  constructor(store: Store, mayPause: () => boolean) {
+  /** @param share returns the current class of the work. Only the class `compaction` pauses. */
+  constructor(store: Store, share: () => SliceShare) {
     this.store = store;
-    this.mayPause = mayPause;
+    this.share = share;
     this.revision = store.currentRevision;
   }
 
@@ -51,7 +52,7 @@ export class BackgroundSlices {
       const result = work(slice);
       this.mustPause = this.yieldsToWrites() && slice.isOver();
       return result;
-    });
+    }, this.share());
   }
 
   /** Tells whether clients write, and the work may pause for them. */
@@ -60,7 +61,7 @@ export class BackgroundSlices {
     const nowMs = clock.nowMs();
     if (this.revision !== currentRevision) this.writtenMs = nowMs;
     this.revision = currentRevision;
-    return nowMs - this.writtenMs < writingMs && this.pausedMs < pausedMsMax && this.mayPause();
+    return nowMs - this.writtenMs < writingMs && this.pausedMs < pausedMsMax && this.share() === 'compaction';
   }
 
   /** Counts the wait as a pause. */

@@ -139,7 +139,8 @@ export class Compactor {
     const bytes = superseded.compactedBytes - this.coveredBytes;
     this.coveredBytes += bytes;
     const totalBytesMax = superseded.totalBytes + bytes * grownShareMax;
-    const slices = new BackgroundSlices(this.store, () => !this.isHurried && superseded.totalBytes <= totalBytesMax);
+    const isLate = () => this.isHurried || superseded.totalBytes > totalBytesMax;
+    const slices = new BackgroundSlices(this.store, () => (isLate() ? 'lateCompaction' : 'compaction'));
     this.slices = slices;
     await backend.commit();
     const work = { slices, isCancelled: () => this.stopped };

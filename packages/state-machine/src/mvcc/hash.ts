@@ -68,7 +68,7 @@ async function hashAtRevision(store: StoreState, revision: number): Promise<KeyH
   const pin = store.pins.add(compactRevision);
   const startedMs = store.clock.nowMs();
   try {
-    const work = { slices: new BackgroundSlices(store, () => false), isCancelled: () => pin.isBroken };
+    const work = { slices: new BackgroundSlices(store, () => 'other'), isCancelled: () => pin.isBroken };
     const hashes = await hashInBothModes(store, hashRevision, compactRevision, false, work);
     return hashes === undefined ? 'ErrGRPCCompacted' : { ...hashes, compactRevision, hashRevision, currentRevision };
   } finally {
