@@ -85,6 +85,7 @@ export function makeParts(context: PartContext): MemberParts {
   const store = () => state.store;
   const history = config.autopilot?.compacts === true ? new HistorySize(clock, store) : undefined;
   const { quota, applyQuota } = makeQuotas(deps, config, () => state.backend, history);
+  state.roomBytes = () => quota.bytes - Math.min(quota.size(), state.backend.sizeInUse());
   const replicaParts = makeReplica(context, applyQuota, slow);
   const { node, machine, policy, snapshotter, replica } = replicaParts;
   const appliedIndex = () => machine.appliedIndex;

@@ -50,6 +50,8 @@ export class MemberState {
   private closeTimer: Timer | undefined;
   /** Tells whether the member lacks the memory for the history that slow readers keep. */
   lacksMemory: () => boolean = () => false;
+  /** Returns the size that the data can still grow by before the alarm NOSPACE. */
+  roomBytes: () => number = () => Number.POSITIVE_INFINITY;
 
   private constructor(deps: PartDeps, config: MemberConfig, storage: MemberStorage, lessor: Lessor, store: MvccStore) {
     const { cluster, backend, snapshots, directory, wal } = storage;
@@ -61,7 +63,7 @@ export class MemberState {
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
-    store.pins.isRoomNeeded = this.isRoomNeeded;
+    this.limitReaders(store);
     this.alarms = new AlarmStore(backend);
     this.auth = openAuth(deps, cluster, lessor, backend);
   }
@@ -106,7 +108,7 @@ export class MemberState {
       // The leases must come first, because the keys attach to them.
       this.lessor.restore(backend);
       this.current = { backend, store: finishStore() };
-      this.store.pins.isRoomNeeded = this.isRoomNeeded;
+      this.limitReaders(this.store);
       this.cluster.restore(backend);
       this.alarms.restore(backend);
       this.auth.restore(backend);
@@ -139,7 +141,11 @@ export class MemberState {
     });
   }
 
-  private readonly isRoomNeeded = (): boolean => this.alarms.hasNoSpace || this.lacksMemory();
+  private limitReaders(store: MvccStore): void {
+    store.pins.isRoomNeeded = () => this.alarms.hasNoSpace || this.lacksMemory();
+    // A replaced database does not count for the quota.
+    store.pins.roomBytes = () => (store === this.store ? this.roomBytes() : Number.POSITIVE_INFINITY);
+  }
 
   /** Stops background work and closes the replaced database. The current backend stays open. */
   close(): void {

@@ -44,7 +44,7 @@ function operationsCost(
  * applies the request.
  */
 export class Quota {
-  private readonly size: () => number;
+  readonly size: () => number;
   /** Infinity means that there is no quota. */
   readonly bytes: number;
   private readonly costMax: number;

@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { type Clock, delay, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
+import { type Clock, delay, finishSteps, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { BucketId, createMemoryBackend, MetaKey } from '@quorate/storage';
 import { hashKeys } from './hash.ts';
 import { PutCall } from './put-call.ts';
+import { ResponseSize } from './response-size.ts';
 import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
+import { readTxn } from './txn.ts';
 
 /**
  * Uses real turns of the event loop, but the time advances by one millisecond at each call, so that the number of
@@ -159,7 +161,39 @@ test('a slow reader fails, so that it cannot delay the compaction forever', asyn
   put(store, 'key 50');
   await store.compact(store.currentRevision).physical;
   assert.equal(reader.step(10), true);
-  assert.equal(reader.error, 'ErrGRPCCompacted');
+  assert.equal(reader.error, 'ResponseAborted');
+});
+
+test('a reader fails when writes have taken half of the free quota during its delay, and not before', async () => {
+  const { store, reader } = await openReader(Number.POSITIVE_INFINITY);
+  reader.step(10);
+  put(store, 'key 50');
+  const rooms = [1000, 900, 500, 499];
+  store.pins.roomBytes = () => rooms.shift() ?? assert.fail('the compaction still waits');
+  await store.compact(store.currentRevision).physical;
+  reader.step(10);
+  assert.deepEqual([rooms, reader.error], [[], 'ResponseAborted']);
+});
+
+test('a compaction does not fail a read-only transaction that has begun', async () => {
+  const { TxnRequest, RequestOp } = etcdserverpb;
+  for (const revision of [0, 1000]) {
+    const store = await open(new CountingClock(), 60_000);
+    for (let i = 0; i < 2000; i++) put(store, `key ${i % 900}`);
+    const success = [all, { ...all, revision }].map((requestRange) => RequestOp.create({ requestRange }));
+    const size = new ResponseSize();
+    const steps = readTxn(store, TxnRequest.create({ success }), size);
+    assert.equal(steps.next().done, false);
+    put(store, 'key 1');
+    const { physical } = store.compact(revision === 0 ? store.currentRevision : 1999);
+    const isWaiting = new Promise((resolve) => {
+      store.pins.isRoomNeeded = () => Boolean(resolve(true));
+    });
+    assert.equal(await Promise.race([isWaiting, physical]), true);
+    assert.equal(typeof finishSteps(steps), 'object');
+    size.release();
+    await physical;
+  }
 });
 
 test('a closed reader does not delay the compaction', async () => {

@@ -9,12 +9,16 @@ export interface Pin {
   isUsed: boolean;
   /** It is called again and again while the reader makes a compaction wait. */
   onInWay?: () => void;
+  /** It is called before the compaction deletes what the reader needs. */
+  onBroken?: () => void;
 }
 
 /** A wait checks this often whether the readers have finished, and less often when that takes long. */
 const pollMs = { first: 5, max: 100 };
 /** A fast reader finishes within this time. */
 const inWayMs = 500;
+/** A reader always has this time to finish or to move its rest into memory. */
+const waitMsMin = 2 * inWayMs;
 
 export const brokenPinCode = 'mvcc/broken-pin';
 
@@ -31,7 +35,10 @@ export function usePin(pin: Pin): void {
 export class Pins {
   /** Tells whether the member lacks the room for the history that slow readers keep. */
   isRoomNeeded: () => boolean = () => false;
+  /** Returns the free part of the quota. */
+  roomBytes: () => number = () => Number.POSITIVE_INFINITY;
   private readonly pins = new Set<Pin>();
+  private watchPin: Pin | undefined;
 
   add(revision: number): Pin {
     const pin: Pin = { revision, isBroken: false, isUsed: false };
@@ -39,29 +46,44 @@ export class Pins {
     return pin;
   }
 
+  /** Adds the one pin that all watchers share. */
+  addForWatchers(revision: number): Pin {
+    this.watchPin = this.add(revision);
+    return this.watchPin;
+  }
+
+  /** Returns the oldest revision that admitted watchers can read. */
+  oldestForWatchers(compactRevision: number): number {
+    return Math.min(this.watchPin?.revision ?? compactRevision, compactRevision);
+  }
+
   release(pin: Pin): void {
     this.pins.delete(pin);
+    if (pin === this.watchPin) this.watchPin = undefined;
   }
 
   /**
    * Waits until no reader needs a revision below `revision`. It breaks the pin of a reader that makes no progress for
-   * `idleMsMax`. While the member needs room, progress does not count.
+   * `idleMsMax`. While the member needs room, progress does not count. The wait may use half of the free quota, and the
+   * other half is for the writes during the deletion.
    * @returns the number of broken pins
    */
   async waitBelow(clock: Clock, revision: number, idleMsMax: number, isStopped: () => boolean): Promise<number> {
     const startMs = clock.nowMs();
     const usedMs = new Map<Pin, number>();
+    const roomBytesMin = this.roomBytes() / 2;
     let broken = 0;
     while (!isStopped()) {
       const nowMs = clock.nowMs();
       const below = [...this.pins].filter((pin) => pin.revision < revision);
       if (below.length === 0) break;
       const isRoomNeeded = this.isRoomNeeded();
+      const isOverdue = nowMs - startMs >= waitMsMin && roomBytesMin > 0 && this.roomBytes() < roomBytesMin;
       for (const pin of below) {
         if (nowMs - startMs >= inWayMs) pin.onInWay?.();
         if (pin.isUsed) usedMs.set(pin, nowMs);
         pin.isUsed = false;
-        if (nowMs - (isRoomNeeded ? startMs : (usedMs.get(pin) ?? startMs)) < idleMsMax) continue;
+        if (!isOverdue && nowMs - (isRoomNeeded ? startMs : (usedMs.get(pin) ?? startMs)) < idleMsMax) continue;
         this.break(pin);
         broken++;
       }
@@ -76,7 +98,8 @@ export class Pins {
 
   private break(pin: Pin): void {
     pin.isBroken = true;
-    this.pins.delete(pin);
+    this.release(pin);
+    pin.onBroken?.();
   }
 }
 

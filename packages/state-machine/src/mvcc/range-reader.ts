@@ -139,7 +139,7 @@ export class RangeReader {
    */
   step(items: number): boolean {
     if (this.pin?.isBroken) {
-      this.error = 'ErrGRPCCompacted';
+      this.error = 'ResponseAborted';
       this.phase = 'done';
     }
     if (this.pin !== undefined) this.pin.isUsed = true;

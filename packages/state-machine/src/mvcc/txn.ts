@@ -5,7 +5,7 @@ import type { KeyEnd } from './key-index/index.ts';
 import { finishRange, KeyValueList } from './key-value-list.ts';
 import { isNestedTxn } from './nested-txns.ts';
 import type { Pin } from './pins.ts';
-import { isPlainGet, keysWorth } from './range-reader.ts';
+import { isPlainGet, keysWorth, RangeReader } from './range-reader.ts';
 import { type Encoded, encodeField, ResponseSize } from './response-size.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
@@ -39,7 +39,7 @@ interface TxnRun {
   readonly size: ResponseSize;
   /** The work of the current step, in keys. */
   work: number;
-  /** It is set when a range of a read-only transaction fails because its revision has been compacted meanwhile. */
+  /** It is set when a range of a read-only transaction fails because a compaction has broken its pin. */
   error: ErrorSymbol | undefined;
   pin: Pin | undefined;
 }
@@ -104,7 +104,7 @@ export function* readTxn(
     const error = yield* precheck(run, path.operations);
     if (error !== undefined) return error;
     const result = yield* execute(run, path);
-    if (pin.isBroken) return 'ErrGRPCCompacted';
+    if (pin.isBroken) return 'ResponseAborted';
     if (run.error !== undefined) return run.error;
     if (size.isDiscarded) return 'ResponseTooLarge';
     countTxn(store, request, result);
@@ -201,7 +201,7 @@ function* precheck(run: TxnRun, operations: readonly etcdserverpb.RequestOp[]): 
   for (const { requestRange, requestPut } of operations) {
     let error: ErrorSymbol | undefined;
     if (isStepDone(run)) yield;
-    if (requestRange !== undefined) error = precheckRange(run.store, requestRange.revision);
+    if (requestRange !== undefined) error = precheckRange(run, requestRange.revision);
     else if (requestPut !== undefined) error = run.store.checkPutRequest(requestPut);
     if (error !== undefined) return error;
   }
@@ -212,10 +212,12 @@ function* precheck(run: TxnRun, operations: readonly etcdserverpb.RequestOp[]): 
  * Checks a negative revision too, as etcd does in transactions. A plain range request reads the current revision
  * instead.
  */
-function precheckRange(store: MvccStore, revision: number): ErrorSymbol | undefined {
+function precheckRange({ store, pin }: TxnRun, revision: number): ErrorSymbol | undefined {
   if (revision === 0) return undefined;
   if (revision > store.currentRevision) return 'ErrGRPCFutureRev';
-  return revision < store.compactRevision ? 'ErrGRPCCompacted' : undefined;
+  if (revision < store.compactRevision) return 'ErrGRPCCompacted';
+  if (pin !== undefined && revision > 0) pin.revision = Math.min(pin.revision, revision);
+  return undefined;
 }
 
 function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult> {
@@ -267,11 +269,10 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
   }
   const fixed = needsPastRevision ? { ...request, revision } : request;
   const keyValues = new KeyValueList(store, 2, size, fixed);
-  const reader = store.openRange(fixed, keyValues);
-  if (typeof reader === 'string') {
-    run.error = reader;
-    return undefined;
-  }
+  if (run.pin?.isBroken) return undefined;
+  // The precheck has admitted the revision, and the pin protects it from a later compaction.
+  const reader = new RangeReader(store, fixed, store.pins, keyValues);
+  store.metrics.ranges.add(1);
   yield* finishRange(reader, size);
   run.error ??= reader.error;
   run.work += reader.result.count + keysWorth(keyValues.bytes);

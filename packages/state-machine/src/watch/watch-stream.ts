@@ -252,7 +252,8 @@ export class WatchStream {
     const { head, tail } = batch;
     if (tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
       const revision = batch.onlyRevision;
-      if (revision !== undefined && revision > this.hub.history.compactRevision) {
+      const { pins, compactRevision } = this.hub.history;
+      if (revision !== undefined && revision > pins.oldestForWatchers(compactRevision)) {
         this.sendLarge(watcher, revision);
         return;
       }
