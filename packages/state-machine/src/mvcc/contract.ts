@@ -1,5 +1,4 @@
 import type { Steps } from '@quorate/base';
-import type { Pins } from './pins.ts';
 import type { StoreState } from './store-state.ts';
 
 /**
@@ -38,8 +37,8 @@ export interface ChangeObserver {
    * steps are done.
    */
   changedWithoutEvents(revision: number): Steps<void>;
-  /** Reports a compaction. During the call, a pin can still protect the history from `previousRevision` on. */
-  compacted(previousRevision: number): void;
+  /** Reports that the history below `revision` is no longer readable. */
+  compacted(revision: number): void;
 }
 
 /** `sub` is the position of the change within its revision. */
@@ -49,7 +48,6 @@ export type ChangeVisitor = (revision: number, event: StoreEvent, sub: number) =
 export interface History {
   /** With the store behind the history, the events of a large revision need not be in memory. */
   readonly records?: StoreState;
-  readonly pins: Pins;
   /** Returns the revision of the last write transaction, or 1 in an empty store. */
   readonly currentRevision: number;
   /** Reads below this revision fail. It is -1 before the first compaction. */
@@ -61,7 +59,7 @@ export interface History {
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub?: number): void;
   /**
    * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
-   * compacted and not kept for watchers.
+   * compacted.
    * @param isTransient the caller needs the bytes only until its next call
    */
   keyValueAt(key: string, revision: number, isTransient?: boolean): Uint8Array | undefined;

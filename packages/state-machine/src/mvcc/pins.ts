@@ -9,8 +9,6 @@ export interface Pin {
   isUsed: boolean;
   /** It is called again and again while the reader makes a compaction wait. */
   onInWay?: () => void;
-  /** It is called before the compaction deletes what the reader needs. */
-  onBroken?: () => void;
 }
 
 /** A wait checks this often whether the readers have finished, and less often when that takes long. */
@@ -38,7 +36,6 @@ export class Pins {
   /** Returns the free part of the quota. */
   roomBytes: () => number = () => Number.POSITIVE_INFINITY;
   private readonly pins = new Set<Pin>();
-  private watchPin: Pin | undefined;
 
   add(revision: number): Pin {
     const pin: Pin = { revision, isBroken: false, isUsed: false };
@@ -46,20 +43,8 @@ export class Pins {
     return pin;
   }
 
-  /** Adds the one pin that all watchers share. */
-  addForWatchers(revision: number): Pin {
-    this.watchPin = this.add(revision);
-    return this.watchPin;
-  }
-
-  /** Returns the oldest revision that admitted watchers can read. */
-  oldestForWatchers(compactRevision: number): number {
-    return Math.min(this.watchPin?.revision ?? compactRevision, compactRevision);
-  }
-
   release(pin: Pin): void {
     this.pins.delete(pin);
-    if (pin === this.watchPin) this.watchPin = undefined;
   }
 
   /**
@@ -98,8 +83,7 @@ export class Pins {
 
   private break(pin: Pin): void {
     pin.isBroken = true;
-    this.release(pin);
-    pin.onBroken?.();
+    this.pins.delete(pin);
   }
 }
 

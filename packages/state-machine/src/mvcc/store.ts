@@ -531,7 +531,7 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * Compacts the history below `revision`. New readers lose it at once, and the disk space is freed in the background.
+   * Compacts the history below `revision`. Readers lose it at once, and the disk space is freed in the background.
    *
    * `physical` resolves when everything compacted so far is deleted and committed. It is also set when the revision is
    * already compacted.
@@ -539,13 +539,12 @@ export class MvccStore implements History, StoreState {
   compact(revision: number): { readonly error?: ErrorSymbol; readonly physical: Promise<void> } {
     if (revision <= this.compactRevision) return { error: 'ErrGRPCCompacted', physical: this.compactor.whenIdle() };
     if (revision > this.currentRevision) return { error: 'ErrGRPCFutureRev', physical: Promise.resolve() };
-    const previousRevision = this.compactRevision;
-    const hashFrom = this.isCompactionFinished() ? previousRevision : undefined;
+    const hashFrom = this.isCompactionFinished() ? this.compactRevision : undefined;
     this.compactRevision = revision;
     this.superseded.compact(revision);
     const key = latin1ToBytes(MetaKey.scheduledCompactRevision);
     this.backend.put(BucketId.meta, key, encodeRevisionKey(revision, 0, false));
-    this.observer?.compacted(previousRevision);
+    this.observer?.compacted(revision);
     return { physical: this.compactor.schedule(revision, hashFrom) };
   }
 
@@ -593,7 +592,7 @@ export class MvccStore implements History, StoreState {
   }
 
   keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {
-    if (revision < this.pins.oldestForWatchers(this.compactRevision)) return undefined;
+    if (revision < this.compactRevision) return undefined;
     const bytes = key.length <= this.keyScratch.length ? this.keyScratch : allocate(key.length);
     const id = this.index.find(bytes, 0, writeLatin1(key, bytes, 0));
     if (id === 0 || !this.index.findAt(id, revision)) return undefined;

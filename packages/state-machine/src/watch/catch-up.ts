@@ -106,14 +106,6 @@ export class CatchUp {
     if (scan?.groups.size === 0) this.removeScan(scan);
   }
 
-  /** Returns the oldest revision that a watcher has not received, or Infinity. */
-  oldestUnsent(): number {
-    let oldest = Number.POSITIVE_INFINITY;
-    for (const { nextRevision } of this.waiting) oldest = Math.min(oldest, nextRevision);
-    for (const { groups } of this.scans) for (const group of groups) oldest = Math.min(oldest, group.unsentRevision);
-    return oldest;
-  }
-
   /** Cancels the watchers that still need the history below `revision`, which is compacted. */
   compacted(revision: number): void {
     for (const watcher of this.waiting) {

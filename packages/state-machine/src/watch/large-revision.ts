@@ -34,13 +34,12 @@ export class LargeRevision {
   private readonly hasPrevious: boolean;
   private readonly size = new ResponseSize();
 
-  /** The revision must be readable for watchers. The caller must call {@link close}. */
+  /** The revision must not be compacted. The caller must call {@link close}. */
   constructor(store: StoreState, watcher: Watcher, revision: number) {
     this.store = store;
     this.watcher = watcher;
     this.revision = revision;
-    this.hasPrevious =
-      (watcher.flags & WatchFlags.previous) !== 0 && revision > store.pins.oldestForWatchers(store.compactRevision);
+    this.hasPrevious = (watcher.flags & WatchFlags.previous) !== 0 && revision > store.compactRevision;
     this.pin();
   }
 

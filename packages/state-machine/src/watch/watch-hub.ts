@@ -13,7 +13,6 @@ import { isDamagedPage } from '@quorate/storage';
 import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
 import { EventBatch } from './event-batch.ts';
-import { KeptHistory, type KeptHistoryHost } from './kept-history.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
@@ -54,7 +53,7 @@ const defaults: Required<WatchHubOptions> = {
  * The hub stores no events. A watcher whose stream is full becomes unsynced and reads the history later, so a slow
  * client loses no events and needs no memory here.
  */
-export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
+export class WatchHub implements ChangeObserver, CatchUpHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly slices: SliceScheduler;
@@ -70,7 +69,6 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   private readonly index = new SubscriptionIndex<Watcher>();
   private readonly batch: EventBatch;
   private readonly catchUp: CatchUp;
-  private readonly kept: KeptHistory = new KeptHistory(this);
   private readonly streams = new Set<WatchStream>();
   /** {@link changed} reuses these lists. */
   private readonly matches: Subscription<Watcher>[] = [];
@@ -127,7 +125,6 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   /** Closes every stream. The RPC layer must end their calls. */
   close(): void {
     for (const stream of this.streams) stream.close();
-    this.kept.release();
   }
 
   changed(revision: number, events: readonly StoreEvent[]): void {
@@ -170,25 +167,15 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.slowGauge.set(this.unsyncedCount);
   }
 
-  compacted(previousRevision: number): void {
-    this.kept.compacted(previousRevision);
-  }
-
-  cancelBelow(revision: number): void {
+  compacted(revision: number): void {
     this.catchUp.compacted(revision);
-    for (const watcher of this.blockedWatchers()) {
-      if (watcher.nextRevision >= revision) continue;
-      watcher.stream.blocked.delete(watcher);
-      this.becomeCompacted(watcher);
+    for (const stream of this.streams) {
+      for (const watcher of stream.blocked) {
+        if (watcher.nextRevision >= revision) continue;
+        stream.blocked.delete(watcher);
+        this.becomeCompacted(watcher);
+      }
     }
-  }
-
-  oldestInCatchUp(): number {
-    return this.catchUp.oldestUnsent();
-  }
-
-  *blockedWatchers(): Iterable<Watcher> {
-    for (const stream of this.streams) yield* stream.blocked;
   }
 
   /**
@@ -196,7 +183,6 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
    * they missed from the new history. Those whose next revision is compacted there are canceled.
    */
   restore(history: History): void {
-    this.kept.release();
     this.currentHistory = history;
     const previousRevision = this.notifiedRevision;
     this.notifiedRevision = history.currentRevision;
@@ -211,7 +197,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
       this.leaveSynced(watcher);
       this.catchUp.add(watcher);
     }
-    this.cancelBelow(history.compactRevision);
+    this.compacted(history.compactRevision);
   }
 
   /**
@@ -227,7 +213,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
       return;
     }
     this.unsyncedCount++;
-    this.startCatchUp(watcher, this.currentHistory.compactRevision);
+    this.startCatchUp(watcher);
     this.slowGauge.set(this.unsyncedCount);
   }
 
@@ -246,9 +232,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
 
   /** Resumes a watcher whose stream has capacity again. */
   unblock(watcher: Watcher): void {
-    const { currentRevision, compactRevision, pins } = this.currentHistory;
-    if (watcher.nextRevision > currentRevision) this.becomeSynced(watcher);
-    else this.startCatchUp(watcher, pins.oldestForWatchers(compactRevision));
+    if (watcher.nextRevision > this.currentHistory.currentRevision) this.becomeSynced(watcher);
+    else this.startCatchUp(watcher);
   }
 
   removeStream(stream: WatchStream): void {
@@ -294,8 +279,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     watcher.state = 'compacted';
   }
 
-  private startCatchUp(watcher: Watcher, oldestRevision: number): void {
-    if (watcher.nextRevision < oldestRevision) this.becomeCompacted(watcher);
+  private startCatchUp(watcher: Watcher): void {
+    if (watcher.nextRevision < this.currentHistory.compactRevision) this.becomeCompacted(watcher);
     else this.catchUp.add(watcher);
   }
 

@@ -252,8 +252,7 @@ export class WatchStream {
     const { head, tail } = batch;
     if (tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
       const revision = batch.onlyRevision;
-      const { pins, compactRevision } = this.hub.history;
-      if (revision !== undefined && revision > pins.oldestForWatchers(compactRevision)) {
+      if (revision !== undefined && revision > this.hub.history.compactRevision) {
         this.sendLarge(watcher, revision);
         return;
       }
