@@ -35,7 +35,7 @@ export const store = [
     seeds: 20,
     detectedAt: 9,
     edits: [
-      edit('mvcc/txn.js', 'error = precheckRange(run.store, requestRange.revision);', 'error = undefined;'),
+      edit('mvcc/txn.js', 'error = precheckRange(run, requestRange.revision);', 'error = undefined;'),
       edit(
         'mvcc/txn.js',
         'run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);',
@@ -66,8 +66,8 @@ export const store = [
     edits: [
       edit(
         'mvcc/txn.js',
-        'error = precheckRange(run.store, requestRange.revision);',
-        'error = !run.size.isDiscarded ? precheckRange(run.store, requestRange.revision) : undefined;',
+        'error = precheckRange(run, requestRange.revision);',
+        'error = !run.size.isDiscarded ? precheckRange(run, requestRange.revision) : undefined;',
       ),
     ],
   },
