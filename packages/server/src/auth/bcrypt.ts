@@ -1,9 +1,9 @@
 import { decodeBase64, encodeBase64 } from '@quorate/api';
-import { assert, concatBytes, latin1ToBytes, writeUint32BE } from '@quorate/base';
+import { assert, concatBytes, finishSteps, latin1ToBytes, type Steps, writeUint32BE } from '@quorate/base';
 
 /*
  * Implements bcrypt (Provos and Mazières, A Future-Adaptable Password Scheme, 1999). A password of etcd can be empty
- * or any bytes, and a member must hash it synchronously to apply an entry of etcd 3.4. `bcryptjs` takes only strings,
+ * or any bytes, and a member must hash it in steps to apply an entry of etcd 3.4. `bcryptjs` takes only strings,
  * `hash-wasm` is asynchronous and rejects an empty password, and `bcrypt` is native code.
  *
  *     $2a$10$ 22 characters of salt | 31 characters of hash        10 is the cost: 2^10 rounds
@@ -22,8 +22,12 @@ const stateWords = subkeys + 4 * 256;
 
 /** Hashes the first 72 bytes of a password, in the format that etcd writes. */
 export function hashPassword(password: Uint8Array, cost: number, salt: Uint8Array): string {
+  return finishSteps(hashPasswordInSteps(password, cost, salt));
+}
+
+export function* hashPasswordInSteps(password: Uint8Array, cost: number, salt: Uint8Array): Steps<string> {
   assert(cost >= costMin && cost <= costMax && salt.length === saltBytes, 'the parameters of bcrypt are valid');
-  return `$2a$${String(cost).padStart(2, '0')}$${encode(salt)}${digest(password, cost, salt)}`;
+  return `$2a$${String(cost).padStart(2, '0')}$${encode(salt)}${yield* digest(password, cost, salt)}`;
 }
 
 /** Returns whether the password has this hash. No password has a malformed hash, such as an empty one. */
@@ -32,22 +36,23 @@ export function matchesHash(password: Uint8Array, hash: string): boolean {
   const cost = Number(costText);
   const salt = decodeBase64(translate(saltText, bcryptAlphabet, standardAlphabet));
   if (!(cost >= costMin && cost <= costMax) || salt === undefined) return false;
-  const actual = digest(password, cost, salt);
+  const actual = finishSteps(digest(password, cost, salt));
   // The time of the comparison must not depend on the position of the first difference.
   let differences = 0;
   for (let i = 0; i < actual.length; i++) differences |= actual.charCodeAt(i) ^ expected.charCodeAt(i);
   return differences === 0;
 }
 
-function digest(password: Uint8Array, cost: number, salt: Uint8Array): string {
+function* digest(password: Uint8Array, cost: number, salt: Uint8Array): Steps<string> {
   const keyWords = wordsOf(concatBytes([password, new Uint8Array(1)]), subkeys);
   const saltWords = wordsOf(salt, subkeys);
   const noSalt = new Int32Array(4);
-  const state = initialState().slice();
+  const state = (yield* initialState()).slice();
   expandKey(state, keyWords, saltWords);
   for (let round = 0; round < 2 ** cost; round++) {
     expandKey(state, keyWords, noSalt);
     expandKey(state, saltWords, noSalt);
+    yield;
   }
   const text = wordsOf(latin1ToBytes('OrpheanBeholderScryDoubt'), 6);
   const bytes = new Uint8Array(4 * text.length);
@@ -99,16 +104,19 @@ function substitute(state: Int32Array, word: number): number {
 let digitsOfPi: Int32Array | undefined;
 
 /** Returns the fraction of π in words of 32 bits. The first call computes it by Machin's formula. */
-function initialState(): Int32Array {
+function* initialState(): Steps<Int32Array> {
   if (digitsOfPi !== undefined) return digitsOfPi;
   // Two more words absorb the rounding errors.
   const one = 1n << BigInt(32 * (stateWords + 2));
-  const arctanOfInverse = (x: bigint) => {
+  const arctanOfInverse = function* (x: bigint): Steps<bigint> {
     let sum = 0n;
-    for (let power = one / x, n = 1n; power !== 0n; power /= -x * x, n += 2n) sum += power / n;
+    for (let power = one / x, n = 1n; power !== 0n; power /= -x * x, n += 2n) {
+      sum += power / n;
+      yield;
+    }
     return sum;
   };
-  const hex = (16n * arctanOfInverse(5n) - 4n * arctanOfInverse(239n)).toString(16).slice(1);
+  const hex = (16n * (yield* arctanOfInverse(5n)) - 4n * (yield* arctanOfInverse(239n))).toString(16).slice(1);
   digitsOfPi = Int32Array.from({ length: stateWords }, (_, i) => Number.parseInt(hex.slice(8 * i, 8 * i + 8), 16));
   return digitsOfPi;
 }

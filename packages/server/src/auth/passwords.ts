@@ -1,12 +1,14 @@
+import type { Steps } from '@quorate/base';
 import { isPasswordTooLong } from '@quorate/state-machine';
 
 /**
- * Hashes passwords with bcrypt, which is slow. All methods except `hashNow` run outside the event loop. Only the first
+ * Hashes passwords with bcrypt, which is slow. `hash` and `compare` run outside the event loop. Only the first
  * 72 bytes of a password count.
  */
 export interface PasswordHashing {
   hash(password: string): Promise<string>;
   hashNow(password: string): string;
+  hashInSteps?(password: string): Steps<string>;
   compare(password: string, hash: string): Promise<boolean>;
   /** Returns a keyed digest. Its key is a secret of this process, so the digest reveals nothing to others. */
   digest(text: string): string;
@@ -59,6 +61,11 @@ export class Passwords {
   /** Hashes the plain password in a log entry synchronously. Each member uses its own salt, so their hashes differ. */
   hashNow(password: string): string {
     return this.hashing.hashNow(password);
+  }
+
+  /** Does the same as {@link hashNow}, so that a member that serves need not block its event loop. */
+  hashInSteps(password: string): Steps<string> | undefined {
+    return this.hashing.hashInSteps?.(password);
   }
 
   async verify(username: string, password: string, hash: string): Promise<Verification> {

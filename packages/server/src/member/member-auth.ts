@@ -10,7 +10,9 @@ import type { MemberDeps } from './member-deps.ts';
 /** Opens the store of users and roles that the log's entries change. */
 export function openAuth(
   deps: Pick<MemberDeps, 'logger'> &
-    Partial<Pick<MemberDeps, 'tokens'>> & { readonly passwords: Pick<MemberDeps['passwords'], 'hashNow'> },
+    Partial<Pick<MemberDeps, 'tokens'>> & {
+      readonly passwords: Pick<MemberDeps['passwords'], 'hashNow'> & Partial<MemberDeps['passwords']>;
+    },
   cluster: Cluster,
   leases: Lessor,
   backend: Backend,
@@ -22,6 +24,7 @@ export function openAuth(
     logger,
     ...(tokens && { tokens }),
     hashPassword: (password) => passwords.hashNow(password),
+    hashInSteps: (password) => passwords.hashInSteps?.(password),
     clusterVersion: () => cluster.version,
     countsOwnEntry: () => passwordFormOf(cluster.version, false) === 'plain',
   });

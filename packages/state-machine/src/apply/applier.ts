@@ -225,7 +225,7 @@ export class Applier {
       if (request.deleteRange !== undefined) result = yield* this.deleteRange(request.deleteRange, isAwaited);
       else if (request.leaseRevoke !== undefined) result = yield* this.revokeLease(request.leaseRevoke.id);
       else if (request.put !== undefined) result = this.put(this.putEntry.call.set(request.put), isAwaited);
-      else result = this.applyAtOnce(request, identity, index);
+      else result = yield* this.applyWithoutKeys(request, identity, index);
     }
     if (typeof result !== 'string') return { idHigh, idLow, result };
     this.report(yield* this.divergences.ofRefused(this.store, request, identity), index);
@@ -236,15 +236,15 @@ export class Applier {
     if (divergence !== undefined) this.deps.onDivergence?.(divergence, index);
   }
 
-  /** Applies a request that needs only one step. */
-  private applyAtOnce(request: InternalRaftRequest, identity: Identity, index: number): ApplyResult {
+  /** Applies a request that writes no key. */
+  private *applyWithoutKeys(request: InternalRaftRequest, identity: Identity, index: number): Steps<ApplyResult> {
     if (request.compaction !== undefined) return this.compact(request.compaction, identity);
     if (request.alarm !== undefined) return this.alarm(request.alarm);
     if (request.leaseGrant !== undefined) return this.grantLease(request.leaseGrant);
     if (request.leaseCheckpoint !== undefined) return this.checkpointLeases(request.leaseCheckpoint);
     // Range requests are not proposed. One in an old log has no effect.
     if (request.range !== undefined || applyMembershipRequest(request, this.deps.membership)) return this.done();
-    return this.applyAuth(request, identity, index);
+    return yield* this.applyAuth(request, identity, index);
   }
 
   private put(call: PutCall, isAwaited = true): ApplyResult {
@@ -356,8 +356,8 @@ export class Applier {
   }
 
   /** An unknown request must stop the member. If it were skipped, the members would diverge. */
-  private applyAuth(request: InternalRaftRequest, identity: Identity, index: number): ApplyResult {
-    const result = this.auth.apply(request, identity, index);
+  private *applyAuth(request: InternalRaftRequest, identity: Identity, index: number): Steps<ApplyResult> {
+    const result = yield* this.auth.applyInSteps(request, identity, index);
     assert(result !== undefined, `entry ${index} holds no request that is known here`);
     return typeof result === 'string' ? this.error(result) : { ...result, revision: this.store.currentRevision };
   }

@@ -1,5 +1,5 @@
 import type { DifferenceId, ErrorSymbol, etcdserverpb } from '@quorate/api';
-import { type Logger, silentLogger } from '@quorate/base';
+import { type Logger, type Steps, silentLogger } from '@quorate/base';
 import type { AuthResult, TokenObserver } from './auth-handler.ts';
 import { type AuthBackend, AuthRecords } from './auth-records.ts';
 import { applyAuthRequest, authDifferenceOf, checkAuthRequest } from './auth-requests.ts';
@@ -16,6 +16,7 @@ export interface AuthStoreDeps {
    * authenticate.
    */
   readonly hashPassword?: (password: string) => string;
+  readonly hashInSteps?: (password: string) => Steps<string> | undefined;
   /**
    * Returns true when a simple token must end with the index of its own entry, as in etcd before 3.5. By default it
    * ends with the index of the previous entry.
@@ -72,11 +73,24 @@ export class AuthStore {
     return authDifferenceOf(this.records, request);
   }
 
+  /** Does the same as {@link apply}, but first hashes a plain password in steps. */
+  *applyInSteps(
+    request: etcdserverpb.InternalRaftRequest,
+    identity: Identity,
+    index: number,
+  ): Steps<AuthResult | ErrorSymbol | undefined> {
+    const user = request.authUserAdd ?? request.authUserChangePassword;
+    const steps =
+      user?.hashedPassword === '' && user.password !== '' ? this.deps.hashInSteps?.(user.password) : undefined;
+    return this.apply(request, identity, index, steps && (yield* steps));
+  }
+
   /** Applies an auth request of the log. Returns undefined when the request is of another type. */
   apply(
     request: etcdserverpb.InternalRaftRequest,
     identity: Identity,
     index: number,
+    passwordHash?: string,
   ): AuthResult | ErrorSymbol | undefined {
     const { logger = silentLogger, tokens = noTokens, hashPassword = () => '', countsOwnEntry } = this.deps;
     const { records, permissions } = this;
@@ -85,7 +99,7 @@ export class AuthStore {
       permissions,
       logger,
       tokens,
-      hashPassword,
+      hashPassword: (password: string) => passwordHash ?? hashPassword(password),
       clusterVersion: this.deps.clusterVersion?.(),
     };
     return applyAuthRequest(context, request, identity, () => (countsOwnEntry?.() ? index : index - 1));

@@ -1,7 +1,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { encodeByteText } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import { costMax, costMin, hashPassword, saltBytes } from '../bcrypt.ts';
+import { costMax, costMin, hashPassword, hashPasswordInSteps, saltBytes } from '../bcrypt.ts';
 import type { PasswordHashing } from '../passwords.ts';
 import { runBcryptTask } from './bcrypt-thread.ts';
 
@@ -31,6 +31,7 @@ export function makeBcryptHashing(cost: number, logger: Logger): PasswordHashing
         }),
       ),
     hashNow: (text) => hashPassword(encodeByteText(text), rounds, randomBytes(saltBytes)),
+    hashInSteps: (text) => hashPasswordInSteps(encodeByteText(text), rounds, randomBytes(saltBytes)),
     compare: async (text, hash) =>
       (await runBcryptTask({ kind: 'compare', password: encodeByteText(text), hash })) === true,
     digest: (text) => createHmac('sha256', secret).update(text).digest('base64'),
