@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts, scratchDir } from '@quorate/harness';
 import { helpText, overviewText, usageText } from 'quorate/config';
+// Node.js does not follow the link of a package if it first resolves it just after `fstat` of a pipe.
+import 'quorate/parts';
 import { adviceForCommand } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { runProgram } from './command-line/testing/run-program.ts';

@@ -121,6 +121,8 @@ export class MemberState {
   private release(database: Database): void {
     const { backend, store } = database;
     store.setObserver(undefined);
+    // A replaced database does not count for the quota.
+    store.pins.roomBytes = () => Number.POSITIVE_INFINITY;
     store.close();
     // Uncommitted changes are not needed: the old file is already unlinked.
     backend.abandon();
@@ -143,8 +145,7 @@ export class MemberState {
 
   private limitReaders(store: MvccStore): void {
     store.pins.isRoomNeeded = () => this.alarms.hasNoSpace || this.lacksMemory();
-    // A replaced database does not count for the quota.
-    store.pins.roomBytes = () => (store === this.store ? this.roomBytes() : Number.POSITIVE_INFINITY);
+    store.pins.roomBytes = () => this.roomBytes();
   }
 
   /** Stops background work and closes the replaced database. The current backend stays open. */

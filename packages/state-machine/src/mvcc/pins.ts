@@ -56,13 +56,14 @@ export class Pins {
   async waitBelow(clock: Clock, revision: number, idleMsMax: number, isStopped: () => boolean): Promise<number> {
     const startMs = clock.nowMs();
     const usedMs = new Map<Pin, number>();
-    const roomBytesMin = this.roomBytes() / 2;
+    let roomBytesMin: number | undefined;
     let broken = 0;
     while (!isStopped()) {
       const nowMs = clock.nowMs();
       const below = [...this.pins].filter((pin) => pin.revision < revision);
       if (below.length === 0) break;
       const isRoomNeeded = this.isRoomNeeded();
+      roomBytesMin ??= this.roomBytes() / 2;
       const isOverdue = nowMs - startMs >= waitMsMin && roomBytesMin > 0 && this.roomBytes() < roomBytesMin;
       for (const pin of below) {
         if (nowMs - startMs >= inWayMs) pin.onInWay?.();
