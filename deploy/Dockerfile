@@ -15,7 +15,8 @@ COPY --from=build /quorate /usr/lib/quorate
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && for folder in /var/lib/quorate /var/lib/etcd /etcd-data /default.etcd; do mkdir $folder && chown 65532:65532 $folder; done
 # The first start of a member keeps its compiled code for later starts, which cannot write to the image.
-RUN /usr/lib/quorate/dist/bin/quorate --data-dir=/tmp/first --log-level=error & member=$! \
+RUN /usr/lib/quorate/dist/bin/quorate --data-dir=/tmp/first --log-level=error --listen-peer-urls=http://127.0.0.1:0 \
+  --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 & member=$! \
   && until ls /usr/lib/quorate/code-cache/serve-* > /dev/null 2>&1; do kill -0 $member && sleep 1 || exit 1; done \
   && kill $member && wait && rm -r /tmp/first
 USER 65532:65532

@@ -235,7 +235,7 @@ const digestOf = (code) => createHash('sha256').update(code).digest('hex').slice
 
 /**
  * Bundles entry points that include the command. A member gets one CommonJS file, which it loads with the compiled code
- * of an earlier start. That halves the time of a restart, in which clients cannot renew their leases.
+ * of an earlier start. That shortens a restart, in which clients cannot renew their leases.
  * @param {string} folder
  * @param {Record<string, string>} entryPoints
  * @param {import('esbuild').Plugin[]} plugins

@@ -85,6 +85,8 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
           return ready.stop();
         };
         stopOnSignals({ stop }, logger);
+        // The write is synchronous, so it comes before the first client.
+        deps.saveCode();
       },
       onProgress: (text) => {
         status.report(text);
@@ -95,7 +97,6 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
     await status.end();
     await notifyServiceManager(logger, program.env);
     if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
-    deps.saveCode();
     optimizeEarly();
     if (!Number.isFinite(limitBytes)) limitYoungGeneration();
     collectOldBuffers(limitBytes);

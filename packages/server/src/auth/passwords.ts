@@ -63,7 +63,7 @@ export class Passwords {
     return this.hashing.hashNow(password);
   }
 
-  /** Does the same as {@link hashNow}, so that a member that serves need not block its event loop. */
+  /** Does the same as {@link hashNow} in steps. Returns undefined if the hashing has no steps. */
   hashInSteps(password: string): Steps<string> | undefined {
     return this.hashing.hashInSteps?.(password);
   }
