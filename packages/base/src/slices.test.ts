@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Slice, SliceScheduler, type SliceShare } from './slices.ts';
+import { type Slice, SliceScheduler } from './slices.ts';
 import { ManualClock } from './testing/manual-clock.ts';
+import type { SliceShare } from './work-classes.ts';
 
 /** Runs one turn, in which time passes only while work runs, and returns its duration in milliseconds. */
 async function runTurn(clock: ManualClock): Promise<number> {
@@ -79,20 +80,78 @@ test('a failure goes to the caller of the work, and other work continues', async
   assert.equal(await last, 8);
 });
 
+/** Returns the slice that a piece gets beside pieces of the class `other`, after other work of `waitMs`. */
+function sliceMsOf(share: SliceShare, { others = 0, waitMs = 50, backlog = 0 }): number {
+  const clock = new ManualClock();
+  const slices = new SliceScheduler(clock);
+  let sliceMs = 0;
+  for (let i = 0; i < others; i++) slices.defer(() => {});
+  const measure = ({ endMs }: Slice) => {
+    sliceMs = Number((endMs - clock.nowMs()).toFixed(1));
+  };
+  slices.defer(measure, share, { backlog });
+  clock.skip(waitMs);
+  clock.turn();
+  return sliceMs;
+}
+
 test('the time of a class does not depend on the number of pieces in another class', () => {
-  for (const [share, expectedMs] of [
-    ['compaction', 2],
-    ['lateCompaction', 3.2],
-    ['watch', 2],
-  ] as const) {
-    for (const others of [1, 200]) {
-      const clock = new ManualClock();
-      const slices = new SliceScheduler(clock);
-      const seen: (number | 'other')[] = [];
-      for (let i = 0; i < others; i++) slices.defer(() => seen.push('other'));
-      slices.defer(({ endMs }) => seen.push(Number((endMs - clock.nowMs()).toFixed(1))), share);
-      clock.settle();
-      assert.deepEqual([seen[0], seen.length], [expectedMs, 1 + others]);
-    }
+  for (const share of ['compaction', 'hash', 'watch', 'parse', 'request', 'output'] as const)
+    for (const others of [1, 200]) assert.equal(sliceMsOf(share, { others }), 2);
+});
+
+test('the share of the compaction grows with its backlog', () => {
+  const sliceMs = [0, 0.25, 1].map((backlog) => sliceMsOf('compaction', { others: 200, backlog }));
+  assert.deepEqual(sliceMs, [2, 2.9, 3.6]);
+});
+
+test('a background slice is as long as the other work, unless it has a backlog', () => {
+  const sliceMs = [0, 2, 50].map((waitMs) => sliceMsOf('compaction', { waitMs }));
+  assert.deepEqual(sliceMs, [0.7, 2, 4]);
+  assert.equal(sliceMsOf('compaction', { waitMs: 0, backlog: 1 }), 4);
+});
+
+test('an early compaction rests before each slice', () => {
+  assert.deepEqual(
+    [sliceMsOf('earlyCompaction', { waitMs: 2 }), sliceMsOf('earlyCompaction', { waitMs: 3 })],
+    [0, 0.7],
+  );
+});
+
+test('indivisible pieces run at once until their class has used its time, and then their owners take turns', () => {
+  const clock = new ManualClock();
+  const slices = new SliceScheduler(clock);
+  let served = '';
+  const send = (owner: object, name: string) => {
+    const serve = () => {
+      served += name;
+      clock.skip(1.2);
+    };
+    slices.runSoon(serve, 'request', owner);
+  };
+  const [busy, other] = [{}, {}];
+  for (const name of 'abcde') send(busy, name);
+  send(other, 'x');
+  for (const expected of ['ab', 'abcx', 'abcxde']) {
+    assert.equal(served, expected);
+    clock.turn();
   }
+  clock.settle();
+  assert.ok(slices.hasTime('request'));
+});
+
+test('a long piece leaves free turns in proportion to its time, and other classes do not wait for them', () => {
+  const turnsAfter = (tookMs: number) => {
+    const clock = new ManualClock();
+    let turn = 0;
+    const slices = new SliceScheduler(clock, { beforeWork: () => turn++ });
+    const turns: number[] = [];
+    slices.defer(() => clock.skip(tookMs), 'parse');
+    slices.defer(() => turns.push(turn), 'parse');
+    slices.defer(() => slices.defer(() => turns.push(turn)));
+    clock.settle();
+    return turns;
+  };
+  assert.deepEqual(turnsAfter(10), [2, 6]);
+  assert.deepEqual(turnsAfter(500), [2, 12]);
 });

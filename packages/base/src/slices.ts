@@ -1,5 +1,7 @@
 import type { Clock } from './clock.ts';
+import { RoundRobinQueue } from './round-robin-queue.ts';
 import type { Steps } from './steps.ts';
+import { type SliceShare, type WorkClass, workClasses } from './work-classes.ts';
 
 /** The part of a turn of the event loop that a piece of long work may use. */
 export class Slice {
@@ -26,23 +28,12 @@ export interface SliceSchedulerOptions {
   readonly beforeWork?: () => void;
 }
 
-/**
- * Committed entries get half of each turn, because all writes and linearizable reads wait for them. The other classes
- * that have work divide the rest by these weights, however many pieces each class has.
- */
-const weights = {
-  compaction: 1,
-  /** A compaction that falls behind the writes, or that a caller waits for. */
-  lateCompaction: 4,
-  /** The catch-up of watchers. */
-  watch: 1,
-  /** This class is the last, because its asynchronous work ends a turn. */
-  other: 1,
-};
-const weightedShares = Object.keys(weights) as (keyof typeof weights)[];
-
-/** The class of a piece of work. `apply` means committed entries. */
-export type SliceShare = 'apply' | keyof typeof weights;
+export interface WorkOptions {
+  /** The owners of the waiting pieces of a class take turns. */
+  readonly owner?: unknown;
+  /** Says how far the work is behind, from 0 to 1. The share of its class grows with it. */
+  readonly backlog?: number;
+}
 
 interface Work {
   readonly run: (slice: Slice) => void;
@@ -53,23 +44,36 @@ interface Work {
   readonly isAsynchronous: boolean;
 }
 
+/** The state of a class. */
+interface Lane {
+  readonly rules: WorkClass;
+  readonly queue: RoundRobinQueue<Work>;
+  /** The backlog multiplies the weight by this factor. */
+  factor: number;
+  /** The time at which the class got its last piece. */
+  addedMs: number;
+  /** The time that indivisible pieces have taken, and that no turn has paid back yet. */
+  usedMs: number;
+}
+
+const backlogFactorMax = 8;
+const backgroundSliceMsMin = 0.7;
+
+const laneOf = (rules: WorkClass): Lane => ({ rules, queue: new RoundRobinQueue(), factor: 1, addedMs: 0, usedMs: 0 });
+
 /**
- * Divides the time of the event loop among all long work of a member. All work together uses at most `turnMs` of a
- * turn, so that requests, heartbeats and new connections wait no longer for two hundred long ranges than for one. The
- * work of a class runs in the order in which it was added.
+ * Divides the time of the event loop among all long work of a member, by the classes of `work-classes.ts`. All work
+ * together uses at most `turnMs` of a turn, so that requests, heartbeats and new connections wait no longer for two
+ * hundred long ranges than for one.
  */
 export class SliceScheduler {
   private readonly clock: Clock;
   private readonly turnMs: number;
   private readonly sliceMs: number;
   private readonly beforeWork: () => void;
-  private readonly queues: Record<SliceShare, Work[]> = {
-    apply: [],
-    compaction: [],
-    lateCompaction: [],
-    watch: [],
-    other: [],
-  };
+  private readonly lanes: Record<SliceShare, Lane>;
+  /** The lanes besides `apply`, in their order. */
+  private readonly weighted: readonly Lane[];
   private isScheduled = false;
 
   constructor(clock: Clock, options: SliceSchedulerOptions = {}) {
@@ -77,18 +81,24 @@ export class SliceScheduler {
     this.turnMs = options.turnMs ?? 4;
     this.sliceMs = options.sliceMs ?? 2;
     this.beforeWork = options.beforeWork ?? (() => {});
+    const lanes = Object.entries(workClasses).map(([share, rules]) => [share, laneOf(rules)] as const);
+    this.lanes = { apply: laneOf({ weight: 0 }), ...Object.fromEntries(lanes) } as Record<SliceShare, Lane>;
+    this.weighted = lanes.map(([, lane]) => lane);
   }
 
   /**
    * Calls `work` once, in a later turn. If it throws, the error ends that turn. Work that is not complete at the end of
    * its slice must call this again.
    */
-  defer(work: (slice: Slice) => void, share: SliceShare = 'other'): void {
-    this.add({ run: work, isAsynchronous: false }, share);
+  defer(work: (slice: Slice) => void, share: SliceShare = 'other', options?: WorkOptions): void {
+    const { restMs } = this.lanes[share].rules;
+    const add = () => this.add({ run: work, isAsynchronous: false }, share, options);
+    if (restMs === undefined) add();
+    else this.clock.setTimer(restMs, add);
   }
 
   /** Does the same as {@link defer}, and returns the result of `work`. */
-  run<Result>(work: (slice: Slice) => Result, share: SliceShare = 'other'): Promise<Result> {
+  run<Result>(work: (slice: Slice) => Result, share: SliceShare = 'other', options?: WorkOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       const run = (slice: Slice) => {
         try {
@@ -97,7 +107,7 @@ export class SliceScheduler {
           reject(error);
         }
       };
-      this.defer(run, share);
+      this.defer(run, share, options);
     });
   }
 
@@ -107,12 +117,12 @@ export class SliceScheduler {
   }
 
   /** Runs all steps. @returns their result */
-  async finishSteps<Result>(steps: Steps<Result>): Promise<Result> {
+  async finishSteps<Result>(steps: Steps<Result>, share?: SliceShare): Promise<Result> {
     let last = steps.next();
     await this.finish((slice) => {
       while (!last.done && !slice.isOver()) last = steps.next();
       return last.done === true;
-    });
+    }, share);
     return last.value as Result;
   }
 
@@ -121,8 +131,33 @@ export class SliceScheduler {
     return new Promise((resolve) => this.add({ run: resolve, isAsynchronous: true }, 'other'));
   }
 
-  private add(work: Work, share: SliceShare): void {
-    this.queues[share].push(work);
+  /** Tells whether {@link runSoon} would run a piece of this class at once. */
+  hasTime(share: SliceShare): boolean {
+    const { queue, usedMs } = this.lanes[share];
+    return queue.length === 0 && usedMs < this.sliceMs;
+  }
+
+  /** Runs an indivisible piece of work: at once if its class has time left, or else in its turn. */
+  runSoon(work: () => void, share: SliceShare, owner?: unknown): void {
+    if (!this.hasTime(share)) {
+      this.defer(work, share, { owner });
+      return;
+    }
+    const startMs = this.clock.nowMs();
+    work();
+    this.charge(share, this.clock.nowMs() - startMs);
+  }
+
+  /** Counts the time of indivisible work that the scheduler cannot measure itself. */
+  charge(share: SliceShare, tookMs: number): void {
+    this.addUsed(this.lanes[share], tookMs);
+  }
+
+  private add(work: Work, share: SliceShare, options?: WorkOptions): void {
+    const lane = this.lanes[share];
+    lane.queue.push(work, options?.owner);
+    lane.factor = 1 + (backlogFactorMax - 1) * (options?.backlog ?? 0);
+    if (lane.rules.isBackground) lane.addedMs = this.clock.nowMs();
     this.schedule();
   }
 
@@ -134,50 +169,60 @@ export class SliceScheduler {
 
   private turn(): void {
     this.isScheduled = false;
-    const { clock, queues, turnMs } = this;
+    const { clock, weighted, turnMs } = this;
+    const { apply } = this.lanes;
+    for (const lane of weighted) lane.usedMs = Math.max(lane.usedMs - this.sliceMs, 0);
     try {
       this.beforeWork();
       const endMs = clock.nowMs() + turnMs;
       // Each class also gets the time that the classes before it have not used.
-      if (queues.apply.length > 0)
-        this.runWaiting(queues.apply, this.weightFrom(0) > 0 ? endMs - turnMs / 2 : endMs, turnMs);
-      for (const [index, share] of weightedShares.entries()) {
-        if (queues[share].length === 0) continue;
+      if (apply.queue.length > 0) this.runLane(apply, this.weightFrom(0) > 0 ? endMs - turnMs / 2 : endMs, turnMs);
+      for (const [index, lane] of weighted.entries()) {
+        if (!this.isReady(lane)) continue;
         const laterShare = this.weightFrom(index + 1) / this.weightFrom(index);
-        this.runWaiting(
-          queues[share],
-          laterShare === 0 ? endMs : endMs - (endMs - clock.nowMs()) * laterShare,
-          this.sliceMs,
-        );
+        this.runLane(lane, laterShare === 0 ? endMs : endMs - (endMs - clock.nowMs()) * laterShare, this.sliceMs);
       }
     } finally {
-      if (queues.apply.length > 0 || this.weightFrom(0) > 0) this.schedule();
+      const needsTurn = ({ queue, usedMs }: Lane) => queue.length > 0 || usedMs >= this.sliceMs;
+      if (needsTurn(apply) || weighted.some(needsTurn)) this.schedule();
     }
   }
 
-  /** Returns the weight of the classes that have work, from this position of the table on. */
+  private isReady({ queue, usedMs }: Lane): boolean {
+    return queue.length > 0 && usedMs < this.sliceMs;
+  }
+
+  /** Returns the weight of the classes that can run, from this position of the table on. */
   private weightFrom(index: number): number {
-    return weightedShares
-      .slice(index)
-      .reduce((sum, share) => sum + (this.queues[share].length > 0 ? weights[share] : 0), 0);
+    let weight = 0;
+    for (let at = index; at < this.weighted.length; at++) {
+      const lane = this.weighted[at] as Lane;
+      if (this.isReady(lane)) weight += lane.rules.weight * lane.factor;
+    }
+    return weight;
   }
 
   /** Runs the waiting work until the time is used up, but at least one piece. */
-  private runWaiting(queue: Work[], endMs: number, sliceMs: number): void {
-    let served = 0;
+  private runLane(lane: Lane, endMs: number, sliceMs: number): void {
+    const { queue, rules } = lane;
     let nowMs = this.clock.nowMs();
-    const { length } = queue;
     // With only one piece of work, a shorter slice would help nobody.
-    const longestMs = length === 1 ? this.turnMs : sliceMs;
-    try {
-      do {
-        const { run, isAsynchronous } = queue[served++] as Work;
-        run(new Slice(this.clock, Math.min(endMs, nowMs + longestMs)));
-        if (isAsynchronous) break;
-        nowMs = this.clock.nowMs();
-      } while (served < length && nowMs < endMs);
-    } finally {
-      queue.splice(0, served);
+    let longestMs = queue.length === 1 ? this.turnMs : sliceMs;
+    if (rules.isBackground)
+      longestMs = Math.min(longestMs, Math.max(backgroundSliceMsMin * lane.factor, nowMs - lane.addedMs));
+    for (let left = queue.length; left > 0; left--) {
+      const { run, isAsynchronous } = queue.shift() as Work;
+      run(new Slice(this.clock, Math.min(endMs, nowMs + longestMs)));
+      if (isAsynchronous) break;
+      const startMs = nowMs;
+      nowMs = this.clock.nowMs();
+      if (rules.debtTurnsMax !== undefined) this.addUsed(lane, nowMs - startMs);
+      if (nowMs >= endMs || !this.isReady(lane)) break;
     }
+  }
+
+  private addUsed(lane: Lane, tookMs: number): void {
+    lane.usedMs = Math.min(lane.usedMs + tookMs, (1 + (lane.rules.debtTurnsMax ?? 0)) * this.sliceMs);
+    if (lane.usedMs >= this.sliceMs) this.schedule();
   }
 }

@@ -50,6 +50,11 @@ export interface HttpResponse {
    * @param endsLine is false if the next text continues the line
    */
   write(text: string | Uint8Array, endsLine?: boolean): boolean;
+  /**
+   * It exists if each write would become an HTTP chunk. After the call, the next writes of this size together are one
+   * chunk, because some clients parse each chunk alone.
+   */
+  readonly beginChunk?: ((bytes: number) => void) | undefined;
   end(): void;
   /** Ends a response that has begun, so that the client sees that it is incomplete. */
   abort(): void;

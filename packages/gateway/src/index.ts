@@ -12,6 +12,7 @@ export {
   splitTarget,
 } from './http-types.ts';
 export { JsonGateway } from './json/json-gateway.ts';
+export { longJsonBytes } from './json/json-requests.ts';
 export { MetricsPage } from './metrics-page.ts';
 export { RecentCalls } from './recent-calls.ts';
 export { StaticFiles } from './static-files.ts';

@@ -1,15 +1,18 @@
 // node packages/state-machine/bench/watch.mjs
 // Measures writes with no watcher of the key, with many watchers of one key and with ranges, and the catch-up from the
 // history.
+
 import { SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { EventType, makeHeaderWriter, WatchHub } from '@quorate/state-machine';
+import { Pins } from '../dist/mvcc/pins.js';
 
 const text = (value) => Uint8Array.from(value, (character) => character.charCodeAt(0));
 
 class List {
   currentRevision = 1;
   compactRevision = -1;
+  pins = new Pins();
   changes = [];
   readChanges(from, to, visit) {
     for (let revision = from; revision <= to; revision++) {

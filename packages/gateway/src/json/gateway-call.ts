@@ -1,14 +1,12 @@
 import type { AnyMethod } from '@quorate/api';
 import type { LimitName, SliceScheduler } from '@quorate/base';
 import type { GrpcStatusError, LocalClient, Peer } from '@quorate/transport';
-import type { ParseQueue } from './parse-queue.ts';
 
 /** The gateway makes this gRPC call for a request. */
 export interface GatewayCall {
   readonly method: AnyMethod;
   readonly client: LocalClient;
   readonly slices: SliceScheduler;
-  readonly parseQueue: ParseQueue;
   readonly metadata: readonly (readonly [string, string])[];
   /** It is `localPeer`, unless the call runs as the user of the client's certificate. */
   readonly peer: Peer;

@@ -4,7 +4,6 @@ import { GrpcStatus, type GrpcStatusError, type LocalClient, localPeer, type Pee
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { sendStatus } from './json-responses.ts';
-import { ParseQueue } from './parse-queue.ts';
 import { metadataOf, timeoutOf } from './request-metadata.ts';
 import { serveStream } from './stream-exchange.ts';
 import { serveUnary } from './unary-exchange.ts';
@@ -37,7 +36,6 @@ function withAnyWatchId(method: AnyMethod): AnyMethod {
 export class JsonGateway {
   private readonly client: LocalClient;
   private readonly slices: SliceScheduler;
-  private readonly parseQueue: ParseQueue;
   private readonly jsonBytesMax: number;
   private readonly options: JsonGatewayOptions;
   private readonly methods = new Map<string, AnyMethod>();
@@ -46,7 +44,6 @@ export class JsonGateway {
   constructor(client: LocalClient, slices: SliceScheduler, options: JsonGatewayOptions) {
     this.client = client;
     this.slices = slices;
-    this.parseQueue = new ParseQueue(slices);
     this.options = options;
     this.jsonBytesMax = options.messageBytesMax * jsonPerMessageByte + jsonOverheadBytes;
     for (const method of [...allMethods, ...Object.values(loadMethods)]) {
@@ -77,7 +74,6 @@ export class JsonGateway {
         method,
         client,
         slices,
-        parseQueue: this.parseQueue,
         metadata,
         peer,
         timeoutMs,

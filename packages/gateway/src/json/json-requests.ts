@@ -4,6 +4,8 @@ import type { GatewayCall } from './gateway-call.ts';
 
 /** A text up to this size is cheap to parse, whatever it contains. */
 const shortJsonBytes = 16 * 1024;
+/** Parsing a longer text can block the event loop for many milliseconds. */
+export const longJsonBytes = 512 * 1024;
 
 /** The encoded message, or the reason why there is none. */
 export type ParsedRequest = Uint8Array | GrpcStatusError;
@@ -16,7 +18,7 @@ export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest
   if (json.length <= shortJsonBytes) return encode(call, json);
   return call.checkCaller().then<ParsedRequest>((error) => {
     if (error !== undefined) call.reportRefusal('request-without-user');
-    return error ?? call.parseQueue.run(json.length, () => encode(call, json));
+    return error ?? call.slices.run(() => encode(call, json), json.length > longJsonBytes ? 'parse' : 'other');
   });
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Backend } from '@quorate/storage';
+import type { MvccStore } from '@quorate/state-machine';
 import { MetricsRegistry } from '@quorate/telemetry';
 import type { MemberConfig } from '../config/config.ts';
 import { makeQuota, makeQuotas } from './make-quota.ts';
@@ -29,13 +29,35 @@ for (const [configured, bytes, gauge, lines] of quotas) {
   });
 }
 
+/** Returns whether a request, and whether an entry, of 100 bytes fit into a quota of 1,000 bytes. */
+function allows(
+  fileBytes: number,
+  { inUseBytes = fileBytes, freedBytes = 0, pendingBytes = 0, ...rest },
+  autopilot?: object,
+) {
+  const deps = { ...new MaintenanceSetup(), metrics: new MetricsRegistry() };
+  const backend = { size: () => fileBytes, sizeInUse: () => inUseBytes, freedBytes: () => freedBytes };
+  const store = { backend, compactor: { pendingBytes }, compactRevision: 5, ...rest } as MvccStore;
+  const { quota, applyQuota } = makeQuotas(
+    deps,
+    { quotaBytes: 1000, autopilot } as MemberConfig,
+    () => store,
+    undefined,
+  );
+  return [quota.allows(100), applyQuota.allows(100)];
+}
+
 test('with the autopilot a large request raises no alarm that would end at once', () => {
-  const allows = (bytes: number, autopilot: object | undefined) => {
-    const deps = { ...new MaintenanceSetup(), metrics: new MetricsRegistry() };
-    const backend = { size: () => bytes, sizeInUse: () => bytes } as Backend;
-    return makeQuotas(deps, { quotaBytes: 1000, autopilot } as MemberConfig, () => backend, undefined).quota.allows(
-      100,
-    );
-  };
-  assert.deepEqual([allows(979, {}), allows(980, {}), allows(979, undefined)], [true, false, false]);
+  assert.deepEqual([allows(979, {}, {})[0], allows(980, {}, {})[0], allows(979, {})[0]], [true, false, false]);
+});
+
+test('compacted history does not count for the quota, whether it is deleted already or not', () => {
+  for (const compacted of [{ inUseBytes: 800 }, { freedBytes: 200 }, { pendingBytes: 100 }])
+    assert.deepEqual(allows(1000, compacted), [true, true]);
+  assert.deepEqual(allows(1000, { inUseBytes: 950, pendingBytes: 25 }), [false, false]);
+});
+
+test('the size of the file counts before the first compaction, and for requests at twice the quota', () => {
+  assert.deepEqual(allows(900, { inUseBytes: 100, compactRevision: -1 } as object), [false, false]);
+  assert.deepEqual(allows(1800, { inUseBytes: 100 }), [false, true]);
 });

@@ -1,7 +1,6 @@
 import { freeShare, type HistorySize } from '@quorate/autopilot';
 import { humanBytes, type Logger, type Metrics } from '@quorate/base';
-import { Quota } from '@quorate/state-machine';
-import type { Backend } from '@quorate/storage';
+import { type MvccStore, Quota } from '@quorate/state-machine';
 import type { MemberConfig } from '../config/config.ts';
 
 /** A larger quota logs a warning, as in etcd. */
@@ -10,29 +9,43 @@ const suggestedBytesMax = 8 * 1024 * 1024 * 1024;
 /** The `quota-name` field. Quorate has one quota; in etcd several parts have their own object. */
 const quotaName = { 'quota-name': 'v3-applier' };
 
-/** Creates the quotas for new requests and for committed entries. They differ only while the autopilot compacts. */
+/**
+ * Creates the quotas for new requests and for committed entries. Compacted history does not count, but requests fail at
+ * twice the quota. A member that catches up may exceed that, and must raise no alarm.
+ */
 export function makeQuotas(
   deps: { readonly logger: Logger; readonly metrics: Metrics },
   { quotaBytes, autopilot }: MemberConfig,
-  backend: () => Backend,
+  store: () => MvccStore,
   history: HistorySize | undefined,
 ): { readonly quota: Quota; readonly applyQuota: Quota } {
+  const backend = () => store().backend;
   // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it
   // flap.
   const costShareMax = autopilot ? freeShare : 1;
   if (history === undefined) {
     // The autopilot gives free pages back, so they do not count.
     const size = autopilot ? () => backend().sizeInUse() : () => backend().size();
-    const quota = makeQuota(deps, size, quotaBytes, costShareMax);
-    return { quota, applyQuota: quota };
+    const needed = () => neededBytes(store());
+    return {
+      quota: makeQuota(deps, size, quotaBytes, costShareMax, () => Math.max(needed(), size() / 2)),
+      applyQuota: new Quota(size, quotaBytes, costShareMax, needed),
+    };
   }
-  // If compactions cannot keep up, requests fail at twice the quota. A member that catches up may exceed that, and must
-  // raise no alarm.
   const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
   return {
     quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes, costShareMax),
     applyQuota: new Quota(() => history.liveBytes(backend().sizeInUse()), quotaBytes, costShareMax),
   };
+}
+
+/**
+ * Estimates the size that remains when the compacted history is deleted. It errs low, because a record can take twice
+ * its bytes in pages.
+ */
+function neededBytes({ backend, compactor, compactRevision }: MvccStore): number {
+  if (compactRevision <= 0) return backend.size();
+  return backend.sizeInUse() - (backend.freedBytes?.() ?? 0) - 2 * compactor.pendingBytes;
 }
 
 /** Creates the quota of a member and logs its size. */
@@ -41,8 +54,9 @@ export function makeQuota(
   size: () => number,
   configuredBytes: number,
   costShareMax = 1,
+  neededSize = size,
 ): Quota {
-  const quota = new Quota(size, configuredBytes, costShareMax);
+  const quota = new Quota(size, configuredBytes, costShareMax, neededSize);
   const isOff = configuredBytes < 0;
   metrics
     .gauge('etcd_server_quota_backend_bytes', 'Current backend storage quota size in bytes.')

@@ -36,7 +36,7 @@ export function openAccess(
   config: MemberConfig,
   auth: AuthStore,
   replica: MemberReplica,
-  parts: Pick<AccessDeps, 'gate' | 'indexAdmission' | 'lacksSpaceFor' | 'limits' | 'appliedIndex'>,
+  parts: Pick<AccessDeps, 'gate' | 'writeAdmission' | 'lacksSpaceFor' | 'limits' | 'appliedIndex'>,
 ): Access {
   const committedIndex = () => replica.committedIndex;
   const fingerprint = (token: string) => {

@@ -7,12 +7,12 @@ import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { DamageMonitor } from '../healing/damage-monitor.ts';
 import { WriteLimits } from '../limits/write-limits.ts';
 import { addsData } from '../maintenance/adds-data.ts';
-import { IndexAdmission } from '../maintenance/index-admission.ts';
 import { IndexMemory } from '../maintenance/index-memory.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuotas } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
+import { WriteAdmission } from '../maintenance/write-admission.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
 import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
@@ -84,7 +84,7 @@ export function makeParts(context: PartContext): MemberParts {
   const slow = new SlowRequests(deps, config);
   const store = () => state.store;
   const history = config.autopilot?.compacts === true ? new HistorySize(clock, store) : undefined;
-  const { quota, applyQuota } = makeQuotas(deps, config, () => state.backend, history);
+  const { quota, applyQuota } = makeQuotas(deps, config, store, history);
   state.roomBytes = () => quota.bytes - Math.min(quota.size(), state.backend.sizeInUse());
   const replicaParts = makeReplica(context, applyQuota, slow);
   const { node, machine, policy, snapshotter, replica } = replicaParts;
@@ -102,7 +102,12 @@ export function makeParts(context: PartContext): MemberParts {
   const expiry = makeExpiry(context, replica, gate);
   const indexMemory = new IndexMemory({ ...deps, store, lessor, history }, memoryBudgetOf(config));
   state.lacksMemory = () => indexMemory.inUseBytes >= indexMemory.limitBytes;
-  const indexAdmission = new IndexAdmission({ clock, memory: indexMemory }, memoryBudgetOf(config));
+  // During the alarm, writes fail at once.
+  const waitsForSpace = () => state.store.compactor.delaysWrites && !alarms.hasNoSpace;
+  const writeAdmission = new WriteAdmission(
+    { clock, logger, memory: indexMemory, waitsForSpace },
+    memoryBudgetOf(config),
+  );
   const { space } = deps;
   // While another member leads, the entries reach this member in any case. An election must fail no request.
   const mayOtherLead = () =>
@@ -111,7 +116,7 @@ export function makeParts(context: PartContext): MemberParts {
     space.isFull && !mayOtherLead() && addsData(field, request);
   const access = openAccess(deps, config, state.auth, replica, {
     gate,
-    indexAdmission,
+    writeAdmission,
     lacksSpaceFor,
     limits,
     appliedIndex,
@@ -228,7 +233,7 @@ export function makeParts(context: PartContext): MemberParts {
     remover,
     reports,
     indexMemory,
-    indexAdmission,
+    writeAdmission,
     ...optional,
   ];
   const spaceChecks: MemberPart = { start: () => space.start(() => state.backend.sizeInUse()) };

@@ -115,7 +115,8 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     downgrades: new Downgrades({ cluster: state.cluster, proposals: replica, reads: replica, logger: member.logger }),
     clusterVersion: () => state.cluster.version,
     defragment: async () => {
-      await state.store.hurryCompaction();
+      if (!(await state.store.compactor.whenDeletedOrBlocked()))
+        member.logger.warn('defragmenting without the space of the last compaction, which waits for a slow reader');
       await defragment({
         logger: member.logger,
         backend: state.backend,

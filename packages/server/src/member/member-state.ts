@@ -63,7 +63,7 @@ export class MemberState {
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
-    this.limitReaders(store);
+    this.reportRoom(store);
     this.alarms = new AlarmStore(backend);
     this.auth = openAuth(deps, cluster, lessor, backend);
   }
@@ -108,7 +108,7 @@ export class MemberState {
       // The leases must come first, because the keys attach to them.
       this.lessor.restore(backend);
       this.current = { backend, store: finishStore() };
-      this.limitReaders(this.store);
+      this.reportRoom(this.store);
       this.cluster.restore(backend);
       this.alarms.restore(backend);
       this.auth.restore(backend);
@@ -121,15 +121,17 @@ export class MemberState {
   private release(database: Database): void {
     const { backend, store } = database;
     store.setObserver(undefined);
-    // A replaced database does not count for the quota.
-    store.pins.roomBytes = () => Number.POSITIVE_INFINITY;
     store.close();
     // Uncommitted changes are not needed: the old file is already unlinked.
     backend.abandon();
     this.replaced = database;
     const isClosed = () => this.replaced !== database;
-    void store.pins.waitBelow(this.deps.clock, Number.POSITIVE_INFINITY, readerIdleMsMax, isClosed).then(() => {
-      if (!isClosed()) this.closeTimer = this.deps.clock.setTimer(unpinnedReadersMs, () => this.closeReplaced());
+    const { clock } = this.deps;
+    // A replaced database does not count for the quota.
+    const urgency = () => (this.lacksMemory() ? 'room' : 'none');
+    const wait = { clock, idleMsMax: readerIdleMsMax, urgency, isStopped: isClosed };
+    void store.pins.waitBelow(Number.POSITIVE_INFINITY, wait).then(() => {
+      if (!isClosed()) this.closeTimer = clock.setTimer(unpinnedReadersMs, () => this.closeReplaced());
     });
   }
 
@@ -143,9 +145,11 @@ export class MemberState {
     });
   }
 
-  private limitReaders(store: MvccStore): void {
-    store.pins.isRoomNeeded = () => this.alarms.hasNoSpace || this.lacksMemory();
-    store.pins.roomBytes = () => this.roomBytes();
+  private reportRoom(store: MvccStore): void {
+    store.compactor.room = {
+      freeBytes: () => this.roomBytes(),
+      isLacking: () => this.alarms.hasNoSpace || this.lacksMemory(),
+    };
   }
 
   /** Stops background work and closes the replaced database. The current backend stays open. */

@@ -28,7 +28,7 @@ function setUp({ clientCertAuth = false } = {}) {
       committedIndex: () => Math.max(appliedIndex, committedIndex),
       logger: silentLogger,
       fingerprint: (token) => token,
-      indexAdmission: { isOpen: true, admit: () => {} },
+      writeAdmission: { isOpen: true, admit: () => {} },
       gate: { inspects: () => false, pass() {}, revokerOf: (identity) => identity },
       proposals: {
         propose: (_field, request, _outcome, identity) => proposed.push({ bytes: String(request), identity }),

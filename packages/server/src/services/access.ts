@@ -4,7 +4,7 @@ import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine
 import type { Call } from '@quorate/transport';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { WriteLimits } from '../limits/write-limits.ts';
-import type { IndexAdmission } from '../maintenance/index-admission.ts';
+import type { WriteAdmission } from '../maintenance/write-admission.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
 import { connectionOf } from './call-address.ts';
@@ -16,7 +16,7 @@ export interface AccessDeps {
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
   readonly gate: Pick<ProposalGate, 'inspects' | 'pass' | 'revokerOf'>;
-  readonly indexAdmission: Pick<IndexAdmission, 'isOpen' | 'admit'>;
+  readonly writeAdmission: Pick<WriteAdmission, 'isOpen' | 'admit'>;
   /** It is undefined unless limits are configured. */
   readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
@@ -114,9 +114,9 @@ export class Access {
     request: Uint8Array,
     outcome: Outcome,
   ): void {
-    const { indexAdmission } = this.deps;
-    if (indexAdmission.isOpen) this.proposeNow(identity, call, field, outcome, request);
-    else indexAdmission.admit(call, field, request, this.proposeNow.bind(this, identity, call, field, outcome));
+    const { writeAdmission } = this.deps;
+    if (writeAdmission.isOpen) this.proposeNow(identity, call, field, outcome, request);
+    else writeAdmission.admit(call, field, request, this.proposeNow.bind(this, identity, call, field, outcome));
   }
 
   private proposeNow(

@@ -1,5 +1,5 @@
 import { type Method, services, v3electionpb } from '@quorate/api';
-import { copyBytes, TurnQueue } from '@quorate/base';
+import { copyBytes } from '@quorate/base';
 import {
   type Call,
   Cancellation,
@@ -18,8 +18,6 @@ import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
 
-const localCallsPerTurn = 16;
-
 interface Context {
   readonly member: MemberContext;
   readonly remover: KeyRemover;
@@ -33,8 +31,7 @@ interface Context {
 export function registerConcurrency(server: GrpcServer, member: MemberContext, remover: KeyRemover): void {
   const { Lock, Unlock } = services.Lock.methods;
   const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
-  const turns = new TurnQueue(member.clock, localCallsPerTurn);
-  const context: Context = { member, remover, callsFor: (call) => new LocalCalls(server.local, turns, call) };
+  const context: Context = { member, remover, callsFor: (call) => new LocalCalls(server.local, member.slices, call) };
   const waiters = new Waiters(member.memory.waiterBytes);
   serveUnary(server, context, Lock, lock, waiters);
   serveUnary(server, context, Unlock, unlock);

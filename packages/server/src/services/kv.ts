@@ -73,7 +73,7 @@ class PutOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
       const target = responseBuffer(0);
       replyBuffer(this.call, target, header.writeField(revision, target, 0));
     } else
-      replyApplied(responses, this.call, previous.size, [encodeField(1, [header.encode(revision)]), previous.field]);
+      replyApplied(responses, this.call, previous.draft, [encodeField(1, [header.encode(revision)]), previous.field]);
   }
 }
 
@@ -98,9 +98,9 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
 class DeleteOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'delete') return;
-    const { deleted, prevKvs, revision, size } = result;
+    const { deleted, prevKvs, revision, draft } = result;
     const head = { header: this.context.header.encode(revision), deleted, prevKvs: [] };
-    replyApplied(this.context.responses, this.call, size, [etcdserverpb.DeleteRangeResponseRaw.encode(head), prevKvs]);
+    replyApplied(this.context.responses, this.call, draft, [etcdserverpb.DeleteRangeResponseRaw.encode(head), prevKvs]);
   }
 }
 
@@ -127,7 +127,7 @@ interface CompactContext {
 class CompactOutcome extends CallOutcome<UnaryCall, CompactContext> {
   /** Like etcd, the member rejects a physical compaction only after the earlier compactions have finished. */
   override applied(result: ApplyResult): void {
-    if (this.context.physical) void this.context.source.store.hurryCompaction();
+    if (this.context.physical) this.context.source.store.compactor.hurry();
     const complete = () => super.applied(result);
     if (result.kind === 'error' && this.context.physical && result.physical) result.physical.then(complete, complete);
     else complete();

@@ -1,6 +1,13 @@
 import { type ErrorSymbol, errors, GrpcStatus } from '@quorate/api';
-import { type ByteSource, collectBytes, hasCode, messageOf, type Steps } from '@quorate/base';
-import { brokenPinCode, type Encoded, partsOf, ResponseSize } from '@quorate/state-machine';
+import { type ByteSource, collectBytes, hasCode, interceptReads, messageOf, type Steps } from '@quorate/base';
+import {
+  brokenPinCode,
+  brokenPinError,
+  type Encoded,
+  newDraft,
+  partsOf,
+  type ResponseDraft,
+} from '@quorate/state-machine';
 import { isDamagedPage } from '@quorate/storage';
 import {
   type Call,
@@ -11,6 +18,7 @@ import {
   type StreamCall,
   type UnaryCall,
 } from '@quorate/transport';
+import { addressOf } from './call-address.ts';
 import { reportRefusal } from './call-refusals.ts';
 import { damageErrorOf } from './damaged-pages.ts';
 import type { MemberContext } from './member-context.ts';
@@ -32,7 +40,7 @@ export interface LongResponseDeps {
  * database. It counts what else it holds in the memory that all responses share.
  */
 export class LongResponse<C extends Call> {
-  readonly size: ResponseSize;
+  readonly draft: ResponseDraft;
   private readonly deps: LongResponseDeps;
   private readonly call: C;
   /** The call has changed the store, so its client must not repeat it after a failure. */
@@ -43,12 +51,13 @@ export class LongResponse<C extends Call> {
   private readMs = Number.POSITIVE_INFINITY;
   private isClosed = false;
 
-  /** @param applied the size of the response to a write */
-  constructor(deps: LongResponseDeps, call: C, applied?: ResponseSize) {
+  /** @param applied the response to a write */
+  constructor(deps: LongResponseDeps, call: C, applied?: ResponseDraft) {
     this.deps = deps;
     this.call = call;
     this.isApplied = applied !== undefined;
-    this.size = applied ?? new ResponseSize(deps.member.memory.responseBytes);
+    this.draft = applied ?? newDraft(deps.member.memory.responseBytes);
+    this.draft.pin.onBroken = () => this.failWith(brokenPinError());
   }
 
   /**
@@ -88,7 +97,7 @@ export class LongResponse<C extends Call> {
   }
 
   private count(): MemoryAccount | undefined {
-    const { heldBytes } = this.size;
+    const { heldBytes } = this.draft.size;
     if (heldBytes > uncountedBytesMax && !this.isClosed) {
       this.account ??= this.deps.memory.open({
         address: this.call.peer.address,
@@ -104,8 +113,8 @@ export class LongResponse<C extends Call> {
   /** Sends the response of a unary call, and closes this object afterwards. */
   reply(this: LongResponse<UnaryCall>, parts: readonly Encoded[]): void {
     const { call } = this;
-    const source = new ReadAhead(this.size.source(parts));
-    this.size.onInWay(() => void this.moveIntoMemory(source));
+    const source = new ReadAhead(this.draft.pin.source(parts));
+    this.draft.pin.onInWay = () => void this.moveIntoMemory(source);
     const whole = (bytes: Uint8Array) => call.replyChunks([bytes]);
     void this.send(source, (one) => call.replySource?.(one), whole).then(() => this.close());
   }
@@ -113,14 +122,15 @@ export class LongResponse<C extends Call> {
   /** Lets a compaction pass a slow reader, if there is memory for the rest of its response. */
   private async moveIntoMemory(source: ReadAhead): Promise<void> {
     const { member, memory } = this.deps;
-    if (memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
-    this.size.onInWay(() => {});
-    this.size.heldBytes += source.leftBytes;
+    const { pin, size } = this.draft;
+    if (source.isReopened || memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
+    pin.onInWay = undefined;
+    size.heldBytes += source.leftBytes;
     this.readMs = member.clock.nowMs();
     this.count();
     try {
       await member.slices.finishSteps(source.readRest(() => this.isClosed));
-      this.size.release();
+      pin.release();
     } catch (error) {
       this.failWith(error);
     }
@@ -147,28 +157,23 @@ export class LongResponse<C extends Call> {
     // While slow readers fill the memory, the next response must wait for this reservation.
     if (memory.bytes <= memory.limits.fullBytes / 2) account?.finishMessage();
     let leftBytes = source.length;
-    const read = (bytesMax: number) => {
+    const watched = interceptReads(source, (inner, bytesMax) => {
       if (this.account !== undefined) this.readMs = member.clock.nowMs();
       try {
-        const bytes = source.read(bytesMax);
-        leftBytes -= bytes.length;
+        const bytes = inner.read(bytesMax);
+        if (inner === source) leftBytes -= bytes.length;
         return bytes;
       } catch (error) {
         throw this.statusOf(error);
       }
-    };
-    const whenLoaded = () => {
-      const { loading } = this.size;
-      this.size.loading = undefined;
-      return loading;
-    };
-    const { length } = source;
+    });
     this.readMs = member.clock.nowMs();
     const isSent = await new Promise<boolean>((resolve) => {
-      if (sendSource({ length, read, whenLoaded, close: () => resolve(true) }) !== true) resolve(false);
+      if (sendSource({ ...watched, close: () => resolve(true), isRepeatable: !this.isApplied }) !== true)
+        resolve(false);
     });
     try {
-      if (!isSent && !this.call.cancelled) sendWhole(await member.slices.finishSteps(collectBytes({ length, read })));
+      if (!isSent && !this.call.cancelled) sendWhole(await member.slices.finishSteps(collectBytes(watched)));
     } catch (error) {
       this.failWith(error);
     }
@@ -194,6 +199,8 @@ export class LongResponse<C extends Call> {
     const status = (symbol: ErrorSymbol) => new GrpcStatusError(errors[symbol].sentCode, errors[symbol].message);
     if (isDamagedPage(error)) return status(this.isApplied ? 'AppliedResponseDamaged' : damageErrorOf(member));
     if (hasCode(error, brokenPinCode)) {
+      const fields = { method: this.call.path, remote: addressOf(this.call) };
+      member.logger.warn('ended a slow response, because the member cannot keep its revision', fields);
       reportRefusal(this.call, 'unread-responses');
       return status(this.isApplied ? 'AppliedResponseAborted' : 'ResponseAborted');
     }
@@ -203,7 +210,7 @@ export class LongResponse<C extends Call> {
 
   close(): void {
     this.isClosed = true;
-    this.size.release();
+    this.draft.pin.release();
     this.account?.close();
     this.resume();
   }
@@ -213,9 +220,9 @@ export class LongResponse<C extends Call> {
 export function replyApplied(
   deps: LongResponseDeps,
   call: UnaryCall,
-  size: ResponseSize,
+  draft: ResponseDraft,
   parts: readonly Encoded[],
 ): void {
-  if (size.inlineBytesLeft < 0) new LongResponse(deps, call, size).reply(parts);
+  if (draft.size.inlineBytesLeft < 0) new LongResponse(deps, call, draft).reply(parts);
   else replyChunks(call, partsOf(parts) as Uint8Array[]);
 }

@@ -30,7 +30,8 @@ export async function streamRange(
 ): Promise<void> {
   const { store, header, requestBytesMax } = deps;
   const response = new LongResponse(deps.responses, call);
-  const { size } = response;
+  const { draft } = response;
+  const { size, pin } = draft;
   /** The keys that the reader has found, and that no chunk has yet. */
   const found = new Fifo<number>();
   const add = (id: number) => {
@@ -41,10 +42,10 @@ export async function streamRange(
   if (typeof reader === 'string') return response.fail(reader);
   const revision = request.revision > 0 ? request.revision : store.currentRevision;
   // One pin serves the reader and all chunks, so that the progress of the client counts for all of them.
-  reader.pinWith(size.pin(store.pins, revision));
+  reader.pinWith(pin.hold(store.pins, revision));
   for (let chunkKeys = firstChunkKeys; ; ) {
     [size.bytes, size.heldBytes] = [0, requestBytes];
-    const list = new KeyValueList(store, 2, size, { ...request, revision }, 'part');
+    const list = new KeyValueList(store, 2, draft, { ...request, revision }, 'part');
     const isFull = () => list.count === chunkKeys || list.bytes >= chunkRequestsMax * requestBytesMax;
     const addFound = (id: number) => (store.index.findAt(id, revision) ? list.add(id) : 0);
     if ((await response.prepare(fillChunk({ reader, found, isFull, addFound }))) === undefined) return;
@@ -52,7 +53,7 @@ export async function streamRange(
     const error = reader.error ?? (isLast ? recheck?.() : undefined);
     if (error !== undefined) return response.fail(error);
     const parts = isLast ? rangeParts(header, reader.result, list.finish()) : [list.finish()];
-    const isOpen = await response.write(size.source([encodeField(1, parts)]));
+    const isOpen = await response.write(pin.source([encodeField(1, parts)]));
     if (isOpen && isLast) call.end();
     if (!isOpen || isLast) return response.close();
     await whenWritable(call);

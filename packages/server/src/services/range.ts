@@ -117,9 +117,9 @@ function readRange(
   const { store, header } = source;
   if (isPlainGet(request) && readKey(call, request.key, member, source)) return;
   const response = new LongResponse(source.responses, call);
-  const { size } = response;
+  const { size } = response.draft;
   size.heldBytes = request.key.length + request.rangeEnd.length;
-  const list = new KeyValueList(store, 2, size, request);
+  const list = new KeyValueList(store, 2, response.draft, request);
   const reader = store.openRange(request, list);
   if (typeof reader === 'string') {
     failCall(call, reader);

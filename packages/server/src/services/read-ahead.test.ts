@@ -13,7 +13,7 @@ test('a reader gets all bytes in order, however its reads and the reading ahead 
       shared.set(bytes);
       return shared.subarray(0, bytes.length);
     };
-    const source = new ReadAhead({ length: whole.length, read });
+    const source = new ReadAhead({ length: whole.length, read, reopen: () => parts.reopen() });
     const steps = source.readRest(() => false);
     for (let position = 0; position < whole.length; ) {
       if (nextBelow(random, 3) === 0) steps.next();

@@ -1,4 +1,4 @@
-import { type ByteSource, copyBytes, Fifo, type Steps } from '@quorate/base';
+import { type ByteSource, copyBytes, Fifo, interceptReads, type Steps } from '@quorate/base';
 
 const bytesPerStep = 256 * 1024;
 
@@ -10,11 +10,25 @@ export class ReadAhead implements ByteSource {
   private readonly source: ByteSource;
   private readonly chunks = new Fifo<Uint8Array>();
   private offset = 0;
+  /** A second source reads the same bytes, and does not see those in memory. */
+  isReopened = false;
 
   constructor(source: ByteSource) {
     this.source = source;
     this.length = source.length;
     this.leftBytes = source.length;
+  }
+
+  reopen(): ByteSource {
+    this.isReopened = true;
+    const close = () => {
+      this.isReopened = false;
+    };
+    return { ...interceptReads(this.source.reopen(), (source, bytesMax) => source.read(bytesMax)), close };
+  }
+
+  whenLoaded(): Promise<unknown> | undefined {
+    return this.source.whenLoaded?.();
   }
 
   read(bytesMax: number): Uint8Array {

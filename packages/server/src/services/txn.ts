@@ -96,10 +96,10 @@ function serveRead(
   if (mayReadNow && !access.isAuthEnabled && isShort(request)) {
     const response = new LongResponse(source.responses, call);
     const revision = source.store.currentRevision;
-    const steps = readTxn(source.store, request, response.size);
+    const steps = readTxn(source.store, request, response.draft);
     const first = firstStep(response, steps);
     if (first === undefined) return;
-    if (first.done && response.size.inlineBytesLeft >= 0) {
+    if (first.done && response.draft.size.inlineBytesLeft >= 0) {
       replyRead(call, response, source.header, revision, first.value);
       return;
     }
@@ -149,8 +149,8 @@ function read(
 ): void {
   const revision = store.currentRevision;
   const response = new LongResponse(responses, call);
-  response.size.heldBytes = requestBytes;
-  const steps = readTxn(store, request, response.size);
+  response.draft.size.heldBytes = requestBytes;
+  const steps = readTxn(store, request, response.draft);
   const reply = (last?: { readonly value: TxnResult | ErrorSymbol }) => {
     if (last !== undefined) replyRead(call, response, header, revision, last.value);
   };
@@ -175,7 +175,7 @@ class TxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     const { header, responses } = this.context;
     if (result.kind !== 'txn' || replyShortTxn(this.call, header, result.revision, result)) return;
-    replyApplied(responses, this.call, result.size, txnParts(header, result.revision, result));
+    replyApplied(responses, this.call, result.draft, txnParts(header, result.revision, result));
   }
 }
 
@@ -183,7 +183,7 @@ class EnclosedTxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'txn') return;
     const { header, responses } = this.context;
-    replyApplied(responses, this.call, result.size, [
+    replyApplied(responses, this.call, result.draft, [
       headOf(header, result.revision, false),
       ...enclosedResponse(result),
     ]);

@@ -5,7 +5,7 @@ import { addressText, type Clock, CodedError, type Logger, type Refusals } from 
 import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/text-formats';
 import { guardServer, type TlsMaterial } from '@quorate/tls/node';
-import { createGrpcServer, type GrpcServer, type SharedMemory } from '@quorate/transport';
+import { createGrpcServer, type GrpcServer } from '@quorate/transport';
 import {
   feedingServer,
   type IdleConnections,
@@ -18,6 +18,7 @@ import type { MemberConfig } from '../config/config.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import { createHttp1Server, type Http1Server } from './http/http1-server.ts';
 import { http2Handler } from './http/http2-handler.ts';
+import type { MessageLimits } from './http/web-socket.ts';
 import { PendingListener } from './pending-listener.ts';
 
 export interface ClientListenerDeps {
@@ -137,10 +138,10 @@ export class ClientListeners {
   serve(grpc: GrpcServer, handler: HttpHandler): void {
     const { logger } = this.deps;
     // Without a limit, counting would only take time.
-    const { responseMemory } = grpc;
+    const { responseMemory: memory, slices } = grpc;
     const http = this.makeHttpServer(
       handler,
-      Number.isFinite(responseMemory.limits.fullBytes) ? responseMemory : undefined,
+      Number.isFinite(memory.limits.fullBytes) ? { memory, slices } : undefined,
     );
     for (const address of this.bound) {
       const { urls, traffic, listener } = address;
@@ -160,11 +161,11 @@ export class ClientListeners {
     }
   }
 
-  private makeHttpServer(handler: HttpHandler, memory?: SharedMemory): Http1Server {
+  private makeHttpServer(handler: HttpHandler, messages?: MessageLimits): Http1Server {
     // The other connections are free for gRPC.
     const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.connectionsMax(this.deps.tls !== undefined) / 2));
     const { refusals } = this.deps;
-    const limits = { idleConnectionsMax: idleMax, headBytesMax: this.deps.memory.headerBytes, memory, refusals };
+    const limits = { idleConnectionsMax: idleMax, headBytesMax: this.deps.memory.headerBytes, messages, refusals };
     const http = createHttp1Server(handler, limits);
     this.http.push(http);
     return http;

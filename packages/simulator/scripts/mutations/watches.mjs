@@ -64,8 +64,8 @@ export const watches = [
     edits: [
       edit(
         'watch/watch-hub.js',
-        'this.becomeBlocked(watcher, revision);',
-        'this.becomeBlocked(watcher, revision + 1);',
+        'this.becomeBlocked(watcher, revision, true);',
+        'this.becomeBlocked(watcher, revision + 1, true);',
       ),
     ],
   },
@@ -109,7 +109,7 @@ export const watches = [
     why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
     detectedAt: 15,
-    edits: [edit('watch/watch-hub.js', 'this.compacted(history.compactRevision);', '')],
+    edits: [edit('watch/watch-hub.js', 'this.cancelBelow(history.compactRevision);', '')],
   },
   {
     name: 'watches keep the old store after a snapshot',

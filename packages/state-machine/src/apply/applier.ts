@@ -3,7 +3,7 @@ import { assert, emptyBytes, type Logger, type Slice, type Steps } from '@quorat
 import { type AuthStore, anonymous, type Identity } from '../auth/index.ts';
 import { KeyValueList } from '../mvcc/key-value-list.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
-import { ResponseSize } from '../mvcc/response-size.ts';
+import { discardedDraft, newDraft, type ResponseDraft } from '../mvcc/response-draft.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { encodePutResponse, previousOf, writeTxn } from '../mvcc/txn.ts';
 import { isAutopilot } from './autopilot-identity.ts';
@@ -157,7 +157,7 @@ export class Applier {
     const { revision } = result;
     const isAwaited = this.deps.isAwaited?.(putEntry.idHigh, putEntry.idLow) ?? true;
     const responses = isAwaited ? [encodePutResponse(revision)] : [];
-    return { kind: 'txn', revision, succeeded: true, responses, size: this.responseSize(isAwaited) };
+    return { kind: 'txn', revision, succeeded: true, responses, draft: this.draft(isAwaited) };
   }
 
   /** Tells whether no alarm and no permission can forbid a write. */
@@ -253,21 +253,21 @@ export class Applier {
     if (error !== undefined) return this.error(error);
     const isWithinQuota = deps.quota.allows(putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart));
     store.begin();
-    const size = call.prevKv ? this.responseSize(isAwaited) : undefined;
-    const previous = size && { size, field: previousOf(store, call.key.subarray(call.keyStart, call.keyEnd), size) };
+    const draft = call.prevKv ? this.draft(isAwaited) : undefined;
+    const previous = draft && { draft, field: previousOf(store, call.key.subarray(call.keyStart, call.keyEnd), draft) };
     call.prevKv = false;
     store.put(call);
     store.end();
     const revision = store.currentRevision;
     if (previous === undefined) return isWithinQuota ? { kind: 'put', revision } : this.overQuota();
-    return this.failureOf(previous.size, isAwaited, isWithinQuota) ?? { kind: 'put', revision, previous };
+    return this.failureOf(previous.draft, isAwaited, isWithinQuota) ?? { kind: 'put', revision, previous };
   }
 
   /** Returns the error that takes the place of the response to an applied write. */
-  private failureOf(size: ResponseSize, isAwaited: boolean, isWithinQuota = true): ApplyResult | undefined {
+  private failureOf({ size, pin }: ResponseDraft, isAwaited: boolean, isWithinQuota = true): ApplyResult | undefined {
     const { isResponseDamaged } = this.store;
     if (isWithinQuota && !isResponseDamaged && !(isAwaited && size.isDiscarded)) return undefined;
-    size.release();
+    pin.release();
     if (!isWithinQuota) return this.overQuota();
     return this.error(isResponseDamaged ? 'AppliedResponseDamaged' : 'AppliedResponseTooLarge');
   }
@@ -275,31 +275,31 @@ export class Applier {
   private *deleteRange(request: etcdserverpb.DeleteRangeRequest, isAwaited: boolean): Steps<ApplyResult> {
     const { store } = this;
     store.begin();
-    const size = this.responseSize(isAwaited);
-    const previous = request.prevKv && isAwaited ? new KeyValueList(store, 3, size) : undefined;
+    const draft = this.draft(isAwaited);
+    const previous = request.prevKv && isAwaited ? new KeyValueList(store, 3, draft) : undefined;
     const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
     const remainingSteps = store.end();
     if (remainingSteps !== undefined) yield* remainingSteps;
     const prevKvs = previous?.finish() ?? emptyBytes;
     return (
-      this.failureOf(size, isAwaited) ?? { kind: 'delete', revision: store.currentRevision, deleted, prevKvs, size }
+      this.failureOf(draft, isAwaited) ?? { kind: 'delete', revision: store.currentRevision, deleted, prevKvs, draft }
     );
   }
 
-  private responseSize(isAwaited: boolean): ResponseSize {
-    return isAwaited ? new ResponseSize(this.deps.responseBytesMax) : ResponseSize.none();
+  private draft(isAwaited: boolean): ResponseDraft {
+    return isAwaited ? newDraft(this.deps.responseBytesMax) : discardedDraft();
   }
 
   /** Returns only the error if the transaction has changed nothing. */
   private *txn(request: etcdserverpb.TxnRequest, cost: number, isAwaited: boolean): Steps<ApplyResult | ErrorSymbol> {
     const { store, deps } = this;
     const isWithinQuota = deps.quota.allows(cost);
-    const size = this.responseSize(isAwaited);
-    const result = yield* writeTxn(store, request, size);
+    const draft = this.draft(isAwaited);
+    const result = yield* writeTxn(store, request, draft);
     if (typeof result === 'string') return result;
     const { succeeded, responses } = result;
     const revision = store.currentRevision;
-    return this.failureOf(size, isAwaited, isWithinQuota) ?? { kind: 'txn', revision, succeeded, responses, size };
+    return this.failureOf(draft, isAwaited, isWithinQuota) ?? { kind: 'txn', revision, succeeded, responses, draft };
   }
 
   private compact(request: etcdserverpb.CompactionRequest, identity: Identity): ApplyResult {

@@ -4,8 +4,8 @@ import { etcdserverpb } from '@quorate/api';
 import { finishSteps, latin1ToBytes, MemoryDisk, nextBelow, nextTurn, SeededRandom, Slice } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { openBackend } from '@quorate/storage';
+import { bytesOf } from '../mvcc/encoded.ts';
 import { hashKeys } from '../mvcc/hash.ts';
-import { bytesOf } from '../mvcc/response-size.ts';
 import { readTxn } from '../mvcc/txn.ts';
 import { makeHeaderWriter } from '../watch/response-header.ts';
 import { createRequest, type DecodedEvent, TestOutput } from '../watch/testing/watch-response.ts';
@@ -23,8 +23,8 @@ function asSent(applied: AppliedRequest | undefined): unknown {
   if (result?.kind !== 'txn' && result?.kind !== 'delete') return applied;
   const parts =
     result.kind === 'txn' ? { responses: result.responses.map(bytesOf) } : { prevKvs: bytesOf(result.prevKvs) };
-  result.size.release();
-  return { ...applied, result: { ...result, ...parts, size: result.size.bytes } };
+  result.draft.pin.release();
+  return { ...applied, result: { ...result, ...parts, draft: result.draft.size.bytes } };
 }
 
 /**

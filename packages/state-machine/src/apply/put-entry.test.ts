@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { bytesOf } from '../mvcc/response-size.ts';
+import { bytesOf } from '../mvcc/encoded.ts';
 import { PutEntry } from './put-entry.ts';
 import { TestMachine } from './testing/test-machine.ts';
 

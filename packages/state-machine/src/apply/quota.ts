@@ -48,14 +48,17 @@ export class Quota {
   /** Infinity means that there is no quota. */
   readonly bytes: number;
   private readonly costMax: number;
+  private readonly neededSize: () => number;
 
   /**
    * @param configuredBytes the value of `--quota-backend-bytes`: 0 means 2 GiB, and a negative number disables the
    * quota
    * @param costShareMax a request counts with at most this share of the quota
+   * @param neededSize returns the size without the compacted history, which decides when `size` reaches the quota
    */
-  constructor(size: () => number, configuredBytes: number, costShareMax = 1) {
+  constructor(size: () => number, configuredBytes: number, costShareMax = 1, neededSize = size) {
     this.size = size;
+    this.neededSize = neededSize;
     this.bytes =
       configuredBytes === 0 ? defaultQuotaBytes : configuredBytes < 0 ? Number.POSITIVE_INFINITY : configuredBytes;
     this.costMax = costShareMax * this.bytes;
@@ -66,8 +69,8 @@ export class Quota {
   }
 
   allows(cost: number): boolean {
-    return (
-      cost === 0 || this.bytes === Number.POSITIVE_INFINITY || this.size() + Math.min(cost, this.costMax) < this.bytes
-    );
+    if (cost === 0 || this.bytes === Number.POSITIVE_INFINITY) return true;
+    const sizeMax = this.bytes - Math.min(cost, this.costMax);
+    return this.size() < sizeMax || this.neededSize() < sizeMax;
   }
 }

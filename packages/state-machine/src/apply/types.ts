@@ -3,7 +3,8 @@ import type { Steps } from '@quorate/base';
 import type { AuthResult } from '../auth/index.ts';
 import type { GrantResult } from '../lease/index.ts';
 import type { ChangeOutcome } from '../membership/cluster.ts';
-import type { Encoded, ResponseSize } from '../mvcc/response-size.ts';
+import type { Encoded } from '../mvcc/encoded.ts';
+import type { ResponseDraft } from '../mvcc/response-draft.ts';
 
 /** Describes a committed normal entry. */
 export interface CommittedEntry {
@@ -14,14 +15,14 @@ export interface CommittedEntry {
 
 /**
  * Describes the result of an applied request. `revision` is the revision of the store after it. Key-values and
- * responses of operations are encoded messages that belong to the store. The receiver of a `size` must release it.
+ * responses of operations are encoded messages that belong to the store. The receiver of a `draft` must release its pin.
  */
 export type ApplyResult =
   | {
       readonly kind: 'put';
       readonly revision: number;
       /** It has the encoded field `prev_kv` of the response, if the request asks for that. */
-      readonly previous?: { readonly field: Encoded; readonly size: ResponseSize };
+      readonly previous?: { readonly field: Encoded; readonly draft: ResponseDraft };
     }
   | {
       readonly kind: 'delete';
@@ -29,7 +30,7 @@ export type ApplyResult =
       readonly deleted: number;
       /** The encoded field `prev_kvs` of the response. */
       readonly prevKvs: Encoded;
-      readonly size: ResponseSize;
+      readonly draft: ResponseDraft;
     }
   | {
       readonly kind: 'txn';
@@ -37,7 +38,7 @@ export type ApplyResult =
       readonly succeeded: boolean;
       /** Each element is an encoded ResponseOp. */
       readonly responses: Encoded[];
-      readonly size: ResponseSize;
+      readonly draft: ResponseDraft;
     }
   /** `physical` resolves when the compaction is on disk. */
   | { readonly kind: 'compaction'; readonly revision: number; readonly physical: Promise<void> }

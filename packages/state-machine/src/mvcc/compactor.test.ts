@@ -3,10 +3,11 @@ import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { type Clock, delay, finishSteps, latin1ToBytes, SeededRandom, silentLogger, type Timer } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { ManualClock } from '@quorate/base/testing';
 import { BucketId, createMemoryBackend, MetaKey } from '@quorate/storage';
 import { hashKeys } from './hash.ts';
 import { PutCall } from './put-call.ts';
-import { ResponseSize } from './response-size.ts';
+import { newDraft } from './response-draft.ts';
 import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
 import { readTxn } from './txn.ts';
@@ -115,7 +116,7 @@ async function commitsBesideWrites(t: TestContext, putsPerCommit: number, hurrie
     if (deletions.callCount() > 0) counts.push(deletions.callCount());
     deletions.resetCalls();
     write(putsPerCommit);
-    if (counts.length === hurriesAt) void store.hurryCompaction();
+    if (counts.length === hurriesAt) store.compactor.hurry();
   });
   await store.compact(store.currentRevision).physical;
   return counts;
@@ -164,15 +165,55 @@ test('a slow reader fails, so that it cannot delay the compaction forever', asyn
   assert.equal(reader.error, 'ResponseAborted');
 });
 
-test('a reader fails when writes have taken half of the free quota during its delay, and not before', async () => {
-  const { store, reader } = await openReader(Number.POSITIVE_INFINITY);
+/** Begins a compaction that a reader delays. The test sets the free part of the quota. */
+async function compactBesideReader() {
+  const clock = new ManualClock({ turns: 'automatic' });
+  const store = await open(clock, Number.POSITIVE_INFINITY);
+  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
+  const reader = store.openRange(all);
+  assert.ok(typeof reader !== 'string');
   reader.step(10);
   put(store, 'key 50');
-  const rooms = [1000, 900, 500, 499];
-  store.pins.roomBytes = () => rooms.shift() ?? assert.fail('the compaction still waits');
-  await store.compact(store.currentRevision).physical;
-  reader.step(10);
-  assert.deepEqual([rooms, reader.error], [[], 'ResponseAborted']);
+  const room = { bytes: 1000, freeBytes: () => room.bytes, isLacking: () => false };
+  store.compactor.room = room;
+  const { physical } = store.compact(store.currentRevision);
+  await clock.advanceAsync(0);
+  return { clock, store, reader, room, physical };
+}
+
+test('a reader fails when writes have taken half of the free quota during its delay, and not before', async () => {
+  const { clock, reader, room, physical } = await compactBesideReader();
+  room.bytes = 501;
+  await clock.advanceAsync(5000);
+  assert.deepEqual([reader.step(1), reader.error], [false, undefined]);
+  room.bytes = 500;
+  await clock.advanceAsync(300);
+  await physical;
+  assert.deepEqual([reader.step(1), reader.error], [true, 'ResponseAborted']);
+});
+
+test('writes wait from three quarters of the free quota on, until the compaction has ended', async () => {
+  const { clock, store, room, physical } = await compactBesideReader();
+  const { compactor } = store;
+  room.bytes = 251;
+  assert.equal(compactor.delaysWrites, false);
+  room.bytes = 250;
+  assert.deepEqual([compactor.delaysWrites, compactor.pendingBytes > 0], [true, true]);
+  await clock.advanceAsync(1400);
+  await physical;
+  assert.deepEqual([compactor.delaysWrites, compactor.pendingBytes], [false, 0]);
+});
+
+test('a physical compaction does not wait for a later one', async () => {
+  const { clock, store, reader, physical } = await compactBesideReader();
+  const later = store.pins.add(store.currentRevision);
+  put(store, 'key 50');
+  store.compact(store.currentRevision);
+  reader.close();
+  await clock.advanceAsync(300);
+  await physical;
+  assert.equal(later.isBroken, false);
+  store.close();
 });
 
 test('a compaction does not fail a read-only transaction that has begun', async () => {
@@ -181,17 +222,14 @@ test('a compaction does not fail a read-only transaction that has begun', async 
     const store = await open(new CountingClock(), 60_000);
     for (let i = 0; i < 2000; i++) put(store, `key ${i % 900}`);
     const success = [all, { ...all, revision }].map((requestRange) => RequestOp.create({ requestRange }));
-    const size = new ResponseSize();
-    const steps = readTxn(store, TxnRequest.create({ success }), size);
+    const draft = newDraft();
+    const steps = readTxn(store, TxnRequest.create({ success }), draft);
     assert.equal(steps.next().done, false);
     put(store, 'key 1');
     const { physical } = store.compact(revision === 0 ? store.currentRevision : 1999);
-    const isWaiting = new Promise((resolve) => {
-      store.pins.isRoomNeeded = () => Boolean(resolve(true));
-    });
-    assert.equal(await Promise.race([isWaiting, physical]), true);
+    assert.equal(await store.compactor.whenDeletedOrBlocked(), false);
     assert.equal(typeof finishSteps(steps), 'object');
-    size.release();
+    draft.pin.release();
     await physical;
   }
 });

@@ -1,10 +1,11 @@
-import { delay, latin1ToBytes, nextTurn, withTimeout } from '@quorate/base';
+import { Deferred, delay, latin1ToBytes, nextTurn, withTimeout } from '@quorate/base';
 import { BucketId, encodeRevisionKey, isDamagedPage, MetaKey, type RevisionHole } from '@quorate/storage';
-import { BackgroundSlices, type LongWork } from './background-slices.ts';
 import type { CompactionHash } from './compaction-hashes.ts';
+import { CompactionPace, type Room, unlimitedRoom } from './compaction-pace.ts';
 import { DroppedList, type RevisionVisitor } from './dropped-list.ts';
 import { hashForCompaction } from './hash.ts';
 import { findKeysInHoles } from './keys-in-holes.ts';
+import type { LongWork } from './long-work.ts';
 import { Pins } from './pins.ts';
 import type { StoreState } from './store-state.ts';
 
@@ -23,9 +24,9 @@ export interface CompactorOptions {
 const deletionsPerCommitMax = 16_000;
 /** Without writes, a commit deletes only this share of `commitBytes`, which takes less memory. */
 const quietShare = 1 / 16;
-/** The pauses of a compaction end when the writes have added this share to the history that it deletes. */
-const grownShareMax = 1 / 4;
 const smallCommit = { bytes: 512 * 1024, pauseMs: 25 };
+/** {@link Compactor.whenDeletedOrBlocked} waits this long for readers. The default timeout of etcdctl is 5 s. */
+const blockedMsMax = 3000;
 
 interface Job {
   readonly revision: number;
@@ -34,6 +35,7 @@ interface Job {
    * then computes no hash.
    */
   readonly hashFrom: number | undefined;
+  readonly done: Deferred;
 }
 
 /** The compaction visits this many key ids between two checks of the clock. */
@@ -49,7 +51,7 @@ const blocksPerClockCheck = 64;
  *
  * 1. commits `scheduledCompactRev`, so that a restart resumes the compaction;
  * 2. hashes the records up to its revision in slices, for the comparison between members;
- * 3. waits for readers below its revision, which fail after `pinMsMax` without progress;
+ * 3. waits for readers below its revision, as long as {@link Pins.waitBelow} allows;
  * 4. removes the compacted revisions from the index in slices and collects them;
  * 5. deletes them from the backend in ascending order, `batch` at a time, with a pause between batches;
  * 6. writes `finishedCompactRev` together with the last batch and commits.
@@ -66,16 +68,19 @@ export class Compactor {
   private readonly options: CompactorOptions;
   readonly pins = new Pins();
   private readonly queue: Job[] = [];
-  private running: Promise<void> | undefined;
+  room: Room = unlimitedRoom;
+  /** The newest compaction, until it has ended. */
+  private last: Job | undefined;
   private stopped = false;
-  /** A caller waits for the running compactions, so they do not pause for writes. */
-  private isHurried = false;
-  private slices: BackgroundSlices | undefined;
+  /** A caller waits for the compactions up to this revision. */
+  private hurriedRevision = -1;
+  private pace: CompactionPace | undefined;
+  private blockedSinceMs = Number.POSITIVE_INFINITY;
   /** The revisions that the index has dropped, and that a compaction could not delete because of a damaged page. */
   private postponed: DroppedList | undefined;
   /** The mean size of the records that the running compaction deletes. */
   private recordBytes = 0;
-  /** The size of the records that the earlier compactions have covered. */
+  /** The size of the records that the finished compactions have covered. */
   private coveredBytes = 0;
 
   constructor(store: StoreState, options: CompactorOptions) {
@@ -89,29 +94,47 @@ export class Compactor {
    * @returns a promise that resolves when the compaction is on disk or {@link stop} has ended it
    */
   schedule(revision: number, hashFrom?: number): Promise<void> {
-    this.queue.push({ revision, hashFrom });
-    if (this.running === undefined) {
-      this.running = this.run();
-      this.running.catch((error) => this.store.logger.error('compaction failed', { error }));
-    }
-    return this.running;
+    const job = { revision, hashFrom, done: new Deferred() };
+    this.queue.push(job);
+    if (this.last === undefined) void this.run();
+    this.last = job;
+    return job.done.promise;
   }
 
   /** Resolves when everything compacted so far is deleted and committed, or when {@link stop} has ended the work. */
   whenIdle(): Promise<void> {
-    return this.running ?? Promise.resolve();
+    return this.last?.done.promise ?? Promise.resolve();
   }
 
-  /**
-   * Ends the pauses that the running compactions make for writes.
-   * @returns a promise that resolves when the compactions have ended, or after as much time as they have paused
-   */
-  async hurry(): Promise<void> {
-    if (this.running === undefined) return;
-    this.isHurried = true;
-    const pausedMs = this.slices?.pausedMs ?? 0;
-    // `schedule` reports a failure.
-    if (pausedMs > 0) await withTimeout(this.store.clock, pausedMs, this.running, () => {}).catch(() => {});
+  /** Lets everything compacted so far be deleted at full speed, because a caller waits for that. */
+  hurry(): void {
+    this.hurriedRevision = this.last?.revision ?? -1;
+    if (this.pace !== undefined) this.pace.isHurried = true;
+  }
+
+  /** Hurries the compactions and waits for them. @returns false if a slow reader blocks them */
+  async whenDeletedOrBlocked(): Promise<boolean> {
+    const { clock } = this.store;
+    this.hurry();
+    const startMs = clock.nowMs();
+    // `run` reports a failure.
+    const ended = this.whenIdle().then(
+      () => true,
+      () => true,
+    );
+    while (!(await withTimeout(clock, blockedMsMax / 10, ended, () => false)))
+      if (clock.nowMs() - Math.max(this.blockedSinceMs, startMs) >= blockedMsMax) return false;
+    return true;
+  }
+
+  /** The size of the records that are compacted, and may not be deleted yet. */
+  get pendingBytes(): number {
+    return this.last === undefined ? 0 : this.store.superseded.compactedBytes - this.coveredBytes;
+  }
+
+  /** Tells whether the writes have used so much room that further ones must wait for the compaction. */
+  get delaysWrites(): boolean {
+    return this.pace?.delaysWrites === true;
   }
 
   stop(): void {
@@ -119,33 +142,34 @@ export class Compactor {
   }
 
   private async run(): Promise<void> {
-    try {
-      await nextTurn(this.store.clock);
-      while (this.queue.length > 0 && !this.stopped) {
-        // One run at the highest revision covers all queued compactions.
-        const jobs = this.queue.splice(0);
-        await this.compact(Math.max(...jobs.map((job) => job.revision)), jobs);
+    await nextTurn(this.store.clock);
+    while (this.queue.length > 0) {
+      // One run at the highest revision covers all queued compactions.
+      const jobs = this.queue.splice(0);
+      try {
+        if (!this.stopped) await this.compact(jobs);
+      } catch (error) {
+        this.store.logger.error('compaction failed', { error });
+        for (const { done } of jobs) done.reject(error);
       }
-    } finally {
-      this.running = undefined;
-      this.slices = undefined;
-      this.isHurried = false;
+      for (const { done } of jobs) done.resolve();
     }
+    this.last = undefined;
+    this.pace = undefined;
   }
 
-  private async compact(revision: number, jobs: readonly Job[]): Promise<void> {
+  private async compact(jobs: readonly Job[]): Promise<void> {
     const { backend, clock, logger, metrics, superseded } = this.store;
+    const revision = Math.max(...jobs.map((job) => job.revision));
     const startedMs = clock.nowMs();
     const bytes = superseded.compactedBytes - this.coveredBytes;
-    this.coveredBytes += bytes;
-    const totalBytesMax = superseded.totalBytes + bytes * grownShareMax;
-    const isLate = () => this.isHurried || superseded.totalBytes > totalBytesMax;
-    const slices = new BackgroundSlices(this.store, () => (isLate() ? 'lateCompaction' : 'compaction'));
-    this.slices = slices;
+    const pace = new CompactionPace(this.store, this.room, bytes);
+    pace.isHurried = jobs.some((job) => job.revision <= this.hurriedRevision);
+    this.pace = pace;
     await backend.commit();
-    const work = { slices, isCancelled: () => this.stopped };
+    const work = { slices: pace, isCancelled: () => this.stopped };
     const { hashes, holes } = await this.readRecords(revision, jobs, work);
-    await this.waitForReaders(revision);
+    await this.waitForReaders(revision, pace);
     const dropped = this.postponed ?? new DroppedList();
     this.postponed = undefined;
     const indexStartedMs = clock.nowMs();
@@ -156,13 +180,14 @@ export class Compactor {
     const remaining = holes.length === 0 ? dropped : await this.deleteAroundHoles(revision, dropped, holes);
     const remove: RevisionVisitor = backend.deleteRevision.bind(backend);
     if (remaining === undefined) return;
-    await this.deleteBetweenWrites(remaining, remove, slices);
+    await this.deleteBetweenWrites(remaining, remove, pace);
     if (!(await this.deleteAll(remaining, remove, revision))) return;
     for (const hash of hashes) this.store.compactionHashes.add(hash);
     metrics.compactedRevisions.add(dropped.count);
     metrics.compactionMs.observe(clock.nowMs() - deleteStartedMs);
     metrics.lastCompaction.set(clock.wallMs() / 1000);
     await backend.commit();
+    this.coveredBytes += bytes;
     const hashed = hashes.find(({ hashRevision }) => hashRevision === revision);
     logger.info('finished scheduled compaction', {
       'compact-revision': revision,
@@ -237,9 +262,16 @@ export class Compactor {
     return hashes;
   }
 
-  private async waitForReaders(revision: number): Promise<void> {
+  private async waitForReaders(revision: number, pace: CompactionPace): Promise<void> {
     const { clock, logger } = this.store;
-    const readers = await this.pins.waitBelow(clock, revision, this.options.pinMsMax, () => this.stopped);
+    this.blockedSinceMs = clock.nowMs();
+    const readers = await this.pins.waitBelow(revision, {
+      clock,
+      idleMsMax: this.options.pinMsMax,
+      urgency: () => pace.urgency,
+      isStopped: () => this.stopped,
+    });
+    this.blockedSinceMs = Number.POSITIVE_INFINITY;
     if (readers > 0) logger.warn('compaction broke off slow readers', { 'compact-revision': revision, readers });
   }
 
@@ -269,13 +301,13 @@ export class Compactor {
   }
 
   /** Deletes long records in small commits, because the sync of a large commit delays the syncs of the log. */
-  private async deleteBetweenWrites(dropped: DroppedList, remove: RevisionVisitor, slices: BackgroundSlices) {
+  private async deleteBetweenWrites(dropped: DroppedList, remove: RevisionVisitor, pace: CompactionPace) {
     const { backend, clock } = this.store;
     const count = Math.ceil(smallCommit.bytes / this.recordBytes);
     if (count >= this.options.batch) return;
     const pauseMs = Math.max(smallCommit.pauseMs, this.options.pauseMs);
-    while (!this.stopped && slices.yieldsToWrites() && this.deleteBatch(dropped, count, remove) === count)
-      await slices.waitFor(backend.commit().then(() => delay(clock, pauseMs)));
+    while (!this.stopped && pace.yieldsToWrites() && this.deleteBatch(dropped, count, remove) === count)
+      await backend.commit().then(() => delay(clock, pauseMs));
   }
 
   /**

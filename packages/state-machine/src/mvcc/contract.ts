@@ -1,4 +1,5 @@
 import type { Steps } from '@quorate/base';
+import type { Pins } from './pins.ts';
 import type { StoreState } from './store-state.ts';
 
 /**
@@ -37,8 +38,8 @@ export interface ChangeObserver {
    * steps are done.
    */
   changedWithoutEvents(revision: number): Steps<void>;
-  /** Reports that the history below `revision` is no longer readable. */
-  compacted(revision: number): void;
+  /** Reports a compaction. During the call, a pin can still protect the history from `previousRevision` on. */
+  compacted(previousRevision: number): void;
 }
 
 /** `sub` is the position of the change within its revision. */
@@ -48,6 +49,7 @@ export type ChangeVisitor = (revision: number, event: StoreEvent, sub: number) =
 export interface History {
   /** With the store behind the history, the events of a large revision need not be in memory. */
   readonly records?: StoreState;
+  readonly pins: Pins;
   /** Returns the revision of the last write transaction, or 1 in an empty store. */
   readonly currentRevision: number;
   /** Reads below this revision fail. It is -1 before the first compaction. */
@@ -59,7 +61,7 @@ export interface History {
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub?: number): void;
   /**
    * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
-   * compacted.
+   * compacted and not kept for watchers.
    * @param isTransient the caller needs the bytes only until its next call
    */
   keyValueAt(key: string, revision: number, isTransient?: boolean): Uint8Array | undefined;

@@ -1,8 +1,9 @@
 import type { ErrorSymbol } from '@quorate/api';
-import { BackgroundSlices, type LongWork } from './background-slices.ts';
+import type { Slice } from '@quorate/base';
 import type { KeyHashResult } from './compaction-hashes.ts';
 import { firstKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
+import type { LongWork } from './long-work.ts';
 import { RecordDigests } from './record-digests.ts';
 import { RecordHasher } from './record-hasher.ts';
 import { RecordScan } from './record-scan.ts';
@@ -40,7 +41,7 @@ export async function hashForCompaction(
   const { digests } = compactionHashes;
   compactionHashes.digests = undefined;
   const isWorthIt = index.keyCount <= store.digestsMax && superseded.allLiveBytes >= index.liveCount * digestedBytesMin;
-  if (!isWorthIt || hasDamage(store) || !(await hasKeyAt(store, revision)))
+  if (!isWorthIt || hasDamage(store) || !(await hasKeyAt(store, revision, work)))
     return hashInBothModes(store, revision, compactRevision, true, work);
   const [known, next] = [digests?.revision === compactRevision ? digests : undefined, new RecordDigests(revision)];
   const hash = await hashRecords(store, revision, compactRevision, false, work, { known, next });
@@ -68,7 +69,10 @@ async function hashAtRevision(store: StoreState, revision: number): Promise<KeyH
   const pin = store.pins.add(compactRevision);
   const startedMs = store.clock.nowMs();
   try {
-    const work = { slices: new BackgroundSlices(store, () => 'other'), isCancelled: () => pin.isBroken };
+    const work: LongWork = {
+      slices: { run: (step) => store.slices.run(step, 'hash') },
+      isCancelled: () => pin.isBroken,
+    };
     const hashes = await hashInBothModes(store, hashRevision, compactRevision, false, work);
     return hashes === undefined ? 'ErrGRPCCompacted' : { ...hashes, compactRevision, hashRevision, currentRevision };
   } finally {
@@ -85,7 +89,7 @@ async function hashInBothModes(
   inCompaction: boolean,
   work: LongWork,
 ): Promise<Hashes | undefined> {
-  const isEmpty = !(await hasKeyAt(store, revision));
+  const isEmpty = !(await hasKeyAt(store, revision, work));
   // Only a compaction counts a tombstone at its own revision as a remaining record.
   const hashesDiffer = isEmpty && hasTombstoneAt(store, revision);
   const keepsAll = isEmpty && !(hashesDiffer && inCompaction);
@@ -120,12 +124,12 @@ function hasTombstoneAt(store: StoreState, revision: number): boolean {
   return found;
 }
 
-async function hasKeyAt(store: StoreState, revision: number): Promise<boolean> {
-  const { slices, index } = store;
+async function hasKeyAt(store: StoreState, revision: number, { slices }: LongWork): Promise<boolean> {
+  const { index } = store;
   if (revision === store.currentRevision && !store.isSuspended) return index.liveCount > 0;
   let start: Uint8Array = firstKey;
   let found = false;
-  await slices.finish((slice) => {
+  const search = (slice: Slice) => {
     let isDone = true;
     let visited = 0;
     index.scan(start, openEnd, (id) => {
@@ -138,6 +142,7 @@ async function hasKeyAt(store: StoreState, revision: number): Promise<boolean> {
       return !found;
     });
     return isDone;
-  });
+  };
+  while (!(await slices.run(search)));
   return found;
 }

@@ -1,6 +1,7 @@
 export type { CompactionHash, KeyHashResult } from './compaction-hashes.ts';
 export * from './contract.ts';
 export { readDecidingValues } from './deciding-values.ts';
+export { bytesOf, type Encoded, encodeField, partsOf } from './encoded.ts';
 export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
@@ -8,7 +9,7 @@ export { KeyValueEncoder, KeyValueFields, recordLengthOf } from './key-value.ts'
 export { finishRange, KeyValueList } from './key-value-list.ts';
 export { findKeysInHoles } from './keys-in-holes.ts';
 export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
-export { brokenPinCode, readerIdleMsMax } from './pins.ts';
+export { brokenPinCode, brokenPinError, readerIdleMsMax } from './pins.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';
 export { hasRevisionFilter, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
@@ -22,7 +23,8 @@ export {
   isReadOnlyTxn,
   isSerializableTxn,
 } from './request-checks.ts';
-export { bytesOf, type Encoded, encodeField, inlineBytesMax, partsOf, ResponseSize } from './response-size.ts';
+export { newDraft, type ResponseDraft } from './response-draft.ts';
+export { inlineBytesMax } from './response-size.ts';
 export { loadStore, openStore } from './restore.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';

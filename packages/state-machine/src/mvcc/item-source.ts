@@ -15,6 +15,8 @@ export abstract class ItemSource implements ByteSource {
     this.length = length;
   }
 
+  abstract reopen(): ByteSource;
+
   read(bytesMax: number): Uint8Array {
     const { rest } = this;
     if (rest === undefined) return chunk.subarray(0, this.writeItems(chunk, Math.min(bytesMax, chunk.length)));

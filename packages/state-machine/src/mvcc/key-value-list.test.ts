@@ -13,10 +13,11 @@ import {
 } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { openBackend } from '@quorate/storage';
+import { bytesOf } from './encoded.ts';
 import { finishRange, KeyValueList } from './key-value-list.ts';
 import { brokenPinCode, readerIdleMsMax } from './pins.ts';
 import type { RangeReader, RangeResult } from './range-reader.ts';
-import { bytesOf, ResponseSize } from './response-size.ts';
+import { newDraft } from './response-draft.ts';
 import { MvccStore } from './store.ts';
 import { writeTxn } from './txn.ts';
 
@@ -62,13 +63,13 @@ async function start() {
   for (let i = 0; i < keys; i++) write(i);
   await backend.commit();
   const open = (request: etcdserverpb.RangeRequest) => {
-    const size = new ResponseSize();
-    const list = new KeyValueList(store, 2, size, request);
+    const { size, pin } = newDraft();
+    const list = new KeyValueList(store, 2, { size, pin }, request);
     finishSteps(finishRange(store.openRange(request, list) as RangeReader, size));
     const { kvs } = store.range(request) as RangeResult;
     return {
       size,
-      source: size.source([list.finish()]),
+      source: pin.source([list.finish()]),
       expected: RangeResponseRaw.encode(RangeResponseRaw.create({ kvs })),
     };
   };
@@ -109,7 +110,7 @@ test('a long range of a transaction sees the writes before it, and not those aft
   const success = [{ requestRange }, { requestPut }, { requestRange }, { requestDeleteRange }, { requestRange }].map(
     (one) => RequestOp.create(one),
   );
-  const result = finishSteps(writeTxn(store, TxnRequest.create({ success }), new ResponseSize()));
+  const result = finishSteps(writeTxn(store, TxnRequest.create({ success }), newDraft()));
   const lists = (typeof result === 'string' ? [] : result.responses).map((response) => {
     const { responseRange, responseDeleteRange } = ResponseOp.decode(Uint8Array.from(bytesOf(response)));
     return responseRange?.kvs ?? responseDeleteRange?.prevKvs;
@@ -122,6 +123,8 @@ test('a compaction waits for a client that keeps reading, but not for one that h
   const { clock, store, write, open, readRest } = await start();
   const [reading, stopped] = [open(RangeRequest.create(all)), open(RangeRequest.create(all))];
   for (let i = 0; i < keys; i++) write(i);
+  let isLacking = false;
+  store.compactor.room = { ...store.compactor.room, isLacking: () => isLacking };
   const { physical } = store.compact(store.currentRevision);
   const chunks: Buffer[] = [];
   for (let i = 0; i < 6; i++) {
@@ -131,7 +134,7 @@ test('a compaction waits for a client that keeps reading, but not for one that h
   assert.throws(() => stopped.source.read(1), { code: brokenPinCode });
   await store.backend.defragment();
   assert.ok(readRest(reading.source, chunks).equals(reading.expected));
-  store.pins.isRoomNeeded = () => true;
+  isLacking = true;
   await clock.advanceAsync(1000);
   await physical;
   assert.throws(() => reading.source.read(0), { code: brokenPinCode });

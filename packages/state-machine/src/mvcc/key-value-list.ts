@@ -1,9 +1,12 @@
 import { allocate, type etcdserverpb, varintLength, writeField } from '@quorate/api';
-import { assert, type BytePart, copyBytes, type Steps } from '@quorate/base';
+import { assert, type BytePart, type ByteSource, copyBytes, type Steps } from '@quorate/base';
+import { fieldHead } from './encoded.ts';
 import { ItemSource, shortItemBytes } from './item-source.ts';
 import { Pins } from './pins.ts';
 import { isInIndexOrder, type KeyReceiver, keyValueOf, RangeReader } from './range-reader.ts';
-import { fieldHead, type ResponseSize } from './response-size.ts';
+import type { ResponseDraft } from './response-draft.ts';
+import type { ResponsePin } from './response-pin.ts';
+import type { ResponseSize } from './response-size.ts';
 import type { StoreState } from './store-state.ts';
 import { hasDamage, knownLengthOfFound, locateRecord, peekRecord, StoredRecord } from './stored-record.ts';
 
@@ -46,6 +49,7 @@ export class KeyValueList implements KeyReceiver {
   inline: Uint8Array[] | undefined = [];
   private readonly content: Content;
   private readonly size: ResponseSize;
+  private readonly pin: ResponsePin;
   private readonly mayScanAgain: boolean;
   private readonly batches: Int32Array[] = [];
   private ids: number[] = [];
@@ -55,7 +59,7 @@ export class KeyValueList implements KeyReceiver {
   constructor(
     store: StoreState,
     field: number,
-    size: ResponseSize,
+    { size, pin }: ResponseDraft,
     request?: etcdserverpb.RangeRequest,
     extent: 'all' | 'part' = 'all',
   ) {
@@ -63,6 +67,7 @@ export class KeyValueList implements KeyReceiver {
     const revision = isPast ? request.revision : store.currentRevision;
     this.content = { store, field, revision, request, ownChanges: undefined, longestBytes: 0 };
     this.size = size;
+    this.pin = pin;
     this.mayScanAgain =
       extent === 'all' &&
       request !== undefined &&
@@ -98,12 +103,12 @@ export class KeyValueList implements KeyReceiver {
     this.inline = undefined;
     this.readsAll = hasDamage(store);
     this.size.heldBytes += listBytes;
-    this.size.pin(store.pins, revision);
+    this.pin.hold(store.pins, revision);
   }
 
   private remember(id: number): void {
     const { store, revision } = this.content;
-    if (++this.count % idsPerBatch === 0 && this.inline === undefined) this.size.pin(store.pins, revision);
+    if (++this.count % idsPerBatch === 0 && this.inline === undefined) this.pin.hold(store.pins, revision);
     if (this.mayScanAgain && this.count > keptIdsMax) return;
     if (this.ids.push(id) < idsPerBatch) return;
     this.batches.push(new Int32Array(this.ids));
@@ -116,11 +121,11 @@ export class KeyValueList implements KeyReceiver {
     const { content, inline } = this;
     if (inline === undefined) {
       const scansAgain = this.mayScanAgain && this.count > keptIdsMax;
+      const kept = [...this.batches, new Int32Array(this.ids)];
       return new StoredKeyValues(
         content,
-        this.size,
         this.bytes,
-        scansAgain ? scanAgain(content) : [...this.batches, new Int32Array(this.ids)].values(),
+        scansAgain ? { [Symbol.iterator]: () => scanAgain(content) } : kept,
       );
     }
     const bytes = allocate(this.bytes);
@@ -163,18 +168,29 @@ function* scanAgain({ store, request, revision }: Content): Iterator<number[]> {
 /** Reads the key-values of a long list while the response is sent. */
 class StoredKeyValues extends ItemSource {
   private readonly content: Content;
+  private readonly allIds: Iterable<ArrayLike<number>>;
   private readonly batches: Iterator<ArrayLike<number>>;
   private ids: ArrayLike<number> = [];
   private next = 0;
-  private readonly size: ResponseSize;
+  private loading: Promise<unknown> | undefined;
   /** The ids before this position need no prefetch. */
   private loaded = 0;
 
-  constructor(content: Content, size: ResponseSize, length: number, batches: Iterator<ArrayLike<number>>) {
+  constructor(content: Content, length: number, allIds: Iterable<ArrayLike<number>>) {
     super(length);
-    this.size = size;
     this.content = content;
-    this.batches = batches;
+    this.allIds = allIds;
+    this.batches = allIds[Symbol.iterator]();
+  }
+
+  reopen(): ByteSource {
+    return new StoredKeyValues(this.content, this.length, this.allIds);
+  }
+
+  whenLoaded(): Promise<unknown> | undefined {
+    const { loading } = this;
+    this.loading = undefined;
+    return loading;
   }
 
   protected writeItems(target: Uint8Array, end: number): number {
@@ -246,7 +262,7 @@ class StoredKeyValues extends ItemSource {
       this.find(this.ids[at] as number);
       revisions.push([store.index.foundMain, store.index.foundSub]);
     }
-    this.size.loading = store.backend.prefetch?.(revisions);
+    this.loading = store.backend.prefetch?.(revisions);
   }
 
   private nextBatch(): void {

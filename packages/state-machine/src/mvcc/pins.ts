@@ -1,5 +1,18 @@
 import { type Clock, CodedError, delay } from '@quorate/base';
 
+/** Says what waits for a compaction: nothing, a caller, or the writes, because the member lacks room. */
+export type Urgency = 'none' | 'caller' | 'room';
+
+/** The reader that holds a pin. */
+export interface PinOwner {
+  /** Replaces {@link graceMsDefault}. */
+  readonly graceMs?: number;
+  /** It is called again and again while the reader makes a compaction wait. */
+  readonly onInWay?: ((urgency: Urgency) => void) | undefined;
+  /** It is called before the compaction deletes what the reader needs. */
+  readonly onBroken?: (() => void) | undefined;
+}
+
 /** Protects the history at and above a revision while a reader needs it. */
 export interface Pin {
   revision: number;
@@ -7,73 +20,83 @@ export interface Pin {
   isBroken: boolean;
   /** The reader sets it whenever it makes progress. */
   isUsed: boolean;
-  /** It is called again and again while the reader makes a compaction wait. */
-  onInWay?: () => void;
+  readonly owner: PinOwner | undefined;
 }
 
+export interface PinWait {
+  readonly clock: Clock;
+  /** A reader may make no progress for this time. */
+  readonly idleMsMax: number;
+  urgency(): Urgency;
+  isStopped(): boolean;
+}
+
+/** TCP's buffers can hide the progress of a slow client for many seconds. */
+export const readerIdleMsMax = 20_000;
 /** A wait checks this often whether the readers have finished, and less often when that takes long. */
 const pollMs = { first: 5, max: 100 };
 /** A fast reader finishes within this time. */
 const inWayMs = 500;
-/** A reader always has this time to finish or to move its rest into memory. */
-const waitMsMin = 2 * inWayMs;
+/** Even if the member lacks room, a reader has this time to finish or to move its rest into memory. */
+const graceMsDefault = 2 * inWayMs;
 
 export const brokenPinCode = 'mvcc/broken-pin';
-
-/**
- * Records the progress of a reader.
- * @throws CodedError mvcc/broken-pin
- */
-export function usePin(pin: Pin): void {
-  if (pin.isBroken) throw new CodedError(brokenPinCode, 'the revision of the response is no longer available');
-  pin.isUsed = true;
-}
+export const brokenPinError = (): Error =>
+  new CodedError(brokenPinCode, 'the revision of the response is no longer available');
 
 /** Holds the revisions that running readers need. */
 export class Pins {
-  /** Tells whether the member lacks the room for the history that slow readers keep. */
-  isRoomNeeded: () => boolean = () => false;
-  /** Returns the free part of the quota. */
-  roomBytes: () => number = () => Number.POSITIVE_INFINITY;
   private readonly pins = new Set<Pin>();
+  private watchPin: Pin | undefined;
 
-  add(revision: number): Pin {
-    const pin: Pin = { revision, isBroken: false, isUsed: false };
+  add(revision: number, owner?: PinOwner): Pin {
+    const pin: Pin = { revision, isBroken: false, isUsed: false, owner };
     this.pins.add(pin);
     return pin;
   }
 
+  /** Adds the one pin that all watchers share. */
+  addForWatchers(revision: number, owner: PinOwner): Pin {
+    this.watchPin = this.add(revision, owner);
+    return this.watchPin;
+  }
+
+  /** Returns the oldest revision that admitted watchers can read. */
+  oldestForWatchers(compactRevision: number): number {
+    return Math.min(this.watchPin?.revision ?? compactRevision, compactRevision);
+  }
+
   release(pin: Pin): void {
     this.pins.delete(pin);
+    if (pin === this.watchPin) this.watchPin = undefined;
   }
 
   /**
-   * Waits until no reader needs a revision below `revision`. It breaks the pin of a reader that makes no progress for
-   * `idleMsMax`. While the member needs room, progress does not count. The wait may use half of the free quota, and the
-   * other half is for the writes during the deletion.
+   * Waits until no reader needs a revision below `revision`. It breaks the pin of a reader that makes no progress, and
+   * of all readers if the member lacks room.
    * @returns the number of broken pins
    */
-  async waitBelow(clock: Clock, revision: number, idleMsMax: number, isStopped: () => boolean): Promise<number> {
+  async waitBelow(revision: number, wait: PinWait): Promise<number> {
+    const { clock } = wait;
     const startMs = clock.nowMs();
     const usedMs = new Map<Pin, number>();
-    let roomBytesMin: number | undefined;
     let broken = 0;
-    while (!isStopped()) {
+    while (!wait.isStopped()) {
       const nowMs = clock.nowMs();
       const below = [...this.pins].filter((pin) => pin.revision < revision);
       if (below.length === 0) break;
-      const isRoomNeeded = this.isRoomNeeded();
-      roomBytesMin ??= this.roomBytes() / 2;
-      const isOverdue = nowMs - startMs >= waitMsMin && roomBytesMin > 0 && this.roomBytes() < roomBytesMin;
+      const urgency = wait.urgency();
+      const waitedMs = nowMs - startMs;
       for (const pin of below) {
-        if (nowMs - startMs >= inWayMs) pin.onInWay?.();
+        if (waitedMs >= inWayMs) pin.owner?.onInWay?.(urgency);
         if (pin.isUsed) usedMs.set(pin, nowMs);
         pin.isUsed = false;
-        if (!isOverdue && nowMs - (isRoomNeeded ? startMs : (usedMs.get(pin) ?? startMs)) < idleMsMax) continue;
+        const isOverdue = urgency === 'room' && waitedMs >= (pin.owner?.graceMs ?? graceMsDefault);
+        if (!isOverdue && nowMs - (usedMs.get(pin) ?? startMs) < wait.idleMsMax) continue;
         this.break(pin);
         broken++;
       }
-      await delay(clock, Math.min(pollMs.first + (nowMs - startMs) / 10, pollMs.max));
+      await delay(clock, Math.min(pollMs.first + waitedMs / 10, pollMs.max));
     }
     return broken;
   }
@@ -83,10 +106,9 @@ export class Pins {
   }
 
   private break(pin: Pin): void {
+    if (!this.pins.has(pin)) return;
     pin.isBroken = true;
-    this.pins.delete(pin);
+    this.release(pin);
+    pin.owner?.onBroken?.();
   }
 }
-
-/** TCP's buffers can hide the progress of a slow client for many seconds. */
-export const readerIdleMsMax = 20_000;

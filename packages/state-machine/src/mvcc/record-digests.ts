@@ -1,7 +1,7 @@
 import { joinCrc32c, type Slice } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
-import type { LongWork } from './background-slices.ts';
 import type { KeyIndex } from './key-index/index.ts';
+import type { LongWork } from './long-work.ts';
 
 interface Store {
   readonly backend: Backend;

@@ -1,6 +1,6 @@
 import type { Slice } from '@quorate/base';
 import type { Backend, RevisionPair } from '@quorate/storage';
-import type { LongWork } from './background-slices.ts';
+import type { LongWork } from './long-work.ts';
 
 /** The scan reads the clock after this many bytes. A record counts with 1 KiB more. */
 const bytesPerClockCheck = 64 * 1024;

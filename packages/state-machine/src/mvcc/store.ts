@@ -108,7 +108,7 @@ export class MvccStore implements History, StoreState {
   readonly index: KeyIndex;
   readonly metrics: StoreMetrics;
   private readonly leases: LeaseAttachments | undefined;
-  private readonly compactor: Compactor;
+  readonly compactor: Compactor;
   /** Holds the hashes of finished compactions, for the comparison between members. */
   readonly compactionHashes = new CompactionHashes();
   readonly digestsMax: number;
@@ -531,7 +531,7 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * Compacts the history below `revision`. Readers lose it at once, and the disk space is freed in the background.
+   * Compacts the history below `revision`. New readers lose it at once, and the disk space is freed in the background.
    *
    * `physical` resolves when everything compacted so far is deleted and committed. It is also set when the revision is
    * already compacted.
@@ -539,12 +539,13 @@ export class MvccStore implements History, StoreState {
   compact(revision: number): { readonly error?: ErrorSymbol; readonly physical: Promise<void> } {
     if (revision <= this.compactRevision) return { error: 'ErrGRPCCompacted', physical: this.compactor.whenIdle() };
     if (revision > this.currentRevision) return { error: 'ErrGRPCFutureRev', physical: Promise.resolve() };
-    const hashFrom = this.isCompactionFinished() ? this.compactRevision : undefined;
+    const previousRevision = this.compactRevision;
+    const hashFrom = this.isCompactionFinished() ? previousRevision : undefined;
     this.compactRevision = revision;
     this.superseded.compact(revision);
     const key = latin1ToBytes(MetaKey.scheduledCompactRevision);
     this.backend.put(BucketId.meta, key, encodeRevisionKey(revision, 0, false));
-    this.observer?.compacted(revision);
+    this.observer?.compacted(previousRevision);
     return { physical: this.compactor.schedule(revision, hashFrom) };
   }
 
@@ -559,14 +560,9 @@ export class MvccStore implements History, StoreState {
     return equalBytes(scheduled, finished);
   }
 
-  /** See {@link Compactor.hurry}. */
-  hurryCompaction(): Promise<void> {
-    return this.compactor.hurry();
-  }
-
   /** Hurries the compaction, and waits for {@link Compactor.whenIdle}. */
   whenCompacted(): Promise<void> {
-    void this.compactor.hurry();
+    this.compactor.hurry();
     return this.compactor.whenIdle();
   }
 
@@ -592,7 +588,7 @@ export class MvccStore implements History, StoreState {
   }
 
   keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {
-    if (revision < this.compactRevision) return undefined;
+    if (revision < this.pins.oldestForWatchers(this.compactRevision)) return undefined;
     const bytes = key.length <= this.keyScratch.length ? this.keyScratch : allocate(key.length);
     const id = this.index.find(bytes, 0, writeLatin1(key, bytes, 0));
     if (id === 0 || !this.index.findAt(id, revision)) return undefined;

@@ -47,6 +47,10 @@ export class StoredRecord implements ByteSource {
     this.length = length;
   }
 
+  reopen(): ByteSource {
+    return new StoredRecord(this.store, this.main, this.sub, this.length);
+  }
+
   read(bytesMax: number): Uint8Array {
     const record = locateRecord(this.store, this.main, this.sub);
     assert(record.length === this.length, 'a record has the length that the index knows');

@@ -1,12 +1,13 @@
 import { type ErrorSymbol, etcdserverpb, varintLength, writeVarint } from '@quorate/api';
 import { assert, type BytePart, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
+import { type Encoded, encodeField } from './encoded.ts';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
 import { finishRange, KeyValueList } from './key-value-list.ts';
 import { isNestedTxn } from './nested-txns.ts';
 import type { Pin } from './pins.ts';
 import { isPlainGet, keysWorth, RangeReader } from './range-reader.ts';
-import { type Encoded, encodeField, ResponseSize } from './response-size.ts';
+import { discardedDraft, newDraft, type ResponseDraft } from './response-draft.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
 
@@ -36,7 +37,7 @@ interface TxnRun {
   readonly revision: number;
   readonly isReadOnly: boolean;
   /** If the response is discarded, the transaction skips the ranges. */
-  readonly size: ResponseSize;
+  readonly draft: ResponseDraft;
   /** The work of the current step, in keys. */
   work: number;
   /** It is set when a range of a read-only transaction fails because a compaction has broken its pin. */
@@ -72,9 +73,9 @@ interface OpenBranch extends TxnResult {
 export function* writeTxn(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
-  size: ResponseSize,
+  draft: ResponseDraft,
 ): Steps<TxnResult | ErrorSymbol> {
-  const run = startRun(store, false, size);
+  const run = startRun(store, false, draft);
   const path = yield* choosePath(run, request);
   const error = yield* precheck(run, path.operations);
   if (error !== undefined) return error;
@@ -89,14 +90,14 @@ export function* writeTxn(
 
 /**
  * Executes a read-only transaction. All of it reads the revision at which it began, even if entries are applied between
- * its steps. The caller releases `size`, also after an error.
+ * its steps. The caller releases the pin of `draft`, also after an error.
  */
 export function* readTxn(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
-  size = new ResponseSize(),
+  draft = newDraft(),
 ): Steps<TxnResult | ErrorSymbol> {
-  const run = startRun(store, true, size);
+  const run = startRun(store, true, draft);
   const pin = store.pins.add(run.revision);
   run.pin = pin;
   try {
@@ -106,7 +107,7 @@ export function* readTxn(
     const result = yield* execute(run, path);
     if (pin.isBroken) return 'ResponseAborted';
     if (run.error !== undefined) return run.error;
-    if (size.isDiscarded) return 'ResponseTooLarge';
+    if (draft.size.isDiscarded) return 'ResponseTooLarge';
     countTxn(store, request, result);
     return result;
   } finally {
@@ -122,15 +123,15 @@ export function runTxn(
   request: etcdserverpb.TxnRequest,
   wantsResponses = true,
 ): TxnResult | ErrorSymbol {
-  return finishSteps(writeTxn(store, request, wantsResponses ? new ResponseSize() : ResponseSize.none()));
+  return finishSteps(writeTxn(store, request, wantsResponses ? newDraft() : discardedDraft()));
 }
 
-function startRun(store: MvccStore, isReadOnly: boolean, size: ResponseSize): TxnRun {
+function startRun(store: MvccStore, isReadOnly: boolean, draft: ResponseDraft): TxnRun {
   return {
     store,
     revision: store.currentRevision,
     isReadOnly,
-    size,
+    draft,
     work: 0,
     error: undefined,
     pin: undefined,
@@ -158,7 +159,7 @@ export function* writesIgnoringReads(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
 ): Steps<{ readonly keys: Uint8Array[]; readonly hasFailedRead: boolean }> {
-  const run = startRun(store, false, ResponseSize.none());
+  const run = startRun(store, false, discardedDraft());
   const { branches, operations } = yield* choosePath(run, request);
   const reads = new Set(branches[0]?.operations.filter(({ requestRange }) => requestRange !== undefined));
   const others = operations.filter((operation) => !reads.has(operation));
@@ -231,7 +232,7 @@ function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult>
     if (requestPut !== undefined) response = executePut(run, requestPut);
     else if (requestRange !== undefined) {
       try {
-        response = run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);
+        response = run.draft.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);
       } catch (error) {
         if (run.isReadOnly) throw error;
         run.store.skipDamagedResponse(error);
@@ -245,7 +246,7 @@ function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult>
     while (current.operationsLeft === 0 && outer.length > 0) {
       const nested = current;
       current = outer.pop() as OpenBranch;
-      if (!run.size.isDiscarded) current.responses.push(encodeNested(nested));
+      if (!run.draft.size.isDiscarded) current.responses.push(encodeNested(nested));
     }
   }
   return { succeeded: current.succeeded, responses: current.responses };
@@ -256,11 +257,12 @@ function openBranch({ succeeded, operations }: Branch): OpenBranch {
 }
 
 function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<Encoded | undefined> {
-  const { store, isReadOnly, revision, size } = run;
+  const { store, isReadOnly, revision, draft } = run;
   // A read-only transaction must not see what was written after it began.
   const needsPastRevision = isReadOnly && request.revision <= 0 && store.currentRevision !== revision;
   const header = encodeHeader(isReadOnly ? revision : store.readRevision);
-  const record = !needsPastRevision && isPlainGet(request) ? store.getShort(request.key, size.inlineBytesLeft) : 'long';
+  const record =
+    !needsPastRevision && isPlainGet(request) ? store.getShort(request.key, draft.size.inlineBytesLeft) : 'long';
   if (record !== 'long') {
     store.metrics.ranges.add(1);
     countRecord(run, record);
@@ -268,12 +270,12 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
     return encodeField(1, [etcdserverpb.RangeResponseRaw.encode({ header, kvs, more: false, count: kvs.length })]);
   }
   const fixed = needsPastRevision ? { ...request, revision } : request;
-  const keyValues = new KeyValueList(store, 2, size, fixed);
+  const keyValues = new KeyValueList(store, 2, draft, fixed);
   if (run.pin?.isBroken) return undefined;
   // The precheck has admitted the revision, and the pin protects it from a later compaction.
   const reader = new RangeReader(store, fixed, store.pins, keyValues);
   store.metrics.ranges.add(1);
-  yield* finishRange(reader, size);
+  yield* finishRange(reader, draft.size);
   run.error ??= reader.error;
   run.work += reader.result.count + keysWorth(keyValues.bytes);
   const { more, count } = reader.result;
@@ -283,24 +285,24 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
 
 function countRecord(run: TxnRun, record: Uint8Array | undefined): void {
   if (record === undefined) return;
-  run.size.bytes += record.length;
-  run.size.heldBytes += record.length;
+  run.draft.size.bytes += record.length;
+  run.draft.size.heldBytes += record.length;
   run.work += keysWorth(record.length);
 }
 
 /** Returns the encoded field `prev_kv` of the response to a put. Call it in the open transaction, before the put. */
-export function previousOf(store: MvccStore, key: Uint8Array, size: ResponseSize): BytePart {
-  const list = new KeyValueList(store, 2, size);
+export function previousOf(store: MvccStore, key: Uint8Array, draft: ResponseDraft): BytePart {
+  const list = new KeyValueList(store, 2, draft);
   const id = store.liveId(key, 0, key.length);
   if (id !== 0) store.addPrevious(id, list);
   return list.finish();
 }
 
 function executePut(run: TxnRun, request: etcdserverpb.PutRequest): Encoded | undefined {
-  const { store, size } = run;
-  const previous = request.prevKv ? previousOf(store, request.key, size) : undefined;
+  const { store, draft } = run;
+  const previous = request.prevKv ? previousOf(store, request.key, draft) : undefined;
   store.putRequest(request.prevKv ? { ...request, prevKv: false } : request);
-  return size.isDiscarded ? undefined : encodePutResponse(store.readRevision, previous);
+  return draft.size.isDiscarded ? undefined : encodePutResponse(store.readRevision, previous);
 }
 
 /** Encodes the ResponseOp of a put. */
@@ -310,11 +312,11 @@ export function encodePutResponse(revision: number, previous?: Encoded): Encoded
 }
 
 function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeRequest): Steps<Encoded | undefined> {
-  const { store, size } = run;
-  const previous = request.prevKv ? new KeyValueList(store, 3, size) : undefined;
+  const { store, draft } = run;
+  const previous = request.prevKv ? new KeyValueList(store, 3, draft) : undefined;
   const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
   run.work += deleted + keysWorth(previous?.bytes ?? 0);
-  if (size.isDiscarded) return undefined;
+  if (draft.size.isDiscarded) return undefined;
   const raw = { header: encodeHeader(store.readRevision), deleted, prevKvs: [] };
   return encodeField(3, [etcdserverpb.DeleteRangeResponseRaw.encode(raw), previous?.finish() ?? emptyBytes]);
 }

@@ -4,7 +4,7 @@ import { etcdserverpb } from '@quorate/api';
 import { finishSteps, latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from '../apply/testing/test-machine.ts';
-import { ResponseSize } from './response-size.ts';
+import { newDraft } from './response-draft.ts';
 import { writeTxn } from './txn.ts';
 import { hasOverlap } from './txn-overlap.ts';
 import { estimateWrite } from './write-estimate.ts';
@@ -43,8 +43,8 @@ test('a write may read the whole store, in one range or in many, but not again a
 
 test('a transaction reads only the first values, and holds little memory for the others', (t) => {
   const reads = t.mock.method(store.backend, 'getRevision');
-  const size = new ResponseSize();
-  finishSteps(writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), size));
+  const { size, pin } = newDraft();
+  finishSteps(writeTxn(store, TxnRequest.create({ success: times(10, rangeOp('k', { rangeEnd })) }), { size, pin }));
   assert.ok(size.bytes > 30_000_000 && size.heldBytes < 70_000 && reads.mock.callCount() < 40);
 });
 

@@ -14,8 +14,11 @@ export interface CatchUpHost {
   readonly history: History;
   /** The watcher has received everything and has left catch-up. */
   becomeSynced(watcher: Watcher): void;
-  /** The stream of the watcher is full. `nextRevision` is the first revision that the watcher did not receive. */
-  becomeBlocked(watcher: Watcher, nextRevision: number): void;
+  /**
+   * The stream of the watcher is full. `nextRevision` is the first revision that the watcher did not receive, and
+   * `lacksEvent` tells that it has an event for the watcher.
+   */
+  becomeBlocked(watcher: Watcher, nextRevision: number, lacksEvent: boolean): void;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
   /**
@@ -104,6 +107,14 @@ export class CatchUp {
     group.remove(watcher);
     const scan = this.scans.find((each) => each === group.scan);
     if (scan?.groups.size === 0) this.removeScan(scan);
+  }
+
+  /** Returns the oldest revision that a watcher has not received, or Infinity. */
+  oldestUnsent(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    for (const { nextRevision } of this.waiting) oldest = Math.min(oldest, nextRevision);
+    for (const { groups } of this.scans) for (const group of groups) oldest = Math.min(oldest, group.unsentRevision);
+    return oldest;
   }
 
   /** Cancels the watchers that still need the history below `revision`, which is compacted. */
@@ -355,7 +366,7 @@ export class CatchUp {
         if (hasCapacity) watcher.stream.sendEvents(watcher, this.batch);
         if (!watcher.stream.isFull) continue;
         scan.remove(watcher, group);
-        this.host.becomeBlocked(watcher, hasCapacity ? scan.cursor : scan.cursor - 1);
+        this.host.becomeBlocked(watcher, hasCapacity ? scan.cursor : scan.cursor - 1, !hasCapacity);
       }
       this.batch.end();
       this.checkClock();
@@ -415,7 +426,7 @@ export class CatchUp {
       if (hasCapacity) watcher.stream.sendEvents(watcher, this.batch);
       if (!watcher.stream.isFull || (hasCapacity && isLast)) continue;
       group.remove(watcher);
-      this.host.becomeBlocked(watcher, hasCapacity ? part.nextRevision : (part.revisions[0] as number));
+      this.host.becomeBlocked(watcher, hasCapacity ? part.nextRevision : (part.revisions[0] as number), !hasCapacity);
     }
   }
 }

@@ -7,8 +7,9 @@ import {
   latin1FromBytes,
   type Steps,
 } from '@quorate/base';
+import { fieldHead } from '../mvcc/encoded.ts';
 import { ItemSource, shortItemBytes } from '../mvcc/item-source.ts';
-import { fieldHead, ResponseSize } from '../mvcc/response-size.ts';
+import { ResponsePin } from '../mvcc/response-pin.ts';
 import type { StoreState } from '../mvcc/store-state.ts';
 import { hasDamage, StoredRecord } from '../mvcc/stored-record.ts';
 import { WatchFlags } from './event-batch.ts';
@@ -32,19 +33,20 @@ export class LargeRevision {
   private readonly watcher: Watcher;
   private readonly revision: number;
   private readonly hasPrevious: boolean;
-  private readonly size = new ResponseSize();
+  readonly pin = new ResponsePin();
 
-  /** The revision must not be compacted. The caller must call {@link close}. */
+  /** The revision must be readable for watchers. The caller must release {@link pin}. */
   constructor(store: StoreState, watcher: Watcher, revision: number) {
     this.store = store;
     this.watcher = watcher;
     this.revision = revision;
-    this.hasPrevious = (watcher.flags & WatchFlags.previous) !== 0 && revision > store.compactRevision;
-    this.pin();
+    this.hasPrevious =
+      (watcher.flags & WatchFlags.previous) !== 0 && revision > store.pins.oldestForWatchers(store.compactRevision);
+    this.hold();
   }
 
-  private pin(): void {
-    this.size.pin(this.store.pins, this.hasPrevious ? this.revision - 1 : this.revision);
+  private hold(): void {
+    this.pin.hold(this.store.pins, this.hasPrevious ? this.revision - 1 : this.revision);
   }
 
   /** Divides the events like `splitBody`. It ends early if the watcher is closed. */
@@ -62,7 +64,7 @@ export class LargeRevision {
     // The caller may be applying an entry, or serving many watchers.
     yield;
     for (let sub: number | undefined = 0; sub !== undefined && this.watcher.state !== 'closed'; yield) {
-      this.pin();
+      this.hold();
       sub = this.visit(sub, add);
     }
     return fragments;
@@ -70,11 +72,7 @@ export class LargeRevision {
 
   /** Returns a response that consists of a head and the events of a fragment. */
   response(head: Uint8Array, fragment: Fragment): ByteSource {
-    return this.size.source([copyBytes(head), new StoredEvents(this, fragment)]);
-  }
-
-  close(): void {
-    this.size.release();
+    return this.pin.source([copyBytes(head), new StoredEvents(this, fragment)]);
   }
 
   /**
@@ -119,12 +117,18 @@ export class LargeRevision {
 
 class StoredEvents extends ItemSource {
   private readonly revision: LargeRevision;
+  private readonly fragment: Fragment;
   private sub: number | undefined;
 
-  constructor(revision: LargeRevision, { firstSub, bytes }: Fragment) {
-    super(bytes);
+  constructor(revision: LargeRevision, fragment: Fragment) {
+    super(fragment.bytes);
     this.revision = revision;
-    this.sub = firstSub;
+    this.fragment = fragment;
+    this.sub = fragment.firstSub;
+  }
+
+  reopen(): ByteSource {
+    return new StoredEvents(this.revision, this.fragment);
   }
 
   protected writeItems(target: Uint8Array, end: number): number {

@@ -13,6 +13,7 @@ import { isDamagedPage } from '@quorate/storage';
 import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
 import { EventBatch } from './event-batch.ts';
+import { KeptHistory, type KeptHistoryHost } from './kept-history.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
@@ -53,7 +54,7 @@ const defaults: Required<WatchHubOptions> = {
  * The hub stores no events. A watcher whose stream is full becomes unsynced and reads the history later, so a slow
  * client loses no events and needs no memory here.
  */
-export class WatchHub implements ChangeObserver, CatchUpHost {
+export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly slices: SliceScheduler;
@@ -69,6 +70,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   private readonly index = new SubscriptionIndex<Watcher>();
   private readonly batch: EventBatch;
   private readonly catchUp: CatchUp;
+  private readonly kept: KeptHistory = new KeptHistory(this);
   private readonly streams = new Set<WatchStream>();
   /** {@link changed} reuses these lists. */
   private readonly matches: Subscription<Watcher>[] = [];
@@ -125,6 +127,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   /** Closes every stream. The RPC layer must end their calls. */
   close(): void {
     for (const stream of this.streams) stream.close();
+    this.kept.release();
   }
 
   changed(revision: number, events: readonly StoreEvent[]): void {
@@ -167,15 +170,25 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     this.slowGauge.set(this.unsyncedCount);
   }
 
-  compacted(revision: number): void {
+  compacted(previousRevision: number): void {
+    this.kept.compacted(previousRevision);
+  }
+
+  cancelBelow(revision: number): void {
     this.catchUp.compacted(revision);
-    for (const stream of this.streams) {
-      for (const watcher of stream.blocked) {
-        if (watcher.nextRevision >= revision) continue;
-        stream.blocked.delete(watcher);
-        this.becomeCompacted(watcher);
-      }
+    for (const watcher of this.blockedWatchers()) {
+      if (watcher.nextRevision >= revision) continue;
+      watcher.stream.blocked.delete(watcher);
+      this.becomeCompacted(watcher);
     }
+  }
+
+  oldestInCatchUp(): number {
+    return this.catchUp.oldestUnsent();
+  }
+
+  *blockedWatchers(): Iterable<Watcher> {
+    for (const stream of this.streams) yield* stream.blocked;
   }
 
   /**
@@ -183,6 +196,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
    * they missed from the new history. Those whose next revision is compacted there are canceled.
    */
   restore(history: History): void {
+    this.kept.release();
     this.currentHistory = history;
     const previousRevision = this.notifiedRevision;
     this.notifiedRevision = history.currentRevision;
@@ -197,7 +211,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
       this.leaveSynced(watcher);
       this.catchUp.add(watcher);
     }
-    this.compacted(history.compactRevision);
+    this.cancelBelow(history.compactRevision);
   }
 
   /**
@@ -213,7 +227,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
       return;
     }
     this.unsyncedCount++;
-    this.startCatchUp(watcher);
+    this.startCatchUp(watcher, this.currentHistory.compactRevision);
     this.slowGauge.set(this.unsyncedCount);
   }
 
@@ -232,8 +246,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
 
   /** Resumes a watcher whose stream has capacity again. */
   unblock(watcher: Watcher): void {
-    if (watcher.nextRevision > this.currentHistory.currentRevision) this.becomeSynced(watcher);
-    else this.startCatchUp(watcher);
+    const { currentRevision, compactRevision, pins } = this.currentHistory;
+    if (watcher.nextRevision > currentRevision) this.becomeSynced(watcher);
+    else this.startCatchUp(watcher, pins.oldestForWatchers(compactRevision));
   }
 
   removeStream(stream: WatchStream): void {
@@ -247,7 +262,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     this.enterSynced(watcher);
   }
 
-  becomeBlocked(watcher: Watcher, nextRevision: number): void {
+  becomeBlocked(watcher: Watcher, nextRevision: number, lacksEvent: boolean): void {
+    watcher.lacksEvent = lacksEvent;
     watcher.nextRevision = Math.max(watcher.nextRevision, nextRevision);
     watcher.state = 'blocked';
     watcher.stream.blocked.add(watcher);
@@ -264,7 +280,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     const hasCapacity = watcher.stream.hasCapacity();
     this.catchUp.remove(watcher);
     if (hasCapacity) watcher.stream.sendLarge(watcher, revision);
-    this.becomeBlocked(watcher, hasCapacity ? revision + 1 : revision);
+    this.becomeBlocked(watcher, hasCapacity ? revision + 1 : revision, !hasCapacity);
   }
 
   becomeDamaged(watcher: Watcher): void {
@@ -279,8 +295,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     watcher.state = 'compacted';
   }
 
-  private startCatchUp(watcher: Watcher): void {
-    if (watcher.nextRevision < this.currentHistory.compactRevision) this.becomeCompacted(watcher);
+  private startCatchUp(watcher: Watcher, oldestRevision: number): void {
+    if (watcher.nextRevision < oldestRevision) this.becomeCompacted(watcher);
     else this.catchUp.add(watcher);
   }
 
@@ -335,7 +351,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
       if (body.length > 0) {
         if (watcher.stream.isFull) {
           this.leaveSynced(watcher);
-          this.becomeBlocked(watcher, revision);
+          this.becomeBlocked(watcher, revision, true);
           this.slowGauge.set(this.unsyncedCount);
           continue;
         }

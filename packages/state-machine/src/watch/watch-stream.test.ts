@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, latin1FromBytes, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { blockedMsMax } from './kept-history.ts';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
 import {
@@ -352,25 +353,49 @@ test('an unsynced watcher waits while all streams together exceed their limit an
   assert.deepEqual(received(output), ['0@8 foo@8']);
 });
 
-test('a watcher that waits for capacity is canceled when its next revision is compacted', () => {
+for (const [delay, expected] of [
+  ['short', '0@6 foo@2 foo@3 foo@4 foo@5 foo@6'],
+  ['long', '0@0 canceled compact=4'],
+  ['in the way', '0@0 canceled compact=4'],
+] as const) {
+  test(`a compaction cancels a watcher with a full output unless its delay is short: ${delay}`, () => {
+    const { store, clock, output, stream } = start();
+    for (let i = 0; i < 5; i++) store.put('foo');
+    output.setBackpressure(true);
+    stream.create(createRequest({ startRevision: 2 }));
+    clock.settle();
+    store.compact(4);
+    clock.advance(delay === 'long' ? 2 * blockedMsMax.none : blockedMsMax.none / 2);
+    if (delay === 'in the way') store.pins.breakAll();
+    output.setBackpressure(false);
+    clock.advance(blockedMsMax.none);
+    assert.deepEqual(received(output), ['0@6 created', expected]);
+    assert.equal(store.pins.oldestForWatchers(4), 4);
+  });
+}
+
+test('a compaction spares the watchers in catch-up, but admits no new watcher below it', () => {
   const { store, clock, output, stream } = start();
-  for (let i = 0; i < 5; i++) store.put('foo');
-  output.setBackpressure(true);
+  for (let i = 0; i < 3; i++) store.put('foo');
   stream.create(createRequest({ startRevision: 2 }));
-  clock.settle();
   store.compact(4);
-  output.setBackpressure(false);
+  stream.create(createRequest({ startRevision: 3 }));
   clock.settle();
-  assert.deepEqual(received(output), ['0@6 created', '0@0 canceled compact=4']);
+  assert.deepEqual(received(output), ['0@4 created', '1@4 created', '1@0 canceled compact=4', '0@4 foo@2 foo@3 foo@4']);
 });
 
-test('a watcher with a full output is canceled when its next revision is compacted', () => {
-  const { store, output, stream } = start({ capacity: 1 });
-  stream.create(createRequest());
-  for (let i = 0; i < 5; i++) store.put('foo');
-  store.compact(3);
-  assert.deepEqual(received(output), ['0@1 created']);
-  assert.deepEqual(received(output), ['0@0 canceled compact=3']);
+test('a compaction spares a watcher whose output stays full, if it has missed no event', () => {
+  const { store, clock, output, stream } = start({ capacity: 2, options: { revisionsPerBatchMax: 1 } });
+  for (const key of ['foo', 'other', 'other', 'other']) store.put(key);
+  stream.create(createRequest({ startRevision: 2 }));
+  clock.settle();
+  assert.equal(stream.blocked.size, 1);
+  store.compact(5);
+  clock.advance(2 * blockedMsMax.none);
+  assert.equal(store.pins.oldestForWatchers(5), 5);
+  assert.deepEqual(received(output), ['0@5 created', '0@5 foo@2']);
+  store.put('foo');
+  assert.deepEqual(received(output), ['0@6 foo@6']);
 });
 
 test('responses that wait for a full output keep their order, and many of them stop further requests', () => {

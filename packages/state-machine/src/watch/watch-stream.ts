@@ -10,6 +10,7 @@ import {
 } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
 import type { History } from '../mvcc/contract.ts';
+import { brokenPinError } from '../mvcc/pins.ts';
 import { type EventBatch, WatchFlags } from './event-batch.ts';
 import { LargeRevision } from './large-revision.ts';
 import { type ControlFields, type ResponseEncoder, splitBody } from './response-encoder.ts';
@@ -137,6 +138,7 @@ export class WatchStream {
   private isOutputFull = false;
   /** The output counts as full until the last fragment of a large revision is sent. */
   private isSendingLarge = false;
+  pinnedRevision = Number.POSITIVE_INFINITY;
   private isClosed = false;
   /** Holds the responses without events that wait for the output. The list is empty unless the output is full. */
   private controls: Uint8Array[] = [];
@@ -252,7 +254,8 @@ export class WatchStream {
     const { head, tail } = batch;
     if (tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
       const revision = batch.onlyRevision;
-      if (revision !== undefined && revision > this.hub.history.compactRevision) {
+      const { pins, compactRevision } = this.hub.history;
+      if (revision !== undefined && revision > pins.oldestForWatchers(compactRevision)) {
         this.sendLarge(watcher, revision);
         return;
       }
@@ -289,11 +292,14 @@ export class WatchStream {
     const [{ records }, { long }] = [this.hub.history, this.output];
     assert(records !== undefined && long !== undefined, 'the stream sends large revisions');
     const large = new LargeRevision(records, watcher, revision);
+    this.pinnedRevision = large.pin.revision;
+    large.pin.onBroken = () => long.fail(brokenPinError());
     [this.isOutputFull, this.isSendingLarge, watcher.isIdle] = [true, true, false];
     void this.sendLargeFragments(watcher, large, long)
       .catch((error: unknown) => this.failLarge(watcher, error, long))
       .then((isOpen) => {
-        large.close();
+        large.pin.release();
+        this.pinnedRevision = Number.POSITIVE_INFINITY;
         // No later response may follow missing events.
         this.isSendingLarge = !isOpen;
         if (this.output.hasCapacity()) this.handleDrain();
@@ -306,7 +312,7 @@ export class WatchStream {
     const { currentRevision } = history;
     const head = (isLast: boolean) => encoder.eventResponse(currentRevision, watcher.id, !isLast, emptyTail);
     const bytesMax = watcher.fragment ? options.fragmentBytes - head(false).length : Number.POSITIVE_INFINITY;
-    const fragments = await slices.finishSteps(large.measure(bytesMax));
+    const fragments = await slices.finishSteps(large.measure(bytesMax), 'watch');
     for (const fragment of watcher.state === 'closed' ? [] : fragments) {
       sendTimes.sentSlowly(fragment.count);
       if (!(await output.send(large.response(head(fragment === fragments.at(-1)), fragment), watcher.key)))

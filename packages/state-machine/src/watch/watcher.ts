@@ -12,6 +12,8 @@ export interface WatcherStream {
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
   readonly sendsLarge: boolean;
+  /** The revision from which the large revision that is being sent keeps the history, or Infinity. */
+  readonly pinnedRevision: number;
   /** The output accepts a response that is valid only during the call. */
   readonly sendsCopies: boolean;
   sendLarge(watcher: Watcher, revision: number): void;
@@ -57,6 +59,8 @@ export class Watcher implements ListItem {
    * instead.
    */
   nextRevision: number;
+  /** In state `blocked`, it tells that {@link nextRevision} has an event for this watcher. Otherwise that is unknown. */
+  lacksEvent = false;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;
   group: WatcherGroup | undefined = undefined;

@@ -172,6 +172,8 @@ export interface Backend extends BackendReader {
   size(): number;
   /** Returns {@link size} without the free pages (etcd's `dbSizeInUse`). */
   sizeInUse(): number;
+  /** Returns the part of {@link sizeInUse} that becomes free with the next commit, or when older readers close. */
+  freedBytes?(): number;
   /** Counts the open read transactions: the one on the newest commit, and those of views and snapshots. */
   openReads(): number;
 

@@ -512,6 +512,11 @@ class BboltBackend implements Backend {
     return inUseBytes + addedBytes - (addedBytes % pageSize);
   }
 
+  freedBytes(): number {
+    const { pendingPages, pageSize } = this.database.stats();
+    return pendingPages * pageSize;
+  }
+
   openReads(): number {
     this.checkReadable();
     return this.database.stats().openReads;

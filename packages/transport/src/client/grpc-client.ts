@@ -1,4 +1,4 @@
-import { backoffMs, type Reason, type Timer } from '@quorate/base';
+import { backoffMs, type Reason, SliceScheduler, type Timer } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
@@ -63,6 +63,7 @@ export class GrpcClient implements ClientConnectionOwner {
       logger: deps.logger,
       slabs: new SlabPool(),
       flusher: this.flusher,
+      slices: new SliceScheduler(deps.clock),
       streamBytes: new StreamBytes(),
     };
     this.onCallFinished = (call) => {

@@ -1,4 +1,12 @@
-import { type Clock, type LimitName, type Logger, type Reason, type Refusals, utf8ToBytes } from '@quorate/base';
+import {
+  type Clock,
+  type LimitName,
+  type Logger,
+  type Reason,
+  type Refusals,
+  type SliceScheduler,
+  utf8ToBytes,
+} from '@quorate/base';
 import type { ByteStream, ByteStreamHandler, Peer } from './byte-stream.ts';
 import { Http2Code } from './constants.ts';
 import type { Flushable, FlushScheduler } from './flush-scheduler.ts';
@@ -14,9 +22,13 @@ export interface Http2Deps {
   readonly refusals?: Refusals | undefined;
   readonly slabs: SlabPool;
   readonly flusher: FlushScheduler;
+  readonly slices: SliceScheduler;
   /** The queued bytes of all connections together. */
   readonly streamBytes: StreamBytes;
 }
+
+/** After a shorter write, a connection continues at once, since even many such writes take little time. */
+const longWriteBytes = 16 * 1024;
 
 /**
  * The life cycle of a connection: it buffers and flushes the output, stops reading while the peer does not read, and
@@ -26,6 +38,7 @@ export interface Http2Deps {
 export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   readonly peer: Peer;
   readonly clock: Clock;
+  readonly slices: SliceScheduler;
   readonly limits: Http2Limits;
   readonly output: Output;
   /** The time on the clock at which bytes last arrived. */
@@ -54,6 +67,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
 
   constructor(deps: Http2Deps, stream: ByteStream, limits: Http2Limits) {
     this.clock = deps.clock;
+    this.slices = deps.slices;
     this.logger = deps.logger;
     this.refusals = deps.refusals;
     this.flusher = deps.flusher;
@@ -82,7 +96,16 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.stream.pauseReading();
   }
 
+  /**
+   * Node.js reports a write that the system accepts completely in the same turn. If the peer reads as fast as the
+   * connection writes, such writes would block the event loop.
+   */
   onWritten(): void {
+    if (this.output.inFlightBytes < longWriteBytes) this.continueWriting();
+    else this.slices.runSoon(() => this.continueWriting(), 'output');
+  }
+
+  private continueWriting(): void {
     this.output.onWritten();
     if (this.streamClosed) return;
     this.sendWaiting();

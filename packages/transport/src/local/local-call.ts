@@ -1,4 +1,4 @@
-import type { ByteSource, Clock, Refusals } from '@quorate/base';
+import { type ByteSource, type Clock, interceptReads, type Refusals } from '@quorate/base';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
@@ -132,15 +132,15 @@ export abstract class LocalCall implements Call, DeadlineEntry {
 
   /** Returns a source for the caller, which fails if the call ends before its last byte. */
   protected passOn(source: ByteSource, onClose = () => {}): ByteSource {
-    const read = (bytesMax: number) => {
+    const read = (inner: ByteSource, bytesMax: number) => {
       if (this.finished) throw new GrpcStatusError(GrpcStatus.unavailable, 'the call has ended within a message');
-      return metered(this, () => source.read(bytesMax));
+      return metered(this, () => inner.read(bytesMax));
     };
     const close = () => {
       source.close?.();
       onClose();
     };
-    return { length: source.length, read, close };
+    return { ...interceptReads(source, read), close };
   }
 
   /** Reports a status to the caller. */

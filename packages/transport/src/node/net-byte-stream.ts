@@ -3,7 +3,6 @@ import { TLSSocket } from 'node:tls';
 import { addressText, connectionReasonOf } from '@quorate/base';
 import { tryWriteChunks } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
-import { afterWrite } from './after-write.ts';
 import { FairSocketReader } from './fair-socket-reader.ts';
 import { type TlsWriteMemory, TlsWriter } from './tls-writer.ts';
 
@@ -47,8 +46,7 @@ export class NetByteStream implements ByteStream {
   private readonly tlsWriter: TlsWriter | undefined;
   private handler: ByteStreamHandler | null = null;
   private error: Error | undefined;
-  private writingBytes = 0;
-  private readonly onSocketWritten: () => void;
+  private readonly onSocketWritten = (): void => this.handler?.onWritten();
 
   /** @param readBytes limits one read, and so the time for which its data can block the event loop */
   constructor(socket: Socket, readBytes = 64 * 1024, tlsMemory?: TlsWriteMemory) {
@@ -57,8 +55,6 @@ export class NetByteStream implements ByteStream {
     this.reader = new FairSocketReader(socket);
     this.peer = peerOfSocket(socket);
     this.tlsWriter = this.peer.secure && tlsMemory !== undefined ? new TlsWriter(socket, tlsMemory) : undefined;
-    const notify = () => this.handler?.onWritten();
-    this.onSocketWritten = () => afterWrite(this.writingBytes, notify);
     socket.setNoDelay(true);
   }
 
@@ -78,14 +74,14 @@ export class NetByteStream implements ByteStream {
 
   write(chunks: readonly Uint8Array[]): void {
     const last = chunks.length - 1;
-    this.writingBytes = 0;
-    for (let i = 0; i <= last; i++) this.writingBytes += (chunks[i] as Uint8Array).length;
-    if (this.tlsWriter !== undefined && this.writingBytes > this.tlsWriter.pieceBytes) {
-      this.tlsWriter.write(chunks, this.writingBytes, this.onSocketWritten);
+    let bytes = 0;
+    for (let i = 0; i <= last; i++) bytes += (chunks[i] as Uint8Array).length;
+    if (this.tlsWriter !== undefined && bytes > this.tlsWriter.pieceBytes) {
+      this.tlsWriter.write(chunks, bytes, this.onSocketWritten);
       return;
     }
     let written = tryWriteChunks(this.socket, chunks);
-    if (written === this.writingBytes) {
+    if (written === bytes) {
       void resolved.then(this.onSocketWritten);
       return;
     }

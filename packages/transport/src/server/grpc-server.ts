@@ -8,7 +8,6 @@ import {
   type Refusals,
   SliceScheduler,
   type Timer,
-  TurnQueue,
 } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
@@ -38,8 +37,6 @@ export interface GrpcServerDeps {
 
 /** The maximum time between two checks of the time limits. */
 const housekeepingMs = 1000;
-/** One read of a socket can contain dozens of messages that each have megabytes when they are decompressed. */
-const decompressedBytesPerTurn = 1024 * 1024;
 
 /** A gRPC server for connections that other code accepts: `listen` in Node.js, or a simulation. */
 export class GrpcServer {
@@ -49,6 +46,7 @@ export class GrpcServer {
   /** Code that serves clients by local calls counts its memory here too. */
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
+  readonly slices: SliceScheduler;
   private readonly disconnects: Counter;
   private readonly deps: GrpcServerDeps;
   private readonly metrics: Metrics;
@@ -66,6 +64,7 @@ export class GrpcServer {
     this.deps = deps;
     this.metrics = deps.metrics ?? noMetrics;
     this.options = completeServerOptions(settings);
+    this.slices = deps.slices ?? new SliceScheduler(deps.clock);
     this.flusher = new FlushScheduler(deps.clock);
     this.deadlines = new DeadlineWheel(deps.clock);
     this.disconnects = this.metrics.counter(
@@ -85,13 +84,10 @@ export class GrpcServer {
     this.shared = {
       requestMemory: this.requestMemory,
       responseMemory: this.responseMemory,
-      longMessages: {
-        slices: deps.slices ?? new SliceScheduler(deps.clock),
-        freeBytes: this.options.allStreamBytesMax,
-      },
+      slices: this.slices,
+      longMessages: { freeBytes: this.options.allStreamBytesMax },
       refusals: deps.refusals,
       openCalls: { bytes: 0 },
-      decompressTurns: new TurnQueue(deps.clock, decompressedBytesPerTurn),
       clock: deps.clock,
       logger: deps.logger,
       slabs: new SlabPool(),

@@ -20,6 +20,8 @@ class CountedSource {
     return content.subarray(this.position - bytesMax, this.position);
   }
 
+  readonly reopen = () => new CountedSource();
+
   close(): void {
     this.closes++;
   }

@@ -1,4 +1,4 @@
-import { type ByteSource, copyBytes, JoinedSource, messageOf, type Slice, type SliceScheduler } from '@quorate/base';
+import { type ByteSource, copyBytes, JoinedSource, messageOf, type Slice } from '@quorate/base';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { Http2Connection } from '../http2/http2-connection.ts';
 import type { Http2Stream } from '../http2/http2-stream.ts';
@@ -15,7 +15,6 @@ interface SendingCall extends Http2Stream, Pick<Call, 'meter'> {
 
 /** What the long messages of all connections share. */
 export interface LongMessageBudget {
-  readonly slices: SliceScheduler;
   /** The memory that is left for bytes which the system has not accepted yet. It can be negative. */
   freeBytes: number;
 }
@@ -98,7 +97,7 @@ export class LongMessages<C extends SendingCall> {
   schedule(): void {
     if (this.isScheduled || this.ready.size === 0 || this.writingBytes > 0 || this.isWaitingForWindow) return;
     this.isScheduled = true;
-    this.budget.slices.defer((slice) => {
+    this.connection.slices.defer((slice) => {
       this.sendReady(slice);
       this.isScheduled = false;
       this.schedule();

@@ -32,7 +32,6 @@ export function decompressMessage(
   }
   const bytesMax = connection.limits.messageBytesMax;
   const result = gunzip(message, bytesMax);
-  connection.decompressTurns.count(typeof result === 'string' ? bytesMax : result.length);
   if (result === 'too-large') {
     return {
       code: GrpcStatus.resourceExhausted,

@@ -1,4 +1,4 @@
-import type { ByteSource, Refusals, TurnQueue } from '@quorate/base';
+import type { ByteSource, Refusals } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
@@ -25,7 +25,6 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: TurnQueue;
   readonly budget: ResponseBudget;
   readonly isOverStreamLimit: boolean;
   readonly longMessages: LongMessages<ServerCall>;
@@ -73,6 +72,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   protected headersSent = false;
   /** The connection reads a message of this call from its source. */
   protected isSendingSource = false;
+  private isSourceRepeatable = false;
   private cancelCallback: (() => void) | null = null;
   /** True if the call has reserved bytes or has waited for the budget. */
   private usesBudget = false;
@@ -183,8 +183,15 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
 
   /** Ends the call with this status, after the queued data. */
   protected finishWith(code: number, message: string): void {
+    // Within a message, grpc-go ignores the status and reports an internal error. It repeats a refused call instead.
+    const isRefused =
+      code === GrpcStatus.unavailable &&
+      this.isSendingSource &&
+      this.isSourceRepeatable &&
+      this.metadata.get('user-agent')?.includes('grpc-go/') === true;
     this.settle(code);
-    this.connection.finishCall(this, this.headersSent, code, message);
+    if (isRefused) this.connection.resetStream(this, Http2Code.refusedStream);
+    else this.connection.finishCall(this, this.headersSent, code, message);
   }
 
   /** Marks the call as finished. Every way to end a call runs this once. */
@@ -229,6 +236,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
 
   protected sendSource(source: ByteSource): void {
     this.isSendingSource = true;
+    this.isSourceRepeatable = source.isRepeatable === true;
     this.connection.longMessages.add(this, source);
   }
 

@@ -1,4 +1,4 @@
-import { type LimitName, type Reason, type TurnQueue, utf8ToBytes } from '@quorate/base';
+import { type LimitName, type Reason, utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -43,7 +43,6 @@ export interface ServerShared extends Http2Deps {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: TurnQueue;
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
   readonly longMessages: LongMessageBudget;
@@ -96,7 +95,6 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: TurnQueue;
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   readonly longMessages: LongMessages<ServerCall>;
@@ -137,7 +135,6 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.counters = shared.counters;
     this.endedCalls = shared.endedCalls;
     this.messageBuffers = shared.messageBuffers;
-    this.decompressTurns = shared.decompressTurns;
     this.allStreamBytes = shared.streamBytes;
     this.allCalls = shared.openCalls;
     this.longMessages = new LongMessages(this, shared.longMessages);

@@ -207,8 +207,9 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
       position = reader.position;
       if (result === ReadResult.needMore) break;
       if (result === ReadResult.message) {
-        if (!reader.compressed || this.connection.decompressTurns.hasTime)
-          this.deliver(reader.message, reader.compressed);
+        const { slices } = this.connection;
+        if (!reader.compressed) this.deliver(reader.message, false);
+        else if (slices.hasTime('request')) slices.runSoon(() => this.deliver(reader.message, true), 'request');
         else this.deliverInTurn(copyBytes(reader.message));
         // An open stream must not keep its last message.
         reader.release();
@@ -238,11 +239,12 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   private deliverInTurn(compressed: Uint8Array): void {
     const deliverRest = this.pauseForPart();
     this.waitingBytes = compressed.length;
-    this.connection.decompressTurns.wait(this.connection, () => {
+    const deliver = () => {
       this.waitingBytes = 0;
       if (!this.finished) this.deliver(compressed, true);
       deliverRest();
-    });
+    };
+    this.connection.slices.defer(deliver, 'request', { owner: this.connection });
   }
 
   private deliver(received: Uint8Array, isCompressed: boolean): void {

@@ -87,10 +87,8 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   /** Flow control has counted only the compressed bytes. So the result counts in the budget until the call ends. */
   private decompressInTurn(message: Uint8Array): void {
     const { connection } = this;
-    if (this.finished) return;
-    if (!connection.decompressTurns.hasTime)
-      connection.decompressTurns.wait(connection, () => this.decompressOrWait(message));
-    else this.decompressOrWait(message);
+    // One read of a socket can contain dozens of messages that each have megabytes when they are decompressed.
+    if (!this.finished) connection.slices.runSoon(() => this.decompressOrWait(message), 'request', connection);
   }
 
   private decompressOrWait(message: Uint8Array): void {

@@ -1,6 +1,5 @@
 import { etcdserverpb, type Init, type Method, services } from '@quorate/api';
-import type { TurnQueue } from '@quorate/base';
-import { CodedError } from '@quorate/base';
+import { CodedError, type SliceScheduler } from '@quorate/base';
 import {
   type Call,
   type Cancellation,
@@ -16,16 +15,19 @@ import {
  */
 const callHeaders = /^(?:content-type|te|user-agent|hasleader|grpc-.*)$/;
 
+/** A call takes about this time, most of it after its start. */
+const callMs = 0.125;
+
 /** Calls the services of this process's member on behalf of the client whose call is served. */
 export class LocalCalls {
   private readonly client: LocalClient;
   /** Thousands of waiters can arrive, wake up or leave at the same time. */
-  private readonly turns: TurnQueue;
+  private readonly slices: SliceScheduler;
   /** The client's call, metadata and certificate. */
   private readonly caller: LocalCallOptions;
 
-  constructor(client: LocalClient, turns: TurnQueue, served: Call) {
-    this.turns = turns;
+  constructor(client: LocalClient, slices: SliceScheduler, served: Call) {
+    this.slices = slices;
     this.client = client;
     const metadata = served.metadata.entries().filter(([name]) => !callHeaders.test(name));
     this.caller = { metadata, peer: served.peer, parent: served };
@@ -37,9 +39,10 @@ export class LocalCalls {
     request: Init<Q>,
     cancellation?: Cancellation,
   ): Promise<A> {
-    const { turns } = this;
-    if (turns.hasTime) turns.count(1);
-    else await new Promise<void>((resolve) => turns.wait(this.caller.peer, () => resolve(turns.count(1))));
+    const { slices } = this;
+    const charge = () => slices.charge('request', callMs);
+    if (slices.hasTime('request')) charge();
+    else await slices.run(charge, 'request', { owner: this.caller.peer });
     const bytes = method.request.encode(method.request.create(request));
     const options = { ...this.caller, ...(cancellation === undefined ? {} : { cancellation }) };
     return method.response.decode(await this.client.unary(method.path, bytes, options));

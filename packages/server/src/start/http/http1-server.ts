@@ -2,11 +2,11 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Refusals } from '@quorate/base';
 import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
-import type { SharedMemory } from '@quorate/transport';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
+import { withLongChunks } from './long-chunks.ts';
 import { Pipeline } from './pipeline.ts';
 import { SocketBudget } from './socket-budget.ts';
-import { isWebSocketRequest, webSocketUpgrade } from './web-socket.ts';
+import { isWebSocketRequest, type MessageLimits, webSocketUpgrade } from './web-socket.ts';
 
 /** The headers of a request must arrive within this time, as in etcd. */
 const headersTimeoutMs = 300_000;
@@ -25,11 +25,11 @@ export interface Http1Limits {
   readonly idleConnectionsMax?: number;
   readonly refusals?: Refusals | undefined;
   readonly headBytesMax?: number | undefined;
-  /** The bodies of requests and the responses count towards this memory. */
-  readonly memory?: SharedMemory | undefined;
+  /** The bodies of requests and the responses count towards these limits. */
+  readonly messages?: MessageLimits | undefined;
 }
 
-export function createHttp1Server(handler: HttpHandler, { memory, ...limits }: Http1Limits = {}): Http1Server {
+export function createHttp1Server(handler: HttpHandler, { messages, ...limits }: Http1Limits = {}): Http1Server {
   const pipeline = new Pipeline(limits.refusals);
   const connections = new Set<Socket>();
   let isFinishing = false;
@@ -42,16 +42,17 @@ export function createHttp1Server(handler: HttpHandler, { memory, ...limits }: H
       response.once('close', () => {
         if (isFinishing) socket.destroySoon();
       });
-      const budget = memory && new SocketBudget(memory, socket, () => !message.complete);
+      const budget = messages && new SocketBudget(messages.memory, socket, () => !message.complete);
       response.once('close', () => budget?.close());
-      pipeline.enqueue(socket, response, () =>
-        handler(requestOf(message), { ...responseOf(message, response), budget }),
-      );
+      pipeline.enqueue(socket, response, () => {
+        const plain = { ...responseOf(message, response), budget };
+        handler(requestOf(message), message.httpVersion === '1.1' ? withLongChunks(plain, response, socket) : plain);
+      });
     },
     shouldUpgrade: isWebSocketRequest,
     onUpgrade: (message, socket, head) => upgrade(message, socket, head),
   });
-  const upgrade = webSocketUpgrade(server, handler, memory, limits.refusals);
+  const upgrade = webSocketUpgrade(server, handler, messages, limits.refusals);
   server.on('connection', (socket: Socket) => {
     connections.add(socket);
     socket.once('close', () => connections.delete(socket));

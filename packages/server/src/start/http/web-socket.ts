@@ -1,9 +1,14 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { setImmediate } from 'node:timers/promises';
-import type { Refusals } from '@quorate/base';
-import { sleep } from '@quorate/base/node';
-import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
+import { performance } from 'node:perf_hooks';
+import type { Refusals, SliceScheduler } from '@quorate/base';
+import {
+  type HttpHandler,
+  type HttpRequest,
+  type HttpResponse,
+  longJsonBytes,
+  type RequestHeaders,
+} from '@quorate/gateway';
 import { type CallBudget, originTarget, type SharedMemory } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
 import { type WebSocket, WebSocketServer } from 'ws';
@@ -13,10 +18,14 @@ import { SocketBudget } from './socket-budget.ts';
 const highWaterBytes = 64 * 1024;
 /** A client may send frames up to this size. */
 const frameBytesMax = 16 * 1024 * 1024;
-/** The library joins and unmasks a frame at once. After a long one, the others wait, so that short requests pass. */
-const longFrame = { bytes: 512 * 1024, pauseMs: 20 };
 const bearer = 'Bearer';
 const lineEnd = 0x0a;
+
+/** Limits the memory and the time that long messages take. */
+export interface MessageLimits {
+  readonly memory: SharedMemory;
+  readonly slices: SliceScheduler;
+}
 
 /**
  * Accepts WebSockets on all paths of the gateway, always as POST requests. Each frame of the client is a line of the
@@ -25,7 +34,7 @@ const lineEnd = 0x0a;
 export function webSocketUpgrade(
   server: Server,
   handler: HttpHandler,
-  memory: SharedMemory | undefined,
+  limits: MessageLimits | undefined,
   refusals: Refusals | undefined,
 ): (message: IncomingMessage, socket: Socket, head: Buffer) => void {
   const webSocketServer = new WebSocketServer({
@@ -35,12 +44,11 @@ export function webSocketUpgrade(
     perMessageDeflate: false,
     maxPayload: frameBytesMax,
   });
-  const pause: FramePause = { end: undefined };
   return (message, socket, head) => {
     if (isWebSocketRequest(message)) {
       webSocketServer.handleUpgrade(message, socket, head, (webSocket) => {
-        if (memory !== undefined) limitFrames(socket, webSocket, memory, pause);
-        serveWebSocket(message, webSocket, handler, memory, refusals);
+        if (limits !== undefined) limitFrames(socket, webSocket, limits);
+        serveWebSocket(message, webSocket, handler, limits?.memory, refusals);
       });
     } else {
       serveWithoutUpgrade(server, message, socket, head);
@@ -105,37 +113,32 @@ function serveWebSocket(
   handler(request, new WebSocketResponse(webSocket, budget));
 }
 
-/** All WebSockets of a server share the pause after a long frame. */
-interface FramePause {
-  end: Promise<void> | undefined;
-}
-
-/** Counts the bytes of an incomplete frame, which the library keeps until the frame is complete. */
-function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory, pause: FramePause): void {
+/**
+ * Counts the bytes of an incomplete frame, which the library keeps until the frame is complete. It then joins and
+ * unmasks the frame at once, so long frames take turns.
+ */
+function limitFrames(socket: Socket, webSocket: WebSocket, { memory, slices }: MessageLimits): void {
   const budget = new SocketBudget(memory, socket, () => true);
   let completeBytes = socket.bytesRead;
+  let receivedMs = 0;
   const onFrame = () => {
-    if (socket.bytesRead - completeBytes > longFrame.bytes) pause.end ??= waitAfterFrame(pause);
+    if (socket.bytesRead - completeBytes > longJsonBytes) slices.charge('parse', performance.now() - receivedMs);
     completeBytes = socket.bytesRead;
   };
   webSocket.on('message', onFrame).on('ping', onFrame).on('pong', onFrame);
   webSocket.once('close', () => budget.close());
+  socket.prependListener('data', () => {
+    receivedMs = performance.now();
+  });
   socket.on('data', () => {
     const bytes = socket.bytesRead - completeBytes;
     budget.reserve(bytes);
     if (bytes === 0 || webSocket.isPaused) return;
     webSocket.pause();
     const resume = () => budget.whenAvailable(() => webSocket.resume());
-    if (bytes > longFrame.bytes && pause.end !== undefined) void pause.end.then(resume);
+    if (bytes > longJsonBytes) slices.runSoon(resume, 'parse');
     else resume();
   });
-}
-
-async function waitAfterFrame(pause: FramePause): Promise<void> {
-  // The pause begins after the turn that processes the frame.
-  await setImmediate();
-  await sleep(longFrame.pauseMs);
-  pause.end = undefined;
 }
 
 /**

@@ -7,6 +7,7 @@ import {
   type History,
   type StoreEvent,
 } from '../../mvcc/contract.ts';
+import { Pins } from '../../mvcc/pins.ts';
 
 interface Change {
   readonly revision: number;
@@ -19,6 +20,7 @@ export type NaiveOperation = { readonly put: string; readonly value: string } | 
 export class NaiveStore implements History {
   currentRevision = 1;
   compactRevision = -1;
+  readonly pins = new Pins();
   readonly changes: Change[] = [];
   private readonly live = new Map<string, { create: number; version: number }>();
   private observer: ChangeObserver | undefined = undefined;
@@ -34,7 +36,7 @@ export class NaiveStore implements History {
 
   /** Returns a store with the same history and no observer, like the snapshot of a leader. */
   copy(): NaiveStore {
-    return Object.assign(new NaiveStore(), this, { observer: undefined });
+    return Object.assign(new NaiveStore(), this, { observer: undefined, pins: new Pins() });
   }
 
   /** Executes one write transaction. Operations without an effect create no event. */
@@ -76,12 +78,14 @@ export class NaiveStore implements History {
   }
 
   compact(revision: number): void {
+    const previousRevision = this.compactRevision;
     this.compactRevision = revision;
-    this.observer?.compacted(revision);
+    this.observer?.compacted(previousRevision);
   }
 
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub = 0): void {
-    if (from < this.compactRevision) throw new Error(`read of compacted history: ${from} < ${this.compactRevision}`);
+    if (from < this.pins.oldestForWatchers(this.compactRevision))
+      throw new Error(`read of compacted history: ${from} < ${this.compactRevision}`);
     let low = 0;
     let high = this.changes.length;
     while (low < high) {
@@ -99,7 +103,7 @@ export class NaiveStore implements History {
   }
 
   keyValueAt(key: string, revision: number): Uint8Array | undefined {
-    if (revision < this.compactRevision) return undefined;
+    if (revision < this.pins.oldestForWatchers(this.compactRevision)) return undefined;
     return this.everKeyValueAt(key, revision);
   }
 

@@ -1,20 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorSymbolOf } from '@quorate/api';
-import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { Call } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
-import { IndexAdmission, type IndexAdmissionDeps } from './index-admission.ts';
+import { WriteAdmission, type WriteAdmissionDeps } from './write-admission.ts';
 
-function start(waitingWritesBytes: number) {
+function start(waitingWritesBytes: number, lack: 'memory' | 'space' = 'memory') {
   const clock = new ManualClock();
   let isCompacted = false;
-  const memory: IndexAdmissionDeps['memory'] = {
-    availability: () => (isCompacted ? 'available' : 'after-compaction'),
+  const memory: WriteAdmissionDeps['memory'] = {
+    availability: () => (isCompacted || lack === 'space' ? 'available' : 'after-compaction'),
     growsBy: (_, request) => utf8FromBytes(request).startsWith('new'),
   };
-  const admission = new IndexAdmission({ clock, memory }, { waitingWritesBytes });
+  const waitsForSpace = () => lack === 'space' && !isCompacted;
+  const admission = new WriteAdmission({ clock, logger: silentLogger, memory, waitsForSpace }, { waitingWritesBytes });
   const results: unknown[] = [];
   const write = (text: string, peer = {}, field: number = RequestField.put) => {
     const call = { peer, cancelled: false, fail: (_: number, message: string) => results.push(errorSymbolOf(message)) };
@@ -41,6 +42,18 @@ test('a new key and the later writes of its connection wait for the compaction, 
   assert.deepEqual(results.splice(0), ['new lease', 'other']);
   compact();
   assert.deepEqual(results, ['new key', 'later']);
+});
+
+test('puts wait while the compaction must free a part of the quota, but deletes and leases pass', () => {
+  const { admission, results, write, compact } = start(100_000, 'space');
+  const put = '\n\x01k';
+  assert.equal(admission.isOpen, false);
+  write(put);
+  write('delete', {}, RequestField.deleteRange);
+  write('lease', {}, RequestField.leaseGrant);
+  assert.deepEqual(results.splice(0), ['delete', 'lease']);
+  compact();
+  assert.deepEqual([results, admission.isOpen], [[put], true]);
 });
 
 test('a write fails if the queue is full, if no compaction comes for a minute, and if the member stops', () => {

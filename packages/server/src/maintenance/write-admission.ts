@@ -1,4 +1,4 @@
-import { type Clock, copyBytes, type Timer } from '@quorate/base';
+import { type Clock, copyBytes, type Logger, RateLimitedLogger, type Timer } from '@quorate/base';
 import type { Connection } from '@quorate/replica/core';
 import type { Call } from '@quorate/transport';
 import type { MemoryBudget } from '../config/memory-budget.ts';
@@ -6,11 +6,15 @@ import type { MemberPart } from '../member/member-part.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { connectionOf } from '../services/call-address.ts';
 import { failCall } from '../services/responses.ts';
+import { addsData } from './adds-data.ts';
 import type { IndexMemory } from './index-memory.ts';
 
-export interface IndexAdmissionDeps {
+export interface WriteAdmissionDeps {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly memory: Pick<IndexMemory, 'availability' | 'growsBy'>;
+  /** Tells whether the compaction must free a part of the quota before further puts. */
+  readonly waitsForSpace: () => boolean;
 }
 
 interface Write {
@@ -27,9 +31,13 @@ const waitMsMax = 60_000;
 const callBytes = 2048;
 const keyWrites = new Set<number>([RequestField.put, RequestField.deleteRange, RequestField.txn]);
 
-/** Refuses new keys and leases if the key index is full. If the autopilot can make room, new keys wait instead. */
-export class IndexAdmission implements MemberPart {
-  private readonly deps: IndexAdmissionDeps;
+/**
+ * Lets writes wait while a compaction makes room for them, in the quota or in the key index. It refuses new keys and
+ * leases if the key index is full.
+ */
+export class WriteAdmission implements MemberPart {
+  private readonly deps: WriteAdmissionDeps;
+  private readonly warnings: RateLimitedLogger;
   private readonly bytesMax: number;
   private readonly waiting: Write[] = [];
   /** The later writes of these connections wait too, so that they keep their order. */
@@ -37,28 +45,34 @@ export class IndexAdmission implements MemberPart {
   private bytes = 0;
   private timer: Timer | undefined;
 
-  constructor(deps: IndexAdmissionDeps, budget: Pick<MemoryBudget, 'waitingWritesBytes'>) {
+  constructor(deps: WriteAdmissionDeps, budget: Pick<MemoryBudget, 'waitingWritesBytes'>) {
     this.deps = deps;
+    this.warnings = new RateLimitedLogger(deps.clock, deps.logger);
     this.bytesMax = budget.waitingWritesBytes;
   }
 
   /** Tells whether every write may pass. Then {@link admit} is not necessary. */
   get isOpen(): boolean {
-    return this.waiting.length === 0 && this.deps.memory.availability() === 'available';
+    const { memory, waitsForSpace } = this.deps;
+    return this.waiting.length === 0 && memory.availability() === 'available' && !waitsForSpace();
   }
 
   /** Calls `propose`, now or later with a copy of the request, or fails the call. */
   admit(call: Call, field: number, request: Uint8Array, propose: Write['propose']): void {
-    const { clock, memory } = this.deps;
+    const { clock, memory, waitsForSpace } = this.deps;
     const availability = memory.availability();
     const lacksMemory = availability !== 'available' && memory.growsBy(field, request);
+    const lacksSpace = waitsForSpace() && addsData(field, request);
     const connection = connectionOf(call);
     // A grant never waits, so that no revocation overtakes it.
-    const waits = keyWrites.has(field) && (lacksMemory || this.connections.has(connection));
+    const waits = keyWrites.has(field) && (lacksMemory || lacksSpace || this.connections.has(connection));
     if (lacksMemory && availability === 'none') failCall(call, 'MemoryFull');
     else if (!waits) propose(request);
-    else if (this.bytes >= this.bytesMax) failCall(call, 'ErrGRPCRequestTooManyRequests', 'key-index');
+    else if (this.bytes >= this.bytesMax)
+      failCall(call, 'ErrGRPCRequestTooManyRequests', lacksMemory ? 'key-index' : undefined);
     else {
+      if (lacksSpace)
+        this.warnings.warn('', 'writes wait for the compaction, because the database nears its quota', {});
       if (this.waiting.length === 0) this.checkLater(clock.nowMs() + waitMsMax);
       this.waiting.push({ call, field, request: copyBytes(request), propose });
       this.connections.add(connection);
@@ -72,12 +86,15 @@ export class IndexAdmission implements MemberPart {
   }
 
   private checkLater(deadlineMs: number): void {
-    const { clock, memory } = this.deps;
+    const { clock, memory, waitsForSpace } = this.deps;
     this.timer = clock.setTimer(checkEveryMs, () => {
-      if (memory.availability() !== 'after-compaction')
+      const waitsForMemory = memory.availability() === 'after-compaction';
+      if (!waitsForMemory && !waitsForSpace())
         for (const { call, field, request, propose } of this.takeAll()) this.admit(call, field, request, propose);
       else if (clock.nowMs() < deadlineMs) this.checkLater(deadlineMs);
-      else for (const { call } of this.takeAll()) failCall(call, 'MemoryFull');
+      else
+        for (const { call } of this.takeAll())
+          failCall(call, waitsForMemory ? 'MemoryFull' : 'ErrGRPCRequestTooManyRequests');
     });
   }
 

@@ -1,0 +1,102 @@
+import type { Clock, Timer } from '@quorate/base';
+import type { History } from '../mvcc/contract.ts';
+import type { Pin, PinOwner, Urgency } from '../mvcc/pins.ts';
+import type { Watcher } from './watcher.ts';
+
+/** Describes the part of the hub that {@link KeptHistory} uses. */
+export interface KeptHistoryHost {
+  readonly clock: Clock;
+  readonly history: History;
+  /** Returns the oldest revision that catch-up has still to send, or Infinity. */
+  oldestInCatchUp(): number;
+  blockedWatchers(): Iterable<Watcher>;
+  unblock(watcher: Watcher): void;
+  becomeCompacted(watcher: Watcher): void;
+  /** Cancels all watchers that need the history below the revision. */
+  cancelBelow(revision: number): void;
+}
+
+const checkIntervalMs = 100;
+/** A watcher may keep compacted history while its stream is full for this time in total. */
+export const blockedMsMax: Readonly<Record<Urgency, number>> = { none: 10_000, caller: 2000, room: 500 };
+
+/**
+ * Keeps compacted history for the watchers that were admitted before the compaction. Only the time in which a client
+ * does not read counts against its watcher. The time that the member needs for the catch-up does not.
+ */
+export class KeptHistory implements PinOwner {
+  /** Writes wait at most this long for a catch-up. */
+  readonly graceMs = 5000;
+  private readonly host: KeptHistoryHost;
+  private pin: Pin | undefined;
+  private timer: Timer | undefined;
+  private urgency: Urgency = 'none';
+  private blockedMs = new WeakMap<Watcher, number>();
+
+  constructor(host: KeptHistoryHost) {
+    this.host = host;
+  }
+
+  /** Call it before a compaction deletes anything. The history is complete from `previousRevision` on. */
+  compacted(previousRevision: number): void {
+    if (this.pin !== undefined) return;
+    this.pin = this.host.history.pins.addForWatchers(previousRevision, this);
+    this.check(this.pin, 0);
+  }
+
+  onInWay(urgency: Urgency): void {
+    this.urgency = urgency;
+  }
+
+  onBroken(): void {
+    this.release();
+  }
+
+  /** Gives up the compacted history, and cancels the watchers that still need it. */
+  release(): void {
+    const { history } = this.host;
+    if (this.pin !== undefined) history.pins.release(this.pin);
+    this.pin = undefined;
+    this.timer?.cancel();
+    this.urgency = 'none';
+    this.blockedMs = new WeakMap();
+    this.host.cancelBelow(history.compactRevision);
+  }
+
+  private check(pin: Pin, elapsedMs: number): void {
+    const { host } = this;
+    const { compactRevision } = host.history;
+    let needed = Number.POSITIVE_INFINITY;
+    for (const watcher of host.blockedWatchers()) {
+      if (watcher.nextRevision > compactRevision) continue;
+      if (this.mayWait(watcher, elapsedMs)) needed = Math.min(needed, watcher.nextRevision);
+      // A watcher at the compacted revision loses only the previous key-values of that revision.
+      else if (watcher.nextRevision < compactRevision) this.endWait(watcher);
+    }
+    // The previous key-values are one revision older.
+    pin.revision = Math.max(pin.revision, Math.min(needed, host.oldestInCatchUp()) - 1);
+    pin.isUsed = true;
+    if (pin.revision >= compactRevision) {
+      this.release();
+      return;
+    }
+    // No watcher is below the pin, but the cursor of a scan may be.
+    host.cancelBelow(pin.revision);
+    this.timer = host.clock.setTimer(checkIntervalMs, () => this.check(pin, checkIntervalMs));
+  }
+
+  private mayWait(watcher: Watcher, elapsedMs: number): boolean {
+    // The compaction waits for a large revision anyway, as long as the client reads it.
+    if (watcher.stream.pinnedRevision < watcher.nextRevision) return true;
+    const blockedMs = (this.blockedMs.get(watcher) ?? 0) + elapsedMs;
+    this.blockedMs.set(watcher, blockedMs);
+    return blockedMs < blockedMsMax[this.urgency];
+  }
+
+  /** Catch-up moves a watcher to its next event, which may be after the compaction. */
+  private endWait(watcher: Watcher): void {
+    watcher.stream.blocked.delete(watcher);
+    if (watcher.lacksEvent) this.host.becomeCompacted(watcher);
+    else this.host.unblock(watcher);
+  }
+}
