@@ -1,9 +1,9 @@
 import type { AnyMessageCodec } from '@quorate/api';
 import type { ByteSource, SliceScheduler } from '@quorate/base';
 import { type CallBudget, whenAvailable } from '@quorate/transport';
-import type { HttpResponse } from '../http-types.ts';
+import type { HeaderList, HttpResponse } from '../http-types.ts';
 import { messageHeaders } from './json-responses.ts';
-import { conversionBytes, type JsonOutput, writeJson } from './sliced-json.ts';
+import { conversionBytes, type JsonForm, measureJson, writeJson } from './sliced-json.ts';
 
 /** Writes messages as fast as the client reads them. The first write also sends the headers. */
 export class PacedResponse {
@@ -34,10 +34,14 @@ export class PacedResponse {
     this.resolveDrained();
   }
 
+  private begin(headers: HeaderList): void {
+    if (!this.hasBegun) this.response.begin(200, headers);
+    this.hasBegun = true;
+  }
+
   /** @returns a promise if the caller must wait before the next write */
   write(text: string | Uint8Array, endsLine: boolean): Promise<void> | undefined {
-    if (!this.hasBegun) this.response.begin(200, messageHeaders);
-    this.hasBegun = true;
+    this.begin(messageHeaders);
     if (this.isClosed || this.response.write(text, endsLine)) return undefined;
     this.drained ??= new Promise((resolve) => {
       this.resolveDrained = resolve;
@@ -46,26 +50,33 @@ export class PacedResponse {
   }
 
   /**
-   * Converts a long message while it writes it, and closes the source.
+   * Converts a long message while it writes it, and closes the source. With HTTP/1.1, a first pass finds the length.
    * @param heldBytes the memory that the source takes
+   * @param line the form of a line of a stream. Without it, the message is the whole response.
    */
-  async writeLong(
-    type: AnyMessageCodec,
-    source: ByteSource,
-    heldBytes: number,
-    form: Omit<JsonOutput, 'write'> = {},
-  ): Promise<void> {
-    const { budget } = this;
-    const write = (piece: Uint8Array, isLast: boolean) => {
+  async writeLong(type: AnyMessageCodec, source: ByteSource, heldBytes: number, line?: JsonForm): Promise<void> {
+    const { budget, response, slices } = this;
+    const checkOpen = () => {
       if (this.isClosed) throw new Error('the client has disconnected');
+    };
+    const write = (piece: Uint8Array, isLast: boolean) => {
+      checkOpen();
       return this.write(piece, isLast);
     };
+    const measured = response.beginChunk && source.reopen();
     try {
       budget?.reserve(heldBytes);
       await new Promise<void>((resolve) =>
         whenAvailable(budget, () => resolve(budget?.reserve(heldBytes + conversionBytes)), conversionBytes),
       );
-      await writeJson(type, source, this.slices, { ...form, write });
+      if (measured !== undefined) {
+        const bytes = await measureJson(type, measured, slices, line ?? {}, checkOpen).finally(() =>
+          measured.close?.(),
+        );
+        this.begin(line === undefined ? [...messageHeaders, ['Content-Length', String(bytes)]] : messageHeaders);
+        if (line !== undefined) response.beginChunk?.(bytes);
+      }
+      await writeJson(type, source, slices, { ...line, write });
     } finally {
       budget?.reserve(0);
       source.close?.();

@@ -25,12 +25,15 @@ const fieldHeadBytesMax = 20;
 /** Receives a piece of some ten KiB. The conversion waits for the promise that it returns. */
 export type PieceSink = (piece: Uint8Array, isLast: boolean) => Promise<void> | undefined;
 
-export interface JsonOutput {
-  readonly write: PieceSink;
+export interface JsonForm {
   /** The texts before and after the message. */
   readonly around?: readonly [before: string, after: string];
   /** Escapes characters of the text. */
   readonly escapeText?: (text: string) => string;
+}
+
+export interface JsonOutput extends JsonForm {
+  readonly write: PieceSink;
 }
 
 /**
@@ -59,6 +62,27 @@ export async function writeJson(
       return drained;
     });
   }
+}
+
+/**
+ * Returns the size of the text that {@link writeJson} writes.
+ * @param checkOpen throws to end the work
+ */
+export async function measureJson(
+  type: AnyMessageCodec,
+  source: ByteSource,
+  slices: SliceScheduler,
+  form: JsonForm,
+  checkOpen: () => void,
+): Promise<number> {
+  let bytes = 0;
+  const write = (piece: Uint8Array) => {
+    checkOpen();
+    bytes += piece.length;
+    return undefined;
+  };
+  await writeJson(type, source, slices, { ...form, write });
+  return bytes;
 }
 
 /** A long message whose fields are being written. */
