@@ -3,6 +3,7 @@ export * from './advice.ts';
 export * from './assert.ts';
 export { backoffMs } from './backoff.ts';
 export { boundedText } from './bounded-text.ts';
+export { BufferPool } from './buffer-pool.ts';
 export { ByteQueue } from './byte-queue.ts';
 export { type BytePart, type ByteSource, collectBytes, interceptReads, JoinedSource } from './byte-source.ts';
 export * from './bytes.ts';

@@ -1,30 +1,25 @@
-import { allocateUnsafe } from '@quorate/base';
+import { allocateUnsafe, BufferPool } from '@quorate/base';
 import { viewOf } from './bytes.ts';
 
 const slabBytes = 256 * 1024;
 /** The slabs kept between commits. Few commits need more. */
 const keptSlabsMax = 16;
-/** More unused slabs than this stay only for a number of commits. */
-const spareSlabs = 3;
-const spareCommitsMax = 16;
 
 /**
- * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for
- * each page would cost more than filling it. Successive pages are adjacent in memory. Nobody may use them after
- * {@link release}.
+ * Divides the buffers of a pool into the pages of one commit at a time. Successive pages are adjacent in memory, so that
+ * one write can have many.
  */
 export class PageBuffers {
-  private readonly kept: Uint8Array[] = [];
-  private taken: Uint8Array[] = [];
+  private readonly pool = new BufferPool(keptSlabsMax * slabBytes);
+  private readonly taken: Uint8Array[] = [];
   private slab: Uint8Array | undefined;
   private position = 0;
-  private spareCommits = 0;
 
-  /** Returns memory with undefined content, which is valid until the next {@link release}. */
+  /** Returns memory with undefined content, which the caller owns until {@link release}. */
   take(size: number): Uint8Array {
     if (size > slabBytes) return allocateUnsafe(size);
     if (this.slab === undefined || this.position + size > slabBytes) {
-      this.slab = this.kept.pop() ?? allocateUnsafe(slabBytes);
+      this.slab = this.pool.acquire(slabBytes);
       this.taken.push(this.slab);
       this.position = 0;
     }
@@ -35,11 +30,7 @@ export class PageBuffers {
 
   /** Makes all memory available again. The pages of the commit must be on the disk. */
   release(): void {
-    // A series of small commits returns the memory of a large one.
-    this.spareCommits = this.kept.length > spareSlabs ? this.spareCommits + 1 : 0;
-    if (this.spareCommits > spareCommitsMax) this.kept.length = spareSlabs;
-    for (const slab of this.taken) if (this.kept.length < keptSlabsMax) this.kept.push(slab);
-    this.taken = [];
+    for (const slab of this.taken.splice(0)) this.pool.release(slab);
     this.slab = undefined;
   }
 }

@@ -1,4 +1,4 @@
-import { type Clock, type DiskFile, emptyBytes, isUnreadable, readUint32LE } from '@quorate/base';
+import { BufferPool, type Clock, type DiskFile, isUnreadable, readUint32LE } from '@quorate/base';
 import { pageBytes } from './bytes.ts';
 import { bboltError } from './errors.ts';
 import { type DeletionPages, hasOneValue } from './lone-leaves.ts';
@@ -31,20 +31,18 @@ export class Pager implements Pages {
   onMended: ((id: number) => void) | undefined;
   /** The slots in which a read has found damage that it could not mend. */
   readonly damagedSlots = new Set<number>();
-  private partBuffer: Uint8Array = emptyBytes;
+  private readonly parts = new BufferPool(scratchBytesMax);
   readonly prefetcher: Prefetcher;
   /** The number of slots of each page, so that one call can read it. It is 0 if it is unknown or above 255. */
   private slotCounts = new Uint8Array(0);
   private readonly loneLeaves = new PageSet();
-  private scratch: Uint8Array = emptyBytes;
+  private readonly scratch = new BufferPool(scratchBytesMax);
   private scratchPage: Page | undefined;
   private readonly takeScratch = (size: number): Uint8Array => {
     this.scratchPage = undefined;
-    if (size > scratchBytesMax) return pageBytes(size);
-    if (size > this.scratch.length) this.scratch = pageBytes(size);
-    return this.scratch.subarray(0, size);
+    return this.scratch.lend(size).subarray(0, size);
   };
-  /** Provides leaves that do not enter the cache. Each is valid until the next one is read. */
+  /** Lends leaves that do not enter the cache. */
   readonly transient: DeletionPages;
 
   constructor(clock: Clock, file: DiskFile, { pageSize, highWaterMark }: Meta, cacheBytesMax: number) {
@@ -107,15 +105,15 @@ export class Pager implements Pages {
     this.onDamage = undefined;
   }
 
-  /** Reads and checks only the slots that have these bytes of a page. The result is valid until the next call. */
+  /** Reads and checks only the slots that have these bytes of a page. The result is borrowed. */
   readPart(id: number, start: number, end: number): Uint8Array {
     if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
     const { pageSize } = this;
     const skipped = start - (start % pageSize);
     const size = Math.ceil(end / pageSize) * pageSize - skipped;
-    if (size > this.partBuffer.length) this.partBuffer = pageBytes(size);
-    this.fill(id + skipped / pageSize, this.partBuffer.subarray(0, size));
-    return this.partBuffer.subarray(start - skipped, end - skipped);
+    const buffer = this.parts.lend(size);
+    this.fill(id + skipped / pageSize, buffer.subarray(0, size));
+    return buffer.subarray(start - skipped, end - skipped);
   }
 
   /** Reads the pages from `id` on into `target`, without checking them. @returns the number of whole pages */

@@ -1,4 +1,4 @@
-import { allocateUnsafe } from '@quorate/base';
+import { BufferPool } from '@quorate/base';
 import type { BucketPages } from './bucket.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
@@ -14,7 +14,7 @@ export class ScanPages implements BucketPages {
   readonly highWaterMark: number;
   private readonly pager: Pager;
   private readonly checkOpen: () => void;
-  private scratch: Uint8Array;
+  private readonly scratch = new BufferPool(scratchBytesMax);
   private readonly allocate = this.takeScratch.bind(this);
 
   constructor(pager: Pager, highWaterMark: number, checkOpen: () => void) {
@@ -22,7 +22,6 @@ export class ScanPages implements BucketPages {
     this.pageSize = pager.pageSize;
     this.highWaterMark = highWaterMark;
     this.checkOpen = checkOpen;
-    this.scratch = allocateUnsafe(pager.pageSize);
   }
 
   page(id: number): Page {
@@ -31,8 +30,7 @@ export class ScanPages implements BucketPages {
   }
 
   private takeScratch(size: number): Uint8Array {
-    if (size > scratchBytesMax) return allocateUnsafe(size);
-    if (size > this.scratch.length) this.scratch = allocateUnsafe(size);
-    return size === this.scratch.length ? this.scratch : this.scratch.subarray(0, size);
+    const buffer = this.scratch.lend(size);
+    return size === buffer.length ? buffer : buffer.subarray(0, size);
   }
 }

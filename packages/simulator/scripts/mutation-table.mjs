@@ -15,6 +15,7 @@ import { leases } from './mutations/leases.mjs';
 import { limits } from './mutations/limits.mjs';
 import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
+import { readers } from './mutations/readers.mjs';
 import { replicaModel } from './mutations/replica-model.mjs';
 import { slowMembers } from './mutations/slow-members.mjs';
 import { snapshots } from './mutations/snapshots.mjs';
@@ -28,6 +29,7 @@ export const mutations = [
   ...consensus,
   ...store,
   ...watches,
+  ...readers,
   ...leases,
   ...snapshots,
   ...membership,

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '@quorate/base';
+import { BufferPool, type Clock, type Logger } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
@@ -7,7 +7,6 @@ import type { Overload } from './overload.ts';
 import { ProposalWindow } from './proposal-window.ts';
 import type { Proposer } from './proposer.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
-import { RequestCopies } from './request-copies.ts';
 import { TurnTime } from './turn-time.ts';
 
 export interface AdmissionDeps<Result, Failure, Author> {
@@ -40,6 +39,8 @@ export interface AdmissionStatus {
 interface DelayedRequest<Result, Failure, Author> {
   readonly kind: number;
   readonly request: Uint8Array;
+  /** The pool's buffer that has the request. */
+  readonly buffer: Uint8Array;
   /** The length of the request and its extra bytes. */
   readonly bytes: number;
   readonly call: ProposalOutcome<Result, Failure>;
@@ -58,6 +59,7 @@ const smallShare = 1 / 64;
 const bulkShare = 1 / 8;
 /** A wide window takes at most this share of the bytes that the proposer may queue. */
 const wideShare = 1 / 16;
+const freeCopyBytesMax = 2 * 1024 * 1024;
 
 /**
  * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
@@ -70,7 +72,7 @@ export class Admission<Result, Failure, Author> {
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
   private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
-  private readonly copies = new RequestCopies();
+  private readonly copies = new BufferPool(freeCopyBytesMax);
   /** The size of the delayed requests, without their extra bytes. */
   private delayedBytes = 0;
   /** The used part of the spare bytes for small requests. */
@@ -130,7 +132,17 @@ export class Admission<Result, Failure, Author> {
       return;
     }
     this.delayedBytes += request.length;
-    delayed.push(connection, { kind, request: this.copies.copy(request), bytes, call, author, sinceMs: nowMs });
+    const buffer = this.copies.acquire(request.length);
+    buffer.set(request);
+    delayed.push(connection, {
+      kind,
+      request: buffer.subarray(0, request.length),
+      buffer,
+      bytes,
+      call,
+      author,
+      sinceMs: nowMs,
+    });
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
@@ -254,13 +266,13 @@ export class Admission<Result, Failure, Author> {
   private admitDelayed(nowMs: number): void {
     const { delayed, window } = this;
     while (delayed.length > 0 && !window.isFull) {
-      const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
+      const { kind, request, buffer, bytes, call, author, sinceMs } = delayed.shift();
       this.delayedBytes -= request.length;
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
       else if (this.admit(kind, request, bytes, call, author, sinceMs, nowMs)) this.deps.onWork();
-      this.copies.release(request);
+      this.copies.release(buffer);
     }
     if (!window.isFull) this.passedBytes = 0;
   }

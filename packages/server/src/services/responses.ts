@@ -9,7 +9,7 @@ import {
   type Init,
   type MessageCodec,
 } from '@quorate/api';
-import { allocateUnsafe, type LimitName, messageOf } from '@quorate/base';
+import { BufferPool, type LimitName, messageOf } from '@quorate/base';
 import type { StreamCall, UnaryCall } from '@quorate/transport';
 import { limitOfError, reportRefusal } from './call-refusals.ts';
 
@@ -59,33 +59,33 @@ export function failUnexpectedly(call: UnaryCall): (error: unknown) => void {
 export const copiedBytesMax = 32 * 1024;
 /** The space for the response header. */
 const headerBytes = 128;
-const sharedBuffer = allocateUnsafe(copiedBytesMax + headerBytes);
+const sharedBytes = copiedBytesMax + headerBytes;
+const shared = new BufferPool(sharedBytes);
 
-/**
- * Returns a buffer for a header and `size` bytes. Small responses share one buffer, so send it before the next call.
- */
+/** Returns a buffer for a header and `size` bytes. That of a small response is borrowed. */
 export function responseBuffer(size: number): Uint8Array {
-  return size <= copiedBytesMax ? sharedBuffer : allocateUnsafe(size + headerBytes);
+  return shared.lend(size + headerBytes);
 }
 
 /** Sends the first `length` bytes of a {@link responseBuffer} as the response of a unary call. */
 export function replyBuffer(call: UnaryCall, buffer: Uint8Array, length: number): void {
-  if (buffer === sharedBuffer) call.reply(buffer, 0, length);
+  if (buffer.length <= sharedBytes) call.reply(buffer, 0, length);
   else call.replyChunks([buffer.subarray(0, length)]);
 }
 
 /** Sends a response that consists of these chunks. Nobody may change them afterwards. */
 export function replyChunks(call: UnaryCall, chunks: readonly Uint8Array[]): void {
+  const buffer = responseBuffer(copiedBytesMax);
   let position = 0;
   for (const chunk of chunks) {
     if (position + chunk.length > copiedBytesMax) {
       call.replyChunks(chunks);
       return;
     }
-    sharedBuffer.set(chunk, position);
+    buffer.set(chunk, position);
     position += chunk.length;
   }
-  call.reply(sharedBuffer, 0, position);
+  call.reply(buffer, 0, position);
 }
 
 /** Sends a message with these fields as the response of a unary call. */
@@ -105,5 +105,5 @@ export interface Encoder<M> {
 export function writeMessage<M>(call: StreamCall, codec: Encoder<M>, message: M): boolean {
   const buffer = responseBuffer(codec.byteLength(message));
   const bytes = buffer.subarray(0, codec.write(message, buffer, 0));
-  return buffer === sharedBuffer ? call.write(bytes) : call.writeChunks([bytes]);
+  return buffer.length <= sharedBytes ? call.write(bytes) : call.writeChunks([bytes]);
 }

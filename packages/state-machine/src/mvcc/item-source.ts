@@ -1,7 +1,8 @@
-import { allocateUnsafe, type BytePart, type ByteSource, JoinedSource } from '@quorate/base';
+import { BufferPool, type BytePart, type ByteSource, JoinedSource } from '@quorate/base';
 
-/** All sources share it, because their bytes are valid only until the next read. */
-const chunk = allocateUnsafe(64 * 1024);
+const chunkBytes = 64 * 1024;
+/** All sources share it, because their readers only borrow the bytes. */
+const chunks = new BufferPool(chunkBytes);
 
 /** An item up to this size is read at once. */
 export const shortItemBytes = 16 * 1024;
@@ -19,7 +20,8 @@ export abstract class ItemSource implements ByteSource {
 
   read(bytesMax: number): Uint8Array {
     const { rest } = this;
-    if (rest === undefined) return chunk.subarray(0, this.writeItems(chunk, Math.min(bytesMax, chunk.length)));
+    const chunk = chunks.lend(chunkBytes);
+    if (rest === undefined) return chunk.subarray(0, this.writeItems(chunk, Math.min(bytesMax, chunkBytes)));
     const bytes = rest.read(bytesMax);
     if (rest.isDone) this.rest = undefined;
     return bytes;

@@ -1,17 +1,18 @@
-import { allocateUnsafe, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, BufferPool, emptyBytes } from '@quorate/base';
 import { headBytesMax } from './response-encoder.ts';
 
 const bodyBytesMax = 60 * 1024;
 
 /** Reuses one buffer for responses that are copied at once. A new buffer for each costs more than that copy. */
 export class ResponseScratch {
+  private readonly pool = new BufferPool(headBytesMax + bodyBytesMax);
   private bytes = emptyBytes;
   private body: Uint8Array | undefined;
 
   /** Returns memory for a body, which may be overwritten after the next call. */
   allocate(size: number): Uint8Array {
     if (size > bodyBytesMax) return allocateUnsafe(size);
-    if (this.bytes.length === 0) this.bytes = allocateUnsafe(headBytesMax + bodyBytesMax);
+    this.bytes = this.pool.lend(headBytesMax + size);
     this.body = this.bytes.subarray(headBytesMax, headBytesMax + size);
     return this.body;
   }

@@ -1,10 +1,9 @@
-import { backoffMs, type Reason, SliceScheduler, type Timer } from '@quorate/base';
+import { BufferPool, backoffMs, type Reason, SliceScheduler, type Timer } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import type { Http2Deps } from '../http2/connection-core.ts';
 import { FlushScheduler } from '../http2/flush-scheduler.ts';
-import { SlabPool } from '../http2/slab-pool.ts';
 import { StreamBytes } from '../http2/stream-bytes.ts';
 import type { ClientCall } from './client-call.ts';
 import { ClientConnection, type ClientConnectionOwner } from './client-connection.ts';
@@ -19,6 +18,7 @@ import { type ClientStream, StreamClientCall } from './stream-client-call.ts';
 import { type UnaryCallback, UnaryClientCall } from './unary-client-call.ts';
 
 const housekeepingMs = 1000;
+const freeBufferBytesMax = 8 * 1024 * 1024;
 const noOptions: CallOptions = {};
 
 /** The state of the client's connection. */
@@ -61,7 +61,7 @@ export class GrpcClient implements ClientConnectionOwner {
     this.http2 = {
       clock: deps.clock,
       logger: deps.logger,
-      slabs: new SlabPool(),
+      buffers: new BufferPool(freeBufferBytesMax),
       flusher: this.flusher,
       slices: new SliceScheduler(deps.clock),
       streamBytes: new StreamBytes(),

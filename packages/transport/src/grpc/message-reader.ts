@@ -1,6 +1,5 @@
-import { allocateUnsafe, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, type BufferPool, emptyBytes } from '@quorate/base';
 import { messagePrefixBytes } from '../http2/stream-sender.ts';
-import type { MessageBuffers } from './message-buffers.ts';
 
 /** The size of the first buffer for a message that arrives in parts. */
 const firstBufferBytes = 1024;
@@ -39,7 +38,7 @@ export class MessageReader {
   /** The rest of the message may have to wait, so the buffer only doubles. */
   savesMemory = false;
   private readonly messageBytesMax: number;
-  private readonly buffers: MessageBuffers | undefined;
+  private readonly buffers: BufferPool | undefined;
   private prefixLength = 0;
   private flag = 0;
   private buffer: Uint8Array = emptyBytes;
@@ -51,7 +50,7 @@ export class MessageReader {
    * @param buffers provides the memory for messages in parts. The caller then calls {@link release} when it has
    * processed a message.
    */
-  constructor(messageBytesMax: number, buffers?: MessageBuffers) {
+  constructor(messageBytesMax: number, buffers?: BufferPool) {
     this.messageBytesMax = messageBytesMax;
     this.buffers = buffers;
   }

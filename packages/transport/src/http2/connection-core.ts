@@ -1,4 +1,5 @@
 import {
+  type BufferPool,
   type Clock,
   type LimitName,
   type Logger,
@@ -13,14 +14,14 @@ import type { Flushable, FlushScheduler } from './flush-scheduler.ts';
 import { sendGoaway } from './frame-writer.ts';
 import type { Http2Limits } from './limits.ts';
 import { Output } from './output.ts';
-import type { SlabPool } from './slab-pool.ts';
 import type { StreamBytes } from './stream-bytes.ts';
 
 export interface Http2Deps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly refusals?: Refusals | undefined;
-  readonly slabs: SlabPool;
+  /** Provides the slabs of the output, and the memory of messages that arrive in parts. */
+  readonly buffers: BufferPool;
   readonly flusher: FlushScheduler;
   readonly slices: SliceScheduler;
   /** The queued bytes of all connections together. */
@@ -39,6 +40,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   readonly peer: Peer;
   readonly clock: Clock;
   readonly slices: SliceScheduler;
+  readonly buffers: BufferPool;
   readonly limits: Http2Limits;
   readonly output: Output;
   /** The time on the clock at which bytes last arrived. */
@@ -68,13 +70,14 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   constructor(deps: Http2Deps, stream: ByteStream, limits: Http2Limits) {
     this.clock = deps.clock;
     this.slices = deps.slices;
+    this.buffers = deps.buffers;
     this.logger = deps.logger;
     this.refusals = deps.refusals;
     this.flusher = deps.flusher;
     this.limits = limits;
     this.stream = stream;
     this.peer = stream.peer;
-    this.output = new Output(deps.slabs);
+    this.output = new Output(deps.buffers);
     this.lingerMs = limits.lingerMs;
     this.startedMs = deps.clock.nowMs();
     this.lastReadMs = this.startedMs;

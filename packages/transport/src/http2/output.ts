@@ -1,6 +1,8 @@
-import { allocateUnsafe, clearArray, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, type BufferPool, clearArray, emptyBytes } from '@quorate/base';
 import type { ByteStream } from './byte-stream.ts';
-import { type SlabPool, slabBytes } from './slab-pool.ts';
+
+/** The size of a slab, which has space for some hundred small responses. An idle connection has none. */
+export const slabBytes = 32_768;
 
 /** Larger payloads are sent by reference if their owner allows it. Smaller ones are cheaper to copy. */
 export const copyBytesMax = 2048;
@@ -46,9 +48,9 @@ export class Output {
   /** The callbacks of {@link whenWritten} for the buffered output, and for the pending write. */
   private sentCallbacks: (() => void)[] = [];
   private inFlightCallbacks: (() => void)[] = [];
-  private readonly pool: SlabPool;
+  private readonly pool: BufferPool;
 
-  constructor(pool: SlabPool) {
+  constructor(pool: BufferPool) {
     this.pool = pool;
   }
 
@@ -146,7 +148,7 @@ export class Output {
   private nextSlab(): void {
     this.closeSegment();
     if (this.slab.length > 0) this.fullSlabs.push(this.slab);
-    this.slab = this.pool.acquire();
+    this.slab = this.pool.acquire(slabBytes);
     this.position = 0;
     this.segmentStart = 0;
   }

@@ -2,9 +2,8 @@ import { allocateUnsafe, Fifo } from '@quorate/base';
 import { defaultWindowBytes, FrameFlag, FrameType, frameHeaderBytes, windowBytesMax } from './constants.ts';
 import { writeFrameHeader } from './frame-writer.ts';
 import type { Http2Stream } from './http2-stream.ts';
-import { copyBytesMax, copyInto } from './output.ts';
+import { copyBytesMax, copyInto, slabBytes } from './output.ts';
 import { QueueEnd, SendQueue } from './send-queue.ts';
-import { slabBytes } from './slab-pool.ts';
 import type { ByteAccount, StreamBytes } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
 

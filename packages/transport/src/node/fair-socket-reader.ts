@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers';
-import { copyBytes, Fifo } from '@quorate/base';
+import { BufferPool, copyBytes, Fifo } from '@quorate/base';
 import { loopTurns } from '@quorate/base/node';
 import { readIntoSharedBuffer } from './shared-read-buffer.ts';
 
@@ -107,6 +107,7 @@ export class FairSocketReader {
     const part = bytes.length > this.partBytes ? bytes.subarray(0, this.partBytes) : bytes;
     if (part !== bytes) this.held = copyBytes(bytes, part.length);
     this.onData(part);
+    BufferPool.invalidate(part);
     const tookMs = performance.now() - startMs;
     unmeasuredMs += tookMs;
     if (unmeasuredMs >= longProcessingMs) beginTurn(startMs);

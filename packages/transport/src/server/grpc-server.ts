@@ -1,4 +1,5 @@
 import {
+  BufferPool,
   type Clock,
   type Counter,
   type LimitName,
@@ -10,11 +11,9 @@ import {
   type Timer,
 } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
-import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import { FlushScheduler } from '../http2/flush-scheduler.ts';
-import { SlabPool } from '../http2/slab-pool.ts';
 import { StreamBytes } from '../http2/stream-bytes.ts';
 import type { LocalCall } from '../local/local-call.ts';
 import { LocalClient } from '../local/local-client.ts';
@@ -37,6 +36,7 @@ export interface GrpcServerDeps {
 
 /** The maximum time between two checks of the time limits. */
 const housekeepingMs = 1000;
+const freeBufferBytesMax = 16 * 1024 * 1024;
 
 /** A gRPC server for connections that other code accepts: `listen` in Node.js, or a simulation. */
 export class GrpcServer {
@@ -90,14 +90,13 @@ export class GrpcServer {
       openCalls: { bytes: 0 },
       clock: deps.clock,
       logger: deps.logger,
-      slabs: new SlabPool(),
+      buffers: new BufferPool(freeBufferBytesMax),
       flusher: this.flusher,
       streamBytes: new StreamBytes(),
       options: this.options,
       routes: this.routes,
       deadlines: this.deadlines,
       endedCalls: new EndedCalls(deps.clock, this.flusher),
-      messageBuffers: new MessageBuffers(),
       counters: {
         received: this.metrics.counter(
           'etcd_network_client_grpc_received_bytes_total',

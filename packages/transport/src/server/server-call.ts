@@ -1,7 +1,6 @@
 import type { ByteSource, Refusals } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
-import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
@@ -24,7 +23,6 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
-  readonly messageBuffers: MessageBuffers;
   readonly budget: ResponseBudget;
   readonly isOverStreamLimit: boolean;
   readonly longMessages: LongMessages<ServerCall>;

@@ -1,6 +1,5 @@
 import { type LimitName, type Reason, utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
-import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import type { Http2Deps } from '../http2/connection-core.ts';
@@ -42,7 +41,6 @@ export interface ServerShared extends Http2Deps {
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
-  readonly messageBuffers: MessageBuffers;
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
   readonly longMessages: LongMessageBudget;
@@ -94,7 +92,6 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
-  readonly messageBuffers: MessageBuffers;
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   readonly longMessages: LongMessages<ServerCall>;
@@ -134,7 +131,6 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.deadlines = shared.deadlines;
     this.counters = shared.counters;
     this.endedCalls = shared.endedCalls;
-    this.messageBuffers = shared.messageBuffers;
     this.allStreamBytes = shared.streamBytes;
     this.allCalls = shared.openCalls;
     this.longMessages = new LongMessages(this, shared.longMessages);

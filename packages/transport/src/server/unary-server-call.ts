@@ -52,7 +52,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   }
 
   private readParts(source: Uint8Array, start: number, end: number, ended: boolean): void {
-    this.reader ??= new MessageReader(this.connection.limits.messageBytesMax, this.connection.messageBuffers);
+    this.reader ??= new MessageReader(this.connection.limits.messageBytesMax, this.connection.buffers);
     const reader = this.reader;
     reader.savesMemory = !this.isGranted && this.connection.receiver.windows.shared?.isTight === true;
     let position = start;

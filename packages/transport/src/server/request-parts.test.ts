@@ -3,21 +3,6 @@ import { test } from 'node:test';
 import { FrameFlag, FrameType } from '../http2/constants.ts';
 import { frame, grpcHeaders, message } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
-import { MessageBuffers } from './message-buffers.ts';
-
-test('released buffers are used again, up to a total size', () => {
-  const buffers = new MessageBuffers();
-  const first = buffers.acquire(100_000);
-  assert.ok(first.length >= 100_000);
-  buffers.release(first);
-  assert.notEqual(buffers.acquire(200_000), first, 'a short buffer is not used for a long message');
-  assert.equal(buffers.acquire(70_000), first);
-  assert.notEqual(buffers.acquire(70_000), first);
-  const many = Array.from({ length: 40 }, () => buffers.acquire(2 ** 20));
-  for (const buffer of many) buffers.release(buffer);
-  const again = new Set(Array.from({ length: 40 }, () => buffers.acquire(2 ** 20)));
-  assert.equal(many.filter((buffer) => again.has(buffer)).length, 16);
-});
 
 test('requests that arrive in parts at the same time keep their content', () => {
   const harness = new ServerHarness({});
