@@ -133,7 +133,7 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
 
   override housekeep(nowMs: number): void {
     super.housekeep(nowMs);
-    if (this.isOpen) this.receiver.windows.housekeep(nowMs);
+    if (this.isOpen) this.receiver.windows.housekeep();
   }
 
   /** Removes a stream that is closed in both directions. */

@@ -67,9 +67,9 @@ export interface Http2Limits {
   readonly streamBytesMax: number;
   /**
    * The received messages of a connection that are incomplete or have no response yet. From half of this limit on, flow
-   * control lets a long message continue only if there is capacity for all of it. If nothing arrives for a second, as
-   * with a proxy whose buffers are full, the limit becomes three quarters of `unfinishedBytesMax`. If nothing arrives
-   * for ten seconds: REFUSED_STREAM for the waiting messages.
+   * control lets a long message continue only if there is capacity for all of it. For a proxy that the waiting messages
+   * block, the limit is three quarters of `unfinishedBytesMax`. If the proxy stays blocked for a second: REFUSED_STREAM
+   * for the waiting messages.
    */
   readonly receivedBytesMax: number;
   /** The receive window of each stream in that state. Shorter messages still arrive at once. */

@@ -6,7 +6,7 @@ import { sendWindowUpdate } from './frame-writer.ts';
 import type { Http2Stream } from './http2-stream.ts';
 import type { ByteAccount } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
-import { StreamWindows } from './stream-windows.ts';
+import { isAwaited, StreamWindows } from './stream-windows.ts';
 
 /** Receives DATA within the flow-control windows of the peer, and extends the windows (RFC 9113 section 5.2). */
 export class StreamReceiver<S extends Http2Stream> {
@@ -131,7 +131,6 @@ export class StreamReceiver<S extends Http2Stream> {
 
   /** Returns since when the peer has sent nothing although one of its messages is incomplete, or Infinity. */
   stalledSinceMs(): number {
-    const isAwaited = (stream: S) => stream.missingBytes > 0 && !stream.awaitsWindow && !stream.readingPaused;
     return [...this.connection.streams.values()].some(isAwaited) ? this.progressMs : Number.POSITIVE_INFINITY;
   }
 
@@ -148,6 +147,7 @@ export class StreamReceiver<S extends Http2Stream> {
   accountUnfinished(stream: S, bufferedBytes: number, missingBytes: number): void {
     stream.missingBytes = missingBytes;
     this.progressMs = Math.max(this.progressMs, this.connection.lastReadMs);
+    if (stream.isGranted) this.windows.onProgress(stream, this.connection.lastReadMs);
     if (bufferedBytes + missingBytes === 0) this.windows.release(stream);
     const bytes = bufferedBytes + (stream.isGranted ? missingBytes : 0);
     const more = bytes - stream.unfinishedBytes;

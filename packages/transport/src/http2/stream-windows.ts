@@ -1,7 +1,8 @@
-import { Fifo } from '@quorate/base';
+import { Fifo, type Timer } from '@quorate/base';
 import { defaultWindowBytes, Http2Code, SettingId } from './constants.ts';
 import { sendSettings, sendWindowUpdate } from './frame-writer.ts';
 import type { Http2Stream } from './http2-stream.ts';
+import { PeerHost, ProxyDetector } from './proxy-detector.ts';
 import type { Admission, SharedAdmission } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
 
@@ -13,10 +14,17 @@ export interface WindowReceiver<S> {
   creditStream(stream: S): void;
 }
 
-/** If no data has arrived for this time, the waiting messages may be the cause. */
-const stalledMs = 1000;
-/** After this time, messages for which there is no capacity are refused. */
-const refusedMs = 10_000;
+/** While messages have their windows, the connection checks this often whether they arrive. */
+const checkEveryMs = 50;
+/**
+ * Waiting messages are refused after all connections of a proxy, or one of them, were blocked for this time. The second
+ * time ends before the shared memory closes a silent connection.
+ */
+const blockedMsMax = { host: 1000, connection: 8000 };
+/** After a refusal, further messages do not wait during this time, because each would block the proxy again. */
+const refusingMs = 1000;
+/** The messages of a proxy may take this share of `unfinishedBytesMax`. */
+const proxyShareMax = 0.75;
 /** A message up to this size, and up to this share of the capacity, does not wait behind longer ones. */
 const short = { bytes: 32 * 1024, share: 1 / 64 };
 /** While there is memory, a body of a known length may run this far ahead of a small window. */
@@ -31,15 +39,16 @@ const bodyAheadBytes = 256 * 1024;
  *
  * If all connections share a limit, a long message also needs an {@link Admission} for its window.
  *
- * A proxy can make this wait endless. The calls of its client share one window at the proxy, and the parts of waiting
- * messages fill it, so that the proxy cannot receive the other messages either. If nothing arrives, the connection
- * therefore gets more capacity.
+ * A proxy can make this wait endless. Its client sends the parts of all messages in turn on one connection. The proxy
+ * stops reading that connection when it cannot pass a part on, so the messages arrive only all together. Once the
+ * {@link ProxyDetector} has seen that, the messages of the proxy borrow memory instead of waiting. If the memory does
+ * not suffice and no other message of the proxy arrives either, only a refusal lets some of them continue.
  */
 export class StreamWindows<S extends Http2Stream> {
   /** True while the windows are small. */
   isSmall = false;
   /** The unfinished bytes above which long messages wait. */
-  capacityBytes: number;
+  readonly capacityBytes: number;
   /**
    * The number of bytes that a stream may send without a WINDOW_UPDATE. Until the peer has acknowledged our SETTINGS,
    * it may use the earlier value.
@@ -56,8 +65,13 @@ export class StreamWindows<S extends Http2Stream> {
   /** The streams whose message waits for its window. */
   private readonly waiting = new Fifo<S>();
   private readonly waitingShort = new Fifo<S>();
-  /** The number of streams that have got the window for a whole message and still hold a part of it. */
-  private granted = 0;
+  /** The streams that have got the window for a whole message and still hold a part of it. */
+  private readonly granted = new Set<S>();
+  private readonly detector = new ProxyDetector();
+  /** Without shared memory, connections do not wait for each other. */
+  private readonly ownHost = new PeerHost();
+  private refusingUntilMs = 0;
+  private timer: Timer | undefined = undefined;
 
   constructor(connection: StreamConnection<S>, receiver: WindowReceiver<S>) {
     this.connection = connection;
@@ -66,6 +80,14 @@ export class StreamWindows<S extends Http2Stream> {
     this.windowBytes = connection.limits.streamWindowBytes;
     this.largestBytes = Math.max(this.windowBytes, defaultWindowBytes);
     this.enforcedBytes = this.largestBytes;
+  }
+
+  private get host(): PeerHost {
+    return this.shared?.host ?? this.ownHost;
+  }
+
+  private get hasWaiting(): boolean {
+    return this.waiting.length + this.waitingShort.length > 0;
   }
 
   /** Returns true if the stream has used half of its window and needs a WINDOW_UPDATE. */
@@ -92,7 +114,7 @@ export class StreamWindows<S extends Http2Stream> {
   }
 
   onSettingsAck(): void {
-    this.unacknowledged--;
+    if (--this.unacknowledged === 0) this.detector.onAcknowledgement();
     this.updateEnforcedBytes();
   }
 
@@ -126,41 +148,74 @@ export class StreamWindows<S extends Http2Stream> {
     }
   }
 
-  /**
-   * Makes the windows large again when there is capacity, and ends a wait without progress. It is called about once a
-   * second.
-   */
-  housekeep(nowMs: number): void {
+  /** Makes the windows large again when there is capacity. It is called about once a second. */
+  housekeep(): void {
     this.grantNext();
-    if (this.waiting.length + this.waitingShort.length > 0) {
-      const idleMs = nowMs - this.receiver.progressMs;
-      if (idleMs < stalledMs || !this.isAwaitingData()) return;
-      if (idleMs < refusedMs) this.addCapacity();
-      else this.refuseWaiting();
-      return;
-    }
-    if (!this.isSmall || this.unacknowledged > 0) return;
+    if (this.hasWaiting || !this.isSmall || this.unacknowledged > 0) return;
     if (this.receiver.unfinishedBytes <= this.capacityBytes / 4) this.sendInitialWindow(false);
   }
 
-  /** Returns false if the capacity is used up by complete requests, for which the server has no response yet. */
-  private isAwaitingData(): boolean {
-    for (const stream of this.connection.streams.values()) {
-      if (stream.isGranted && stream.missingBytes > 0) return true;
+  /** The message of the stream has got its window, a part of it has arrived, or it has released its memory. */
+  onProgress(stream: S, nowMs: number): void {
+    // Short messages pass the long ones, so the short messages of other clients of a proxy would hide a blocked client.
+    const isLong = !this.isShort(stream.unfinishedBytes);
+    if (isLong || this.waiting.length === 0) this.detector.onProgress(nowMs);
+    if (isLong) this.host.progressMs = Math.max(this.host.progressMs, nowMs);
+  }
+
+  private isShort(messageBytes: number): boolean {
+    return messageBytes <= Math.min(short.bytes, short.share * this.capacityBytes);
+  }
+
+  private scheduleCheck(): void {
+    const { clock } = this.connection;
+    // The check runs after the data that has arrived meanwhile, because a blocked event loop is no fault of the peer.
+    this.timer ??= clock.setTimer(checkEveryMs, () => clock.defer(() => this.check(clock.nowMs())));
+  }
+
+  private check(nowMs: number): void {
+    const { detector, host, shared } = this;
+    this.timer = undefined;
+    if (!this.connection.isOpen) return;
+    if (this.hasUnanswered()) host.progressMs = nowMs;
+    const mayBeBlocked = host.isProxy || this.hasWaiting || shared?.hasWaiting === true;
+    if (!mayBeBlocked || ![...this.granted].some(isAwaited)) detector.onProgress(nowMs);
+    else if (detector.check() && this.unacknowledged === 0) this.sendSettings([]);
+    if (detector.isBlocked) {
+      if (!host.isProxy) shared?.resumeAll();
+      host.isProxy = true;
+      host.blockedMs = nowMs;
+      // The message that blocks this connection waits on another one.
+      if (host.borrower === this && !this.hasWaiting) host.borrower = 'all';
     }
-    return false;
+    if (this.hasWaiting && this.isDeadlocked(nowMs)) {
+      this.refusingUntilMs = nowMs + refusingMs;
+      // The other connections of the proxy wait for the memory that this connection will release.
+      host.borrower = this;
+      host.progressMs = nowMs;
+    }
+    this.grantOrRefuse();
+    if (this.granted.size > 0) this.scheduleCheck();
   }
 
-  private addCapacity(): void {
-    this.capacityBytes = Math.max(this.capacityBytes, this.connection.limits.unfinishedBytesMax * 0.75);
-    this.grantNext(true);
+  /** Returns true if a long request is complete. Its response will release memory, however slow the server is. */
+  private hasUnanswered(): boolean {
+    return [...this.granted].some((stream) => stream.missingBytes === 0 && !this.isShort(stream.unfinishedBytes));
   }
 
-  private refuseWaiting(): void {
-    const next = () => this.waiting.shift() ?? this.waitingShort.shift();
-    for (let stream = next(); stream !== undefined; stream = next()) {
-      stream.awaitsWindow = false;
-      if (!needsWindow(stream)) continue;
+  private isDeadlocked(nowMs: number): boolean {
+    const { detector, host } = this;
+    if (host.blockedMs - host.progressMs >= blockedMsMax.host) return true;
+    return detector.isBlocked && nowMs - detector.progressMs >= blockedMsMax.connection;
+  }
+
+  private grantOrRefuse(): void {
+    this.grantNext();
+    const nowMs = this.connection.clock.nowMs();
+    if (!this.hasWaiting || nowMs >= this.refusingUntilMs || this.hasUnanswered()) return;
+    this.refusingUntilMs = nowMs + refusingMs;
+    const next = () => firstWaiting(this.waiting) ?? firstWaiting(this.waitingShort);
+    for (let stream = next(); stream !== undefined && this.connection.isOpen; stream = next()) {
       this.connection.reportRefusal('unfinished-requests');
       this.connection.resetStream(stream, Http2Code.refusedStream);
       stream.onAborted(Http2Code.refusedStream);
@@ -175,12 +230,14 @@ export class StreamWindows<S extends Http2Stream> {
       return;
     }
     if (!stream.awaitsWindow) {
-      const isShort =
-        stream.unfinishedBytes + stream.missingBytes <= Math.min(short.bytes, short.share * this.capacityBytes);
+      const isShort = this.isShort(stream.unfinishedBytes + stream.missingBytes);
       (isShort ? this.waitingShort : this.waiting).push(stream);
     }
     stream.awaitsWindow = true;
     this.grantNext();
+    // The caller may still use the stream, so a refusal comes later.
+    const { clock } = this.connection;
+    if (stream.awaitsWindow && clock.nowMs() < this.refusingUntilMs) clock.defer(() => this.grantOrRefuse());
     // Each further stream would bring a whole window of data that has to wait.
     if (this.waiting.length > 1 && this.shared?.isTight === true) this.shrink();
   }
@@ -193,60 +250,90 @@ export class StreamWindows<S extends Http2Stream> {
     }
     if (!stream.isGranted) return;
     stream.isGranted = false;
-    this.granted--;
+    this.granted.delete(stream);
+    if (this.granted.size === 0 && this.host.borrower === this) this.host.borrower = undefined;
   }
 
   close(): void {
     for (const admission of this.admissions.values()) admission.close();
     this.admissions.clear();
+    if (this.host.borrower === this) this.host.borrower = undefined;
+    this.shared?.close();
+    this.timer?.cancel();
   }
 
-  /**
-   * Extends the windows for waiting messages in order, as far as there is capacity.
-   * @param isBlocking the waiting messages may keep the granted ones from arriving
-   */
-  grantNext(isBlocking = false): void {
-    if (!this.connection.isOpen) return;
+  /** Extends the windows for waiting messages in order, as far as there is capacity. */
+  grantNext(): void {
+    if (!this.connection.isOpen || !this.hasWaiting) return;
     const { waiting, waitingShort, capacityBytes } = this;
     // Short messages have some capacity of their own.
     while (this.firstFits(waitingShort, 1.25 * capacityBytes)) this.grant(waitingShort.shift() as S);
-    while (this.firstFits(waiting, capacityBytes) && this.admit(waiting.peek() as S, isBlocking))
-      this.grant(waiting.shift() as S);
+    while (this.firstFits(waiting, capacityBytes) && this.admit(waiting.peek() as S)) this.grant(waiting.shift() as S);
+    if (!this.host.isProxy) return;
+    this.borrowFor(waitingShort);
+    this.borrowFor(waiting);
+    if (this.hasWaiting) this.scheduleCheck();
   }
 
   private firstFits(queue: Fifo<S>, capacityBytes: number): boolean {
-    for (let stream = queue.peek(); stream !== undefined; stream = queue.peek()) {
-      // One message may always continue. Otherwise none could after many messages have started.
-      if (needsWindow(stream))
-        return this.receiver.unfinishedBytes + stream.missingBytes <= capacityBytes || this.granted === 0;
-      stream.awaitsWindow = false;
-      queue.shift();
-    }
-    return false;
+    const stream = firstWaiting(queue);
+    if (stream === undefined) return false;
+    // One message may always continue. Otherwise none could after many messages have started.
+    return this.receiver.unfinishedBytes + stream.missingBytes <= capacityBytes || this.granted.size === 0;
   }
 
   /** Returns true if the shared memory admits the whole message. The stream may get the window for a part instead. */
-  private admit(stream: S, isBlocking: boolean): boolean {
-    if (this.shared === undefined) return true;
-    const admission = this.admissions.get(stream) ?? this.shared.open();
-    this.admissions.set(stream, admission);
-    const bytes = admission.request(stream.missingBytes, isBlocking);
-    if (bytes < stream.missingBytes) {
-      if (bytes > 0 && this.isHalfUsed(stream)) this.extend(stream, bytes);
-      return false;
+  private admit(stream: S): boolean {
+    const bytes = this.admissionOf(stream)?.request(stream.missingBytes) ?? stream.missingBytes;
+    if (bytes >= stream.missingBytes) return true;
+    if (bytes > 0 && this.isHalfUsed(stream)) this.extend(stream, bytes);
+    return false;
+  }
+
+  private admissionOf(stream: S): Admission | undefined {
+    const admission = this.admissions.get(stream) ?? this.shared?.open();
+    if (admission !== undefined) this.admissions.set(stream, admission);
+    return admission;
+  }
+
+  private borrowFor(queue: Fifo<S>): void {
+    for (let stream = firstWaiting(queue); stream !== undefined; stream = firstWaiting(queue)) {
+      if (!this.borrow(stream)) return;
+      this.grant(queue.shift() as S);
     }
-    // The client has not been silent by its own fault.
-    if (!isBlocking) this.receiver.progressMs = this.connection.clock.nowMs();
+  }
+
+  /** Returns true if the message of a proxy has got memory beyond the capacity. */
+  private borrow(stream: S): boolean {
+    const { host, shared } = this;
+    const { missingBytes } = stream;
+    const bytesMax = proxyShareMax * this.connection.limits.unfinishedBytesMax;
+    if (this.receiver.unfinishedBytes + missingBytes > bytesMax) return false;
+    if (shared === undefined) return true;
+    const spareBytes = shared.spareBytes - missingBytes;
+    if (spareBytes < 0) return false;
+    // If each connection got an equal part of too little memory, none of them could complete a message.
+    if (spareBytes >= shared.spareBytesMax / 2) host.borrower = undefined;
+    else if (!this.isShort(stream.unfinishedBytes + missingBytes)) {
+      host.borrower ??= this;
+      if (host.borrower !== this && host.borrower !== 'all') return false;
+    }
+    this.admissionOf(stream)?.borrow(missingBytes);
     return true;
   }
 
   private grant(stream: S): void {
+    const nowMs = this.connection.clock.nowMs();
     stream.awaitsWindow = false;
     stream.isGranted = true;
-    this.granted++;
+    this.granted.add(stream);
     this.receiver.addUnfinished(stream.missingBytes);
     stream.unfinishedBytes += stream.missingBytes;
     this.extendForMessage(stream);
+    // The client has not been silent by its own fault.
+    this.receiver.progressMs = nowMs;
+    this.onProgress(stream, nowMs);
+    this.scheduleCheck();
   }
 
   private extendForMessage(stream: S): void {
@@ -254,6 +341,21 @@ export class StreamWindows<S extends Http2Stream> {
     const more = stream.missingBytes + stream.uncreditedBytes - this.windowBytes;
     if (more > 0) this.extend(stream, more);
   }
+}
+
+/** Returns true if the peer should send more of the stream's message. */
+export function isAwaited({ missingBytes, awaitsWindow, readingPaused }: Http2Stream): boolean {
+  return missingBytes > 0 && !awaitsWindow && !readingPaused;
+}
+
+/** Returns the first stream of the queue that still needs its window, and removes the streams before it. */
+function firstWaiting<S extends Http2Stream>(queue: Fifo<S>): S | undefined {
+  for (let stream = queue.peek(); stream !== undefined; stream = queue.peek()) {
+    if (needsWindow(stream)) return stream;
+    stream.awaitsWindow = false;
+    queue.shift();
+  }
+  return undefined;
 }
 
 /**

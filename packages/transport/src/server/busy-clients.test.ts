@@ -96,8 +96,10 @@ describe('long requests that arrive all at once', () => {
     };
     sendPuts(0);
     assert.ok(served.length < 11, 'the buffer is full of data for which there is no window');
-    harness.clock.advance(2000);
-    client.run();
+    for (let i = 0; i < 3; i++) {
+      harness.clock.advance(100);
+      client.run();
+    }
     assert.deepEqual([served.length, client.unsent, completedCalls(client)], [11, 0, 11]);
     sendPuts(11);
     assert.equal(served.length, 22, 'the second time nothing has to wait');

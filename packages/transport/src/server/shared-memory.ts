@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '@quorate/base';
+import { PeerHost } from '../http2/proxy-detector.ts';
 import type { SharedAdmission } from '../http2/stream-bytes.ts';
 
 export interface SharedMemoryLimits {
@@ -34,8 +35,11 @@ const stepBytes = 128 * 1024;
  * longer while the member itself is slow.
  */
 const youngChecks = 5;
-/** These shares of `fullBytes` limit messages without a reservation, all messages, and a short excess. */
-const shareMax = { young: 0.4, reserved: 0.8, excess: 1.25 };
+/**
+ * These shares of `fullBytes` limit the messages without a reservation, all messages when one gets a reservation or
+ * borrows, all messages when a young one takes a step beside borrowed memory, and a short excess.
+ */
+const shareMax = { young: 0.4, reserved: 0.8, besideBorrowed: 0.95, excess: 1.25 };
 const checkEveryMs = 100;
 /** While others wait, a client is disconnected after this time without progress. */
 const stallMs = 10_000;
@@ -46,6 +50,8 @@ export class MemoryAccount {
   /** The reservation for the current message, and the check at which that message first needed memory. */
   reservedBytes = 0;
   firstCheck: number | undefined = undefined;
+  /** The memory that the current message has without a reservation, because it comes from a proxy. */
+  borrowedBytes = 0;
   readonly holder: MemoryHolder;
   private readonly memory: SharedMemory;
   private isClosed = false;
@@ -80,18 +86,23 @@ export class MemoryAccount {
     return this.request(restBytes ?? Number.POSITIVE_INFINITY) > 0;
   }
 
-  /**
-   * Returns how many bytes of the rest of its message the holder may take. After 0, its `resume` runs later.
-   * @param isBlocking the message keeps one with a reservation from arriving
-   */
-  request(restBytes: number, isBlocking = false): number {
-    return this.memory.request(this, restBytes, isBlocking);
+  /** Returns how many bytes of the rest of its message the holder may take. After 0, its `resume` runs later. */
+  request(restBytes: number): number {
+    return this.memory.request(this, restBytes);
+  }
+
+  borrow(restBytes: number): void {
+    this.finishMessage();
+    this.borrowedBytes = restBytes;
+    this.memory.borrowedBytes += restBytes;
   }
 
   /** Gives up the reservation. The bytes still count. */
   finishMessage(): void {
     if (this.firstCheck !== undefined) this.memory.endSteps(this);
     this.firstCheck = undefined;
+    this.memory.borrowedBytes -= this.borrowedBytes;
+    this.borrowedBytes = 0;
     if (this.reservedBytes > 0) this.memory.unreserve(this);
   }
 
@@ -109,9 +120,14 @@ export class MemoryAccount {
  * Unfinished messages could fill the memory without any of them being complete. So a long message waits until it has a
  * reservation for all its bytes. Slow clients keep their reservations for long. A young message therefore continues
  * without one, in memory of which a slow client can take only little in that time.
+ *
+ * The messages of a proxy may be unable to arrive one after the other. They borrow the memory that the others leave.
  */
 export class SharedMemory {
   bytes = 0;
+  borrowedBytes = 0;
+  /** The hosts that have connections, by their address without the port. */
+  readonly hosts = new Map<string, { readonly host: PeerHost; connections: number }>();
   readonly limits: SharedMemoryLimits;
   private readonly clock: Clock;
   private readonly onDisconnect: (address: string) => void;
@@ -138,6 +154,15 @@ export class SharedMemory {
     return this.bytes > this.limits.waitBytes;
   }
 
+  get hasWaiting(): boolean {
+    return this.waiting.size > 0;
+  }
+
+  /** The memory that messages may still borrow. */
+  get spareBytes(): number {
+    return shareMax.reserved * this.limits.fullBytes - this.bytes;
+  }
+
   /** The holder must close the account when it ends. */
   open(holder: MemoryHolder): MemoryAccount {
     const account = new MemoryAccount(this, holder);
@@ -154,17 +179,15 @@ export class SharedMemory {
   }
 
   /** See {@link MemoryAccount.request}. */
-  request(account: MemoryAccount, restBytes: number, isBlocking: boolean): number {
-    const { waitBytes, fullBytes } = this.limits;
+  request(account: MemoryAccount, restBytes: number): number {
+    const { waitBytes } = this.limits;
     if (account.reservedBytes > 0 || this.bytes + restBytes <= waitBytes) return restBytes;
-    if (isBlocking && this.bytes + restBytes <= shareMax.reserved * fullBytes) return restBytes;
     const isKnown = Number.isFinite(restBytes);
     if (isKnown && this.reserve(account, restBytes)) return restBytes;
     account.firstCheck ??= this.checks;
     this.lastYoungCheck = Math.max(this.lastYoungCheck, account.firstCheck + youngChecks);
     this.scheduleCheck();
-    const unreservedBytes = this.bytes - this.reservedBytes + this.stepping.size * stepBytes;
-    if (unreservedBytes <= shareMax.young * fullBytes && this.isYoung(account)) {
+    if (this.isYoung(account) && this.hasMemoryForStep()) {
       this.stepping.add(account);
       return Math.min(restBytes, stepBytes);
     }
@@ -172,6 +195,14 @@ export class SharedMemory {
     this.hasQueue = true;
     this.wait(account);
     return 0;
+  }
+
+  /** Borrowed memory does not count as young, because slow clients behind a proxy would then delay fast clients. */
+  private hasMemoryForStep(): boolean {
+    const { fullBytes } = this.limits;
+    const bytes = this.bytes + this.stepping.size * stepBytes;
+    if (this.borrowedBytes > 0 && bytes > shareMax.besideBorrowed * fullBytes) return false;
+    return bytes - this.reservedBytes - this.borrowedBytes <= shareMax.young * fullBytes;
   }
 
   private isYoung({ firstCheck }: MemoryAccount): boolean {
@@ -184,8 +215,7 @@ export class SharedMemory {
 
   /** One message can always continue. Otherwise none could after many messages have started. */
   private reserve(account: MemoryAccount, bytes: number): boolean {
-    const { waitBytes, fullBytes } = this.limits;
-    const fits = this.reservedBytes + bytes <= 2 * waitBytes && this.bytes + bytes <= shareMax.reserved * fullBytes;
+    const fits = this.reservedBytes + bytes <= 2 * this.limits.waitBytes && bytes <= this.spareBytes;
     if (this.hasQueue || (this.reservedBytes > 0 && !fits)) return false;
     account.reservedBytes = bytes;
     this.reservedBytes += bytes;
@@ -213,7 +243,7 @@ export class SharedMemory {
   }
 
   /** The decision comes later, because a complete response is released just before it is counted as unsent. */
-  private scheduleResume(): void {
+  scheduleResume(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
     this.clock.defer(() => {
@@ -257,9 +287,27 @@ export class SharedMemory {
 }
 
 /** Lets the long requests of a connection ask for memory one by one. The account of the connection counts the bytes. */
-export const admissionTo = (memory: SharedMemory, holder: MemoryHolder): SharedAdmission => ({
-  get isTight() {
-    return memory.isTight;
-  },
-  open: () => memory.open(holder),
-});
+export function admissionTo(memory: SharedMemory, holder: MemoryHolder): SharedAdmission {
+  const name = holder.address.replace(/:\d+$/, '');
+  const entry = memory.hosts.get(name) ?? { host: new PeerHost(), connections: 0 };
+  memory.hosts.set(name, entry);
+  entry.connections++;
+  return {
+    get isTight() {
+      return memory.isTight;
+    },
+    get hasWaiting() {
+      return memory.hasWaiting;
+    },
+    get spareBytes() {
+      return memory.spareBytes;
+    },
+    spareBytesMax: shareMax.reserved * memory.limits.fullBytes,
+    host: entry.host,
+    open: () => memory.open(holder),
+    resumeAll: () => memory.scheduleResume(),
+    close() {
+      if (--entry.connections === 0) memory.hosts.delete(name);
+    },
+  };
+}

@@ -4,7 +4,7 @@ import type { ByteStream, ByteStreamHandler, Peer } from '../http2/byte-stream.t
 
 /** A byte stream whose other end is the test. It records the written data and delivers what the test feeds. */
 export class CapturedStream implements ByteStream {
-  readonly peer: Peer = { address: '192.0.2.1:4711', secure: false, certificate: null };
+  readonly peer: Peer;
   /** If it is false, writes stay pending until {@link finishWrite}, as for a peer that does not read. */
   drains = true;
   readingPaused = false;
@@ -17,7 +17,8 @@ export class CapturedStream implements ByteStream {
   private output: Uint8Array[] = [];
   private writing = false;
 
-  constructor(clock: ManualClock) {
+  constructor(clock: ManualClock, address = '192.0.2.1:4711') {
+    this.peer = { address, secure: false, certificate: null };
     this.clock = clock;
   }
 

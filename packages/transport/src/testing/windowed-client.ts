@@ -1,6 +1,7 @@
 import { concatBytes, emptyBytes, readUint32BE } from '@quorate/base';
 import { defaultWindowBytes, FrameFlag, FrameType, SettingId } from '../http2/constants.ts';
-import { clientPreface, frame, type RawFrame } from './raw-frames.ts';
+import { CapturedStream } from './captured-stream.ts';
+import { clientPreface, frame, parseFrames, type RawFrame } from './raw-frames.ts';
 import type { ServerHarness } from './server-harness.ts';
 
 interface PendingStream {
@@ -23,29 +24,49 @@ export class WindowedClient {
   /** The number of times that the server has changed the initial window. */
   windowChanges = 0;
   private readonly harness: ServerHarness;
+  private readonly connection: CapturedStream;
   private readonly frameBytes: number;
   private freeBytes: number;
   private readonly streams = new Map<number, PendingStream>();
   private initialWindow = defaultWindowBytes;
   private connectionWindow = defaultWindowBytes;
 
-  /** Connects the harness, because the client needs the first frames of the server. */
-  constructor(harness: ServerHarness, frameBytes = 16_384, bufferBytes = Number.POSITIVE_INFINITY) {
+  /**
+   * Connects the harness, because the client needs the first frames of the server.
+   * @param address the client uses a further connection from this address instead of the connection of the harness
+   */
+  constructor(harness: ServerHarness, frameBytes = 16_384, bufferBytes = Number.POSITIVE_INFINITY, address?: string) {
     this.harness = harness;
     this.frameBytes = frameBytes;
     this.freeBytes = bufferBytes;
-    harness.connect(false).feed(clientPreface());
+    this.connection = address === undefined ? harness.stream : new CapturedStream(harness.clock, address);
+    harness.server.accept(this.connection, null);
+    this.connection.feed(clientPreface());
   }
 
   /** Opens a stream. `run` sends its body and ends it. */
   open(id: number, headers: Uint8Array, body: Uint8Array): void {
-    this.harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, headers));
+    this.connection.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, headers));
     this.streams.set(id, { id, body, bufferedBytes: 0, uncreditedBytes: 0 });
   }
 
   /** Resets a stream. */
   reset(id: number): void {
-    if (this.remove(id)) this.harness.feed(frame(FrameType.rstStream, 0, id, new Uint8Array([0, 0, 0, 8])));
+    if (this.remove(id)) this.connection.feed(frame(FrameType.rstStream, 0, id, new Uint8Array([0, 0, 0, 8])));
+  }
+
+  /**
+   * Receives one frame of a stream from the client of a proxy, if the stream then buffers at most `bytesMax`.
+   * @returns `done` if the proxy needs no more data of the stream
+   */
+  receiveFrame(id: number, bytesMax: number): 'received' | 'full' | 'done' {
+    const stream = this.streams.get(id);
+    if (stream === undefined || stream.bufferedBytes === stream.body.length) return 'done';
+    const more = Math.min(stream.body.length - stream.bufferedBytes, this.frameBytes);
+    if (stream.bufferedBytes + more > bytesMax) return 'full';
+    stream.bufferedBytes += more;
+    this.freeBytes -= more;
+    return 'received';
   }
 
   /** The number of streams whose bodies are not sent completely. */
@@ -61,7 +82,8 @@ export class WindowedClient {
 
   /** Processes the frames that the server has sent. */
   read(): void {
-    for (const one of this.harness.frames()) this.process(one);
+    this.harness.clock.settle();
+    for (const one of parseFrames(this.connection.takeOutput())) this.process(one);
   }
 
   /** Sends one frame of each stream whose window allows it. Returns false if there is none. */
@@ -84,7 +106,7 @@ export class WindowedClient {
       this.streams.delete(stream.id);
       if (!isLast) this.streams.set(stream.id, stream);
     }
-    if (frames.length > 0) this.harness.feed(concatBytes(frames));
+    if (frames.length > 0) this.connection.feed(concatBytes(frames));
     return frames.length > 0;
   }
 
@@ -98,6 +120,7 @@ export class WindowedClient {
   private fillBuffer(): void {
     for (const stream of this.streams.values()) {
       const more = Math.min(stream.body.length - stream.bufferedBytes, this.frameBytes, this.freeBytes);
+      if (more <= 0) continue;
       stream.bufferedBytes += more;
       this.freeBytes -= more;
     }
@@ -116,7 +139,7 @@ export class WindowedClient {
         this.initialWindow = readUint32BE(one.payload, at + 2);
         this.windowChanges++;
       }
-      this.harness.feed(frame(FrameType.settings, FrameFlag.ack, 0, emptyBytes));
+      this.connection.feed(frame(FrameType.settings, FrameFlag.ack, 0, emptyBytes));
     } else {
       if (one.type === FrameType.rstStream) this.remove(one.streamId);
       this.received.push(one);
