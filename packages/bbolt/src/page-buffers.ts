@@ -6,8 +6,8 @@ const slabBytes = 256 * 1024;
 const keptSlabsMax = 16;
 
 /**
- * Divides the buffers of a pool into the pages of one commit at a time. Successive pages are adjacent in memory, so that
- * one write can have many.
+ * Divides the buffers of a pool into the pages of one commit at a time. Successive pages are adjacent in memory, so
+ * that one write can have many.
  */
 export class PageBuffers {
   private readonly pool = new BufferPool(keptSlabsMax * slabBytes);

@@ -38,7 +38,7 @@ export const store = [
       edit('mvcc/txn.js', 'error = precheckRange(run, requestRange.revision);', 'error = undefined;'),
       edit(
         'mvcc/txn.js',
-        'run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);',
+        'run.draft.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);',
         'yield* executeRange(run, requestRange);',
       ),
       edit(
@@ -67,7 +67,7 @@ export const store = [
       edit(
         'mvcc/txn.js',
         'error = precheckRange(run, requestRange.revision);',
-        'error = !run.size.isDiscarded ? precheckRange(run, requestRange.revision) : undefined;',
+        'error = !run.draft.size.isDiscarded ? precheckRange(run, requestRange.revision) : undefined;',
       ),
     ],
   },

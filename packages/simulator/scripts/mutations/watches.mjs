@@ -74,9 +74,7 @@ export const watches = [
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
     detectedAt: 7,
-    edits: [
-      edit('watch/watch-hub.js', 'if (watcher.nextRevision < this.currentHistory.compactRevision)', 'if (false)'),
-    ],
+    edits: [edit('watch/watch-hub.js', 'if (watcher.nextRevision < oldestRevision)', 'if (false)')],
   },
   {
     name: 'watch repeats events after a snapshot',

@@ -15,7 +15,8 @@ export interface CommittedEntry {
 
 /**
  * Describes the result of an applied request. `revision` is the revision of the store after it. Key-values and
- * responses of operations are encoded messages that belong to the store. The receiver of a `draft` must release its pin.
+ * responses of operations are encoded messages that belong to the store. The receiver of a `draft` must release its
+ * pin.
  */
 export type ApplyResult =
   | {

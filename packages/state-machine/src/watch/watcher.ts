@@ -59,7 +59,9 @@ export class Watcher implements ListItem {
    * instead.
    */
   nextRevision: number;
-  /** In state `blocked`, it tells that {@link nextRevision} has an event for this watcher. Otherwise that is unknown. */
+  /**
+   * In state `blocked`, it tells that {@link nextRevision} has an event for this watcher. Otherwise that is unknown.
+   */
   lacksEvent = false;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;

@@ -9,7 +9,9 @@ const pieceBytes = 16_000;
 
 /** Takes the bytes of a write only in a later turn, as any stream may. */
 class LateSocket extends TLSSocket {
-  /** If it is set, the socket calls it at a whole piece of a long write, and continues when the client has half-closed. */
+  /**
+   * If it is set, the socket calls it at a whole piece of a long write, and continues when the client has half-closed.
+   */
   onPiece: (() => void) | undefined;
 
   override _write(...args: Parameters<TLSSocket['_write']>): void {
