@@ -167,7 +167,7 @@ export class GrpcServer {
     }
     if (slowest === undefined) return;
     this.reportDisconnect('unread-responses', slowest.peer.address);
-    slowest.disconnectForMemory();
+    slowest.memory.disconnect();
   }
 
   private reportDisconnect(limit: LimitName, address: string): void {

@@ -75,13 +75,18 @@ export class HttpServerCall extends WritableServerCall implements HttpRequest, H
     this.headersSent = true;
     this.settle(0);
     const length = ['content-length', String(body.length)] as const;
-    this.connection.sendHttpResponse(this, status, [...headers, length], this.method === 'HEAD' ? null : body);
+    this.connection.responses.sendHttpResponse(
+      this,
+      status,
+      [...headers, length],
+      this.method === 'HEAD' ? null : body,
+    );
   }
 
   begin(status: number, headers: readonly (readonly [string, string])[]): void {
     if (this.finished || this.headersSent) return;
     this.headersSent = true;
-    this.connection.sendHttpHeaders(this, status, headers, false);
+    this.connection.responses.sendHttpHeaders(this, status, headers, false);
   }
 
   write(chunk: Uint8Array): boolean {

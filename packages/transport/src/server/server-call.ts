@@ -11,10 +11,12 @@ import { sentMessageBytesMax } from '../http2/stream-sender.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
 import type { CallMeter } from './calls.ts';
+import type { ConnectionMemory } from './connection-memory.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import type { LongMessages } from './long-messages.ts';
 import type { RequestHead } from './request-head.ts';
 import type { ResponseBudget, WaitingCall } from './response-budget.ts';
+import type { ResponseWriter } from './response-writer.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 
 /** Describes the part of `ServerConnection` that its calls use. */
@@ -24,26 +26,9 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly budget: ResponseBudget;
-  readonly isOverStreamLimit: boolean;
+  readonly memory: ConnectionMemory<ServerCall>;
+  readonly responses: ResponseWriter<ServerCall>;
   readonly longMessages: LongMessages<ServerCall>;
-  hasRoomFor(call: ServerCall, bytes: number): boolean;
-  canQueueRequest(bytes: number): boolean;
-  replyUnary(call: ServerCall, source: Uint8Array, start: number, end: number): void;
-  replyUnaryChunks(call: ServerCall, chunks: readonly Uint8Array[], isCompressed: boolean, onSent?: () => void): void;
-  sendHeaders(call: ServerCall): void;
-  finishCall(call: ServerCall, headersSent: boolean, code: number, message: string): void;
-  sendHttpHeaders(
-    call: ServerCall,
-    status: number,
-    headers: readonly (readonly [string, string])[],
-    endStream: boolean,
-  ): void;
-  sendHttpResponse(
-    call: ServerCall,
-    status: number,
-    headers: readonly (readonly [string, string])[],
-    body: Uint8Array | null,
-  ): void;
 }
 
 /** A call of a client: a stream with its headers, its deadline and its cancellation. */
@@ -189,7 +174,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
       this.metadata.get('user-agent')?.includes('grpc-go/') === true;
     this.settle(code);
     if (isRefused) this.connection.resetStream(this, Http2Code.refusedStream);
-    else this.connection.finishCall(this, this.headersSent, code, message);
+    else this.connection.responses.finishCall(this, this.headersSent, code, message);
   }
 
   /** Marks the call as finished. Every way to end a call runs this once. */

@@ -3,14 +3,14 @@ import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import type { Http2Deps } from '../http2/connection-core.ts';
-import { clientPrefaceText, FrameType, Http2Code, SettingId, streamIdMax } from '../http2/constants.ts';
-import { sendPing, sendReset, writeFrameHeader } from '../http2/frame-writer.ts';
+import { clientPrefaceText, Http2Code, SettingId, streamIdMax } from '../http2/constants.ts';
+import { sendPing, sendReset } from '../http2/frame-writer.ts';
 import { Http2Connection } from '../http2/http2-connection.ts';
-import { copyInto } from '../http2/output.ts';
-import type { StreamBytes } from '../http2/stream-bytes.ts';
-import { messagePrefixBytes, writeMessagePrefix } from '../http2/stream-sender.ts';
 import { BandwidthPings } from './bandwidth-pings.ts';
 import type { ByteCounters } from './byte-counters.ts';
+import { CallAdmission } from './call-admission.ts';
+import { ConnectionMemory, type ServerMemory } from './connection-memory.ts';
+import { ConnectionTimeouts } from './connection-timeouts.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
@@ -18,31 +18,20 @@ import { HttpServerCall } from './http-server-call.ts';
 import { type LongMessageBudget, LongMessages } from './long-messages.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { type RequestHead, RequestKind, readRequestHead } from './request-head.ts';
-import { ResponseBudget } from './response-budget.ts';
-import {
-  indexedHeadersBytes,
-  indexedTrailersBytes,
-  ResponseHeaders,
-  writeIndexedHeaders,
-  writeIndexedTrailers,
-} from './response-headers.ts';
+import type { ResponseBudget } from './response-budget.ts';
+import { ResponseWriter } from './response-writer.ts';
 import type { RouteTable } from './route.ts';
 import type { ServerCall } from './server-call.ts';
 import type { GrpcServerOptions } from './server-options.ts';
-import { admissionTo, type MemoryAccount, type SharedMemory } from './shared-memory.ts';
-import { StreamAllowance } from './stream-allowance.ts';
 import { StreamServerCall } from './stream-server-call.ts';
 import { UnaryServerCall } from './unary-server-call.ts';
 
 /** The objects that all connections of a server share. */
-export interface ServerShared extends Http2Deps {
-  readonly options: GrpcServerOptions;
+export interface ServerShared extends Http2Deps, ServerMemory {
   readonly routes: RouteTable;
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
-  readonly requestMemory: SharedMemory;
-  readonly responseMemory: SharedMemory;
   readonly longMessages: LongMessageBudget;
   /** The estimated memory of the open calls. */
   readonly openCalls: { bytes: number };
@@ -51,29 +40,11 @@ export interface ServerShared extends Http2Deps {
 
 const clientPreface = utf8ToBytes(clientPrefaceText);
 
-/**
- * The payloads of our pings. The first one checks whether the client is alive, the second whether it has received the
- * first GOAWAY.
- */
-const keepalivePing = utf8ToBytes('keepaliv');
+/** The answer to a ping with this payload shows that the client has received the first GOAWAY. */
 const drainPing = utf8ToBytes('draining');
-
-/** The bytes around the message of a response: the other frames, and the prefixes of the message. */
-const replyOverheadBytes = indexedHeadersBytes + 9 + messagePrefixBytes + indexedTrailersBytes + 13;
 
 /** If a stream lives this long, its reset is not a rapid reset, even if there is no response yet. */
 const rapidResetMs = 100;
-
-/** Header blocks of at least this size count towards the memory limit of the connection. */
-const largeHeadBytes = 4096;
-
-/** A connection can always open calls up to this estimated memory, whatever the other connections use. */
-const ownCallBytes = 64 * 1024;
-
-/** Estimates the memory of an open call. One byte of a header block can stand for a field, which takes eight. */
-const callBytesOf = ({ blockBytes }: RequestHead): number => 2048 + 8 * blockBytes;
-
-const isStreaming = ({ route }: RequestHead): boolean => route !== null && route.unary === null;
 
 type Rejection = Pick<RequestHead, 'httpStatus' | 'code' | 'message' | 'encodingUnsupported'>;
 
@@ -87,40 +58,32 @@ const tooManyStreams: Rejection = {
 /** The phases of a graceful close. */
 type DrainPhase = 'none' | 'announced' | 'final';
 
+/** Turns the requests of a client into calls, from the preface until the connection is closed. */
 export class ServerConnection extends Http2Connection<ServerCall> {
   readonly options: GrpcServerOptions;
   readonly deadlines: DeadlineWheel;
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
-  /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   readonly longMessages: LongMessages<ServerCall>;
-  private readonly responseMemory: SharedMemory;
-  private readonly allStreamBytes: StreamBytes;
-  private readonly requestAccount: MemoryAccount;
-  private readonly responseAccount: MemoryAccount;
-  private readonly allCalls: { bytes: number };
-  private callBytes = 0;
-  private readonly allowance: StreamAllowance;
+  readonly memory: ConnectionMemory<ServerCall>;
+  readonly responses = new ResponseWriter<ServerCall>(this);
+  private readonly admission: CallAdmission;
+  private readonly timeouts: ConnectionTimeouts;
   private readonly routes: RouteTable;
   private readonly fallback: HttpFallback | null;
   private readonly heads = new HeadCache();
-  private readonly responses = new ResponseHeaders();
   private readonly pings: PingPolicy;
   private readonly bandwidthPings = new BandwidthPings(this.output, this.settings);
   private readonly onEnded: (connection: ServerConnection) => void;
   private prefaceBytes = 0;
-  /** The total length of the large header blocks of active calls. */
-  private headBytes = 0;
   private drainPhase: DrainPhase = 'none';
   private drainStartedMs = 0;
   /** A stream has ended after the ping of the drain, so only the client's close shows that it has the response. */
   private awaitsClose = false;
   /** After the final GOAWAY, the server ignores streams with higher ids. */
   private lastAcceptedId: number = streamIdMax;
-  private pingSentMs = Number.POSITIVE_INFINITY;
   private lastStreamMs: number;
-  private nextReceiveCheckMs: number;
 
   /** @param fallback serves the requests that are not gRPC; if it is null, they are rejected */
   constructor(shared: ServerShared, stream: ByteStream, fallback: HttpFallback | null) {
@@ -131,34 +94,15 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.deadlines = shared.deadlines;
     this.counters = shared.counters;
     this.endedCalls = shared.endedCalls;
-    this.allStreamBytes = shared.streamBytes;
-    this.allCalls = shared.openCalls;
     this.longMessages = new LongMessages(this, shared.longMessages);
-    const { requestMemory, responseMemory } = shared;
-    const holder = { address: this.peer.address, disconnect: () => this.disconnectForMemory() };
-    const { windows } = this.receiver;
-    const requests = {
-      ...holder,
-      resume: () => windows.grantNext(),
-      stalledSinceMs: () => this.receiver.stalledSinceMs(),
-    };
-    this.requestAccount = requestMemory.open(requests);
-    if (Number.isFinite(requestMemory.limits.fullBytes)) windows.shared = admissionTo(requestMemory, requests);
-    this.responseMemory = responseMemory;
-    this.responseAccount = responseMemory.open({
-      ...holder,
-      resume: () => this.budget.resumeCalls(),
-      stalledSinceMs: () => (this.sender.queuedBytes > 0 ? this.sender.progressMs : Number.POSITIVE_INFINITY),
-    });
-    this.sender.account = this.responseAccount;
-    this.receiver.account = this.requestAccount;
-    this.budget = new ResponseBudget(shared.clock, this.sender, this.limits.answerBytesMax, this.responseAccount);
+    this.memory = new ConnectionMemory(this, shared);
+    this.budget = this.memory.budget;
     this.onEnded = shared.onConnectionEnd;
     this.pings = new PingPolicy(shared.clock, shared.options.keepalive);
     this.lastStreamMs = this.startedMs;
-    this.nextReceiveCheckMs = this.startedMs + this.limits.unaryReceiveMs / 4;
-    this.allowance = new StreamAllowance(this.limits.streamsMax, this.options.allCallBytesMax);
-    const streamsMax = this.allowance.streams;
+    this.timeouts = new ConnectionTimeouts(this, shared.options.keepalive);
+    this.admission = new CallAdmission(this, shared.openCalls, shared.options.allCallBytesMax);
+    const streamsMax = this.admission.streams;
     this.sendFirstFrames(streamsMax < 0xffff_ffff ? [SettingId.maxConcurrentStreams, streamsMax] : []);
   }
 
@@ -227,19 +171,11 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       this.streamError(streamId, undefined, Http2Code.protocolError);
       return;
     }
-    if (!this.canAcceptCall(head)) {
+    if (!this.admission.admits(head, this.budget.waitingCount)) {
       this.refuse(streamId, 'open-calls');
       return;
     }
     this.open(streamId, endStream, head);
-  }
-
-  private canAcceptCall(head: RequestHead): boolean {
-    const { streamsMax, waitingRequestsMax, unfinishedBytesMax } = this.limits;
-    if (this.streams.size >= streamsMax || this.budget.waitingCount >= waitingRequestsMax) return false;
-    if (this.callBytes > ownCallBytes && this.allCalls.bytes > this.options.allCallBytesMax) return false;
-    // Metadata takes more memory than its size, so it gets only a third of the limit.
-    return head.blockBytes < largeHeadBytes || this.headBytes + head.blockBytes <= unfinishedBytesMax / 3;
   }
 
   /**
@@ -290,11 +226,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     const route = head.route;
-    if (
-      isStreaming(head) &&
-      this.callBytes > ownCallBytes &&
-      !this.allowance.admitsStreamingCall(this.allCalls.bytes)
-    ) {
+    if (!this.admission.admitsStreaming(head)) {
       this.reportRefusal('open-calls');
       this.reject(streamId, endStream, tooManyStreams);
       return;
@@ -304,9 +236,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     else if (route.unary !== null) call = new UnaryServerCall(this, streamId, head, false);
     else call = new StreamServerCall(this, streamId, head);
     this.streams.set(call);
-    if (head.blockBytes >= largeHeadBytes) this.headBytes += head.blockBytes;
-    if (isStreaming(head)) this.allowance.streamingCalls++;
-    this.countCalls(callBytesOf(head));
+    this.admission.add(head);
     if (route !== null && head.kind === RequestKind.grpc) {
       route.started.add(1);
       head.counter ??= this.options.counterOf?.(head.metadata, route.stream !== null) ?? null;
@@ -329,7 +259,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
 
   private reject(streamId: number, endStream: boolean, head: Rejection): void {
     const accept = head.encodingUnsupported ? (this.options.gunzip === null ? 'identity' : 'identity,gzip') : '';
-    this.responses.sendTrailersOnly(this.output, streamId, head.httpStatus, head.code, head.message, accept);
+    this.responses.headers.sendTrailersOnly(this.output, streamId, head.httpStatus, head.code, head.message, accept);
     if (!endStream) {
       sendReset(this.output, streamId, Http2Code.noError);
       this.recordReset(streamId);
@@ -340,119 +270,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.scheduleFlush();
   }
 
-  /** Sends the whole response of a unary call with status 0. The message is copied. */
-  replyUnary(call: ServerCall, source: Uint8Array, start: number, end: number): void {
-    if (!this.isOpen) return;
-    const length = end - start;
-    if (!this.responses.isIndexed || !this.sender.fits(call, length)) {
-      this.sendHeaders(call);
-      this.sender.sendMessage(call, source, start, end, false);
-      this.finishCall(call, true, GrpcStatus.ok, '');
-      return;
-    }
-    const output = this.output;
-    const id = call.id;
-    const payload = length + messagePrefixBytes;
-    let position = output.reserve(replyOverheadBytes + length);
-    const slab = output.slab;
-    position = writeIndexedHeaders(slab, position, id);
-    position = writeFrameHeader(slab, position, payload, FrameType.data, 0, id);
-    position = writeMessagePrefix(slab, position, length);
-    position = copyInto(slab, position, source, start, end);
-    output.position = writeIndexedTrailers(slab, position, id);
-    this.sender.window -= payload;
-    this.onSent();
-    this.onLocalEnd(call);
-    this.scheduleFlush();
-  }
-
-  /** Does the same for a message in chunks that the transport owns. */
-  replyUnaryChunks(call: ServerCall, chunks: readonly Uint8Array[], isCompressed: boolean, onSent?: () => void): void {
-    if (!this.isOpen) return;
-    this.sendHeaders(call);
-    this.sender.sendOwnedMessage(call, chunks, isCompressed, onSent);
-    this.finishCall(call, true, GrpcStatus.ok, '');
-  }
-
-  sendHeaders(call: ServerCall): void {
-    if (!this.isOpen) return;
-    if (call.compress === null) this.responses.sendHeaders(this.output, call.id);
-    else this.responses.sendGzipHeaders(this.output, call.id);
-    this.onSent();
-    this.scheduleFlush();
-  }
-
-  /** Ends the call with a status, after its queued data. */
-  finishCall(call: ServerCall, headersSent: boolean, code: number, message: string): void {
-    if (!this.isOpen || call.localClosed || this.sender.queueTrailers(call, code, message)) return;
-    if (headersSent) this.responses.sendTrailers(this.output, call.id, code, message);
-    else this.responses.sendTrailersOnly(this.output, call.id, 200, code, message, '');
-    this.onSent();
-    this.onLocalEnd(call);
-    this.scheduleFlush();
-  }
-
   override sendQueuedTrailers(call: ServerCall): void {
-    const queue = call.queue;
-    if (queue === null || call.localClosed) return;
-    this.responses.sendTrailers(this.output, call.id, queue.trailerCode, queue.trailerMessage);
-    this.onLocalEnd(call);
-  }
-
-  /** Sends the headers of a response that is not gRPC. */
-  sendHttpHeaders(
-    call: ServerCall,
-    status: number,
-    headers: readonly (readonly [string, string])[],
-    endStream: boolean,
-  ): void {
-    if (!this.isOpen || call.localClosed) return;
-    this.responses.sendHttpHeaders(this.output, call.id, status, headers, endStream);
-    this.onSent();
-    this.scheduleFlush();
-  }
-
-  /** Sends a whole response that is not gRPC. */
-  sendHttpResponse(
-    call: ServerCall,
-    status: number,
-    headers: readonly (readonly [string, string])[],
-    body: Uint8Array | null,
-  ): void {
-    if (!this.isOpen || call.localClosed) return;
-    const empty = body === null || body.length === 0;
-    this.sendHttpHeaders(call, status, headers, empty);
-    if (empty) {
-      this.onLocalEnd(call);
-      return;
-    }
-    this.sender.sendFinalBody(call, body);
-  }
-
-  /**
-   * Returns true if the streams of this connection, or of all connections together, have queued so much that slow
-   * readers get no more messages.
-   */
-  get isOverStreamLimit(): boolean {
-    return (
-      this.sender.streamBytes > this.limits.streamBytesMax ||
-      this.allStreamBytes.queued > this.options.allStreamBytesMax
-    );
-  }
-
-  /** Returns true if one more request of this size may wait for the budget. */
-  canQueueRequest(bytes: number): boolean {
-    const { waitingRequestsMax, unfinishedBytesMax } = this.limits;
-    return this.budget.waitingCount < waitingRequestsMax && this.receiver.unfinishedBytes + bytes <= unfinishedBytesMax;
-  }
-
-  /** Returns true if the call may have a whole message of this size in memory, without making others wait. */
-  hasRoomFor(call: ServerCall, bytes: number): boolean {
-    const { responseMemory } = this;
-    return (
-      responseMemory.bytes + bytes <= responseMemory.limits.waitBytes &&
-      this.responseAccount.bytes - call.reservedBytes + bytes <= this.limits.answerBytesMax
-    );
+    this.responses.sendQueuedTrailers(call);
   }
 
   override onQueueShrunk(): void {
@@ -506,7 +325,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   protected override onPingAck(): void {
-    this.pingSentMs = Number.POSITIVE_INFINITY;
+    this.timeouts.onPingAck();
     if (this.drainPhase === 'announced') this.sendFinalGoaway();
   }
 
@@ -515,34 +334,20 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   protected override onSettings(): void {
-    this.responses.limitTable(this.settings.headerTableBytesMin);
+    this.responses.headers.limitTable(this.settings.headerTableBytesMin);
   }
 
   protected override onStreamRemoved(call: ServerCall): void {
-    if (call.head.blockBytes >= largeHeadBytes) this.headBytes -= call.head.blockBytes;
-    if (isStreaming(call.head)) this.allowance.streamingCalls--;
-    if (this.isOpen) this.countCalls(-callBytesOf(call.head));
+    this.admission.remove(call.head);
     this.lastStreamMs = this.lastReadMs;
     if (this.drainPhase !== 'none' && this.isOpen) this.awaitsClose = true;
     if (this.drainPhase === 'final' && this.streams.size === 0) this.endGracefully('drained');
   }
 
-  private countCalls(bytes: number): void {
-    this.callBytes += bytes;
-    this.allCalls.bytes += bytes;
-  }
-
-  disconnectForMemory(): void {
-    this.connectionError(Http2Code.enhanceYourCalm, 'the memory for clients is used up');
-  }
-
   protected override onConnectionEnd(): void {
-    // A negative zero is no small integer for V8, which would discard all code that it has compiled for connections.
-    this.countCalls(0 - this.callBytes);
+    this.admission.close();
     this.longMessages.releaseWrite();
-    this.receiver.windows.close();
-    this.requestAccount.close();
-    this.responseAccount.close();
+    this.memory.close();
     this.onEnded(this);
   }
 
@@ -583,50 +388,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     this.longMessages.housekeep();
-    this.allowStreams(nowMs);
-    this.keepAlive(nowMs);
-    this.checkCalls(nowMs);
+    this.admission.housekeep(nowMs - this.lastStreamMs);
+    this.timeouts.check(nowMs);
     if (this.streams.size === 0 && nowMs - this.lastStreamMs >= this.limits.idleMs) this.drain();
-  }
-
-  private allowStreams(nowMs: number): void {
-    const { allowance } = this;
-    const result = allowance.update(this.streams.size, this.allCalls.bytes);
-    if (result === 'changed') this.receiver.windows.sendSettings([SettingId.maxConcurrentStreams, allowance.streams]);
-    // While streams end, the further calls only wait a little.
-    else if (result === 'exhausted' && nowMs - this.lastStreamMs >= this.limits.floodWindowMs)
-      this.reportRefusal('open-calls');
-  }
-
-  private keepAlive(nowMs: number): void {
-    const keepalive = this.options.keepalive;
-    if (this.pingSentMs !== Number.POSITIVE_INFINITY) {
-      if (this.lastReadMs >= this.pingSentMs) this.pingSentMs = Number.POSITIVE_INFINITY;
-      else if (nowMs - this.pingSentMs >= keepalive.timeoutMs) this.destroy('keepalive ping not answered');
-      return;
-    }
-    if (nowMs - this.lastReadMs < keepalive.intervalMs) return;
-    this.pingSentMs = nowMs;
-    sendPing(this.output, false, keepalivePing, 0);
-    this.scheduleFlush();
-  }
-
-  private checkCalls(nowMs: number): void {
-    // A client may stop reading a watch for any time, and the handler limits what is queued for it. But a client always
-    // reads some of its unary responses.
-    if (this.sender.queuedBytes > 0 && nowMs - this.sender.progressMs >= this.limits.stallMs) {
-      this.exceedLimit('unread-responses', 'responses are not read');
-      return;
-    }
-    if (nowMs < this.nextReceiveCheckMs) return;
-    this.nextReceiveCheckMs = nowMs + this.limits.unaryReceiveMs / 4;
-    // While parts of other messages arrive, a request may have to wait for its window.
-    if (nowMs - this.receiver.progressMs < this.limits.unaryReceiveMs) return;
-    for (const call of this.streams.values()) {
-      if (call.hasBackpressure || call.remoteClosed || nowMs - call.startedMs < this.limits.unaryReceiveMs) continue;
-      if (call.awaitsWindow) continue;
-      this.reportRefusal('unfinished-requests');
-      call.fail(GrpcStatus.deadlineExceeded, 'request not received in time');
-    }
   }
 }

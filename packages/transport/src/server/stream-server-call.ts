@@ -60,7 +60,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   sendHeaders(): void {
     if (this.finished || this.headersSent) return;
     this.headersSent = true;
-    this.connection.sendHeaders(this);
+    this.connection.responses.sendHeaders(this);
   }
 
   write(message: Uint8Array): boolean {
@@ -96,7 +96,11 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
       return true;
     }
     const { compressed, connection } = this;
-    if (compressed !== null && !connection.isOverStreamLimit && connection.hasRoomFor(this, source.length)) {
+    if (
+      compressed !== null &&
+      !connection.memory.isOverStreamLimit &&
+      connection.memory.hasRoomFor(this, source.length)
+    ) {
       this.reserve(source.length);
       return false;
     }

@@ -93,7 +93,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
 
   private decompressOrWait(message: Uint8Array): void {
     if (this.finished || this.connection.budget.isAvailableFor(this)) this.decompress(message);
-    else if (this.connection.canQueueRequest(0)) this.whenAvailable(() => this.decompressInTurn(message));
+    else if (this.connection.memory.canQueueRequest(0)) this.whenAvailable(() => this.decompressInTurn(message));
     else this.refuse();
   }
 
@@ -103,7 +103,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     if (connection.budget.isAvailableFor(this)) {
       this.queuedRequest = null;
       this.deliver(message);
-    } else if (connection.canQueueRequest(message.length)) {
+    } else if (connection.memory.canQueueRequest(message.length)) {
       this.queuedRequest = owned ? message : copyBytes(message);
       connection.receiver.accountUnfinished(this, this.queuedRequest.length, 0);
       this.whenAvailable(() => this.serveQueuedRequest());
@@ -160,7 +160,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     }
     this.countSent(end - start);
     this.settle(GrpcStatus.ok);
-    this.connection.replyUnary(this, source, start, end);
+    this.connection.responses.replyUnary(this, source, start, end);
   }
 
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void {
@@ -188,7 +188,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
       return true;
     }
     // The prefix has the compressed length. gRPC allows an uncompressed message if there is no memory to find that.
-    if (this.compress !== null && connection.hasRoomFor(this, source.length)) {
+    if (this.compress !== null && connection.memory.hasRoomFor(this, source.length)) {
       this.reserve(source.length);
       return false;
     }
@@ -198,7 +198,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     this.respondedMs = connection.clock.nowMs();
     this.countSent(source.length);
     this.headersSent = true;
-    connection.sendHeaders(this);
+    connection.responses.sendHeaders(this);
     this.sendSource(source);
     return true;
   }
@@ -211,7 +211,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private send(chunks: readonly Uint8Array[], length: number, isCompressed: boolean, onSent?: () => void): void {
     this.countSent(length);
     this.settle(GrpcStatus.ok);
-    this.connection.replyUnaryChunks(this, chunks, isCompressed, onSent);
+    this.connection.responses.replyUnaryChunks(this, chunks, isCompressed, onSent);
   }
 
   override fail(code: number, message: string): void {

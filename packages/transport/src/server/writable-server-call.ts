@@ -34,6 +34,8 @@ export abstract class WritableServerCall extends ServerCall {
    * message.
    */
   private isWithinLimit(queuedBytes: number, bytesMax: number): boolean {
-    return this.connection.isOverStreamLimit ? queuedBytes === 0 && this.sendWindow > 0 : queuedBytes <= bytesMax;
+    return this.connection.memory.isOverStreamLimit
+      ? queuedBytes === 0 && this.sendWindow > 0
+      : queuedBytes <= bytesMax;
   }
 }
