@@ -179,6 +179,7 @@ function withHeaders(response: HttpResponse, extraHeaders: HeaderList): HttpResp
     abort: () => response.abort(),
     begin: (status, headers) => response.begin(status, [...extraHeaders, ...headers]),
     write: (text, endsLine) => response.write(text, endsLine),
+    beginChunk: response.beginChunk,
     end: () => response.end(),
     onDrain: (callback) => response.onDrain(callback),
     onClose: (callback) => response.onClose(callback),

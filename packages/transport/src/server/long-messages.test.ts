@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes } from '@quorate/base';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
-import { FrameType, SettingId } from '../http2/constants.ts';
-import { frame, message, unaryRequest } from '../testing/raw-frames.ts';
+import { FrameFlag, FrameType, Http2Code, SettingId } from '../http2/constants.ts';
+import { frame, grpcHeaders, headersFrame, message, unaryRequest, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 
 const content = new Uint8Array(300_000).map((_, i) => i % 251);
@@ -12,6 +12,7 @@ class CountedSource {
   readonly length = content.length;
   position = 0;
   closes = 0;
+  isRepeatable = false;
   error: Error | undefined;
 
   read(bytesMax: number): Uint8Array {
@@ -76,4 +77,44 @@ test('a source that fails ends its call with the status', () => {
   sources[0].error = new GrpcStatusError(GrpcStatus.unavailable, 'gone');
   credit(1, 1000);
   assert.deepEqual([harness.headers(), sources[0].closes], [[{ 'grpc-status': '14', 'grpc-message': 'gone' }], 1]);
+});
+
+test('within a message, only a repeatable call of grpc-go is refused instead of getting its status', () => {
+  const isRefused = (agent: string, isRepeatable: boolean) => {
+    const harness = ServerHarness.start({}, [SettingId.initialWindowSize, 1000]);
+    const headers = grpcHeaders('/t.T/Hold', [['user-agent', agent]]);
+    harness.feed(headersFrame(1, headers), frame(FrameType.data, FrameFlag.endStream, 1, message(new Uint8Array(1))));
+    harness.pending[0]?.replySource?.(Object.assign(new CountedSource(), { isRepeatable }));
+    harness.frames();
+    harness.pending[0]?.fail(GrpcStatus.unavailable, 'gone');
+    return harness.framesOf(FrameType.rstStream).some(({ payload }) => payload[3] === Http2Code.refusedStream);
+  };
+  const cases = [
+    isRefused('app grpc-go/1.83.2', true),
+    isRefused('grpc-go/1.83.2', false),
+    isRefused('grpc-java', true),
+  ];
+  assert.deepEqual(cases, [true, false, false]);
+});
+
+test('a connection whose long writes take long continues only in the next turn', () => {
+  const harness = ServerHarness.start({}, [SettingId.initialWindowSize, 2 ** 30]);
+  const { clock, stream } = harness;
+  harness.feed(frame(FrameType.windowUpdate, 0, 0, word(2 ** 30)));
+  stream.drains = false;
+  const echo = (id: number) => {
+    harness.feed(unaryRequest(id, '/t.T/Hold', new Uint8Array(1)));
+    harness.pending.at(-1)?.replyChunks([content]);
+  };
+  echo(1);
+  clock.settle();
+  const before = stream.writes;
+  clock.stepMs = 1;
+  for (let id = 3; id < 20; id += 2) {
+    echo(id);
+    stream.finishWrite();
+  }
+  assert.equal(stream.writes - before, 1);
+  clock.settle();
+  assert.equal(stream.writes - before, 2);
 });
