@@ -8,6 +8,8 @@ Prints `ok NAME` or `fail NAME: reason` for each check, and exits with status 1 
 import asyncio
 import base64
 import contextlib
+import itertools
+import json
 import sys
 import threading
 
@@ -140,6 +142,104 @@ def gateway_status(client):
     same("members", len(client.members()), 1)
 
 
+# Checks of long messages. etcd3gw parses each HTTP chunk alone, so a message of a watch must be one chunk.
+
+
+def dataset(prefix, count, value_bytes):
+    """Returns keys and values. A value repeats its key with a counter, so that a misplaced part changes the value."""
+    keys = [f"{prefix}{index:03}".encode() for index in range(count)]
+    return [(key, b"".join(b"%s@%d " % (key, n) for n in range(value_bytes // len(key)))[:value_bytes]) for key in keys]
+
+
+def verify(found, data):
+    same("keys", [key for key, _ in found], [key for key, _ in data])
+    same("keys with a wrong value", [key for (key, value), (_, right) in zip(found, data) if value != right], [])
+
+
+async def store(client, data):
+    """Returns the revision of the first put."""
+    return [(await client.put(key, value)).header.revision for key, value in data][0]
+
+
+async def long_list(client, prefix, data):
+    await store(client, data)
+    verify([(kv.key, kv.value) for kv in await client.get_prefix(prefix.encode())], data)
+
+
+async def receive(watcher, data):
+    found = []
+    async for event in watcher:
+        found.append((event.kv.key, event.kv.value))
+        if len(found) == len(data):
+            break
+    await watcher.cancel()
+    verify(found, data)
+
+
+async def live_watch(client, prefix, data):
+    watcher = await client.watch_prefix(prefix.encode())
+    await store(client, data)
+    await receive(watcher, data)
+
+
+async def resumed_watch(client, prefix, data):
+    await receive(await client.watch_prefix(prefix.encode(), start_revision=await store(client, data)), data)
+
+
+def gateway_store(client, data):
+    """Returns the revision of the first put."""
+    for key, value in data:
+        client.put(key, value)
+    return int(client.get(data[0][0], metadata=True)[0][1]["mod_revision"])
+
+
+def gateway_list(client, prefix, data):
+    gateway_store(client, data)
+    verify([(metadata["key"], value) for value, metadata in client.get_prefix(prefix)], data)
+
+
+def gateway_receive(watch, data):
+    events, cancel = watch
+    # A watch that loses events never ends, and its thread would keep the process alive.
+    timer = threading.Timer(CHECK_TIMEOUT_S / 2, cancel)
+    timer.start()
+    found = [(event["kv"]["key"], event["kv"]["value"]) for event in itertools.islice(events, len(data))]
+    timer.cancel()
+    cancel()
+    same("events", len(found), len(data))
+    verify(found, data)
+
+
+def gateway_live_watch(client, prefix, data):
+    watch = client.watch_prefix(prefix)
+    gateway_store(client, data)
+    gateway_receive(watch, data)
+
+
+def gateway_resumed_watch(client, prefix, data):
+    gateway_receive(client.watch_prefix(prefix, start_revision=gateway_store(client, data)), data)
+
+
+def first_chunk(client, prefix, data):
+    """Reads a list as Perl's Net::Etcd does, which parses only the first chunk, or else the first read of the socket."""
+    gateway_store(client, data)
+    request = {"key": b64(prefix), "range_end": b64(prefix[:-1] + "0")}
+    with client.session.post(client.get_url("/kv/range"), json=request, stream=True) as response:
+        same("transfer encoding", response.headers.get("Transfer-Encoding"), "chunked")
+        kvs = json.loads(next(response.iter_content(chunk_size=None)))["kvs"]
+    verify([(base64.b64decode(kv["key"]), base64.b64decode(kv["value"])) for kv in kvs], data)
+
+
+# The name, the checks of aetcd and of etcd3gw, the number of keys, and the size of a value
+LONG_CHECKS = (
+    ("list of 40 KB", long_list, gateway_list, 40, 1000),
+    ("list of 3 MB", long_list, gateway_list, 100, 30_000),
+    ("events of 100 KB", live_watch, gateway_live_watch, 2, 100_000),
+    ("events of 1 MB", live_watch, gateway_live_watch, 2, 1_000_000),
+    ("resumed watch", resumed_watch, gateway_resumed_watch, 100, 2000),
+)
+
+
 # Checks of both clients: the gateway creates the users, and gRPC uses them
 
 
@@ -200,10 +300,20 @@ async def main(address):
     async with aetcd.Client(host=endpoint[0], port=endpoint[1]) as client:
         for check in (keys, ranges, transactions, watch, leases, lock, maintenance):
             results.append(await run(f"aetcd {check.__name__}", check(client)))
+        for number, (name, check, _, *sizes) in enumerate(LONG_CHECKS):
+            prefix = f"a{number}/"
+            results.append(await run(f"aetcd {name}", check(client, prefix, dataset(prefix, *sizes))))
     gateway = Etcd3Client(host=endpoint[0], port=endpoint[1], api_path="/v3/", timeout=CHECK_TIMEOUT_S)
     for check in (gateway_keys, gateway_watch, gateway_leases, gateway_lock, gateway_status):
         name = check.__name__.removeprefix("gateway_")
         results.append(await run(f"etcd3gw {name}", asyncio.to_thread(check, gateway)))
+    for number, (name, _, check, *sizes) in enumerate(LONG_CHECKS):
+        prefix = f"g{number}/"
+        results.append(await run(f"etcd3gw {name}", asyncio.to_thread(check, gateway, prefix, dataset(prefix, *sizes))))
+    for number, (name, _, _, *sizes) in enumerate(LONG_CHECKS[:2]):
+        prefix = f"c{number}/"
+        check = asyncio.to_thread(first_chunk, gateway, prefix, dataset(prefix, *sizes))
+        results.append(await run(f"{name} in one chunk", check))
     results.append(await run("authentication", authentication(endpoint, gateway)))
     return all(results)
 

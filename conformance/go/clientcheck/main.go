@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func main() {
 	}
 	defer client.Close()
 	failed := false
-	for _, one := range append(append(checks(), concurrencyChecks()...), authChecks(endpoint)...) {
+	for _, one := range slices.Concat(checks(), longChecks(), concurrencyChecks(), authChecks(endpoint)) {
 		ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 		err := one.run(ctx, client)
 		cancel()

@@ -3,6 +3,8 @@
 //!
 //!     quorate-client-check host:port
 
+mod long;
+
 use std::fmt::Debug;
 use std::future::Future;
 use std::process::ExitCode;
@@ -39,6 +41,23 @@ async fn main() -> ExitCode {
         run("locks", locks(client.clone())).await,
         run("elections", elections(client.clone())).await,
         run("maintenance", maintenance(client.clone())).await,
+        run("list of 40 KB", long::list(client.clone(), "list/", 40, 1000)).await,
+        run("list of 3 MB", long::list(client.clone(), "long-list/", 100, 30_000)).await,
+        run(
+            "events of 100 KB",
+            long::live_watch(client.clone(), "event/", 2, 100_000),
+        )
+        .await,
+        run(
+            "events of 1 MB",
+            long::live_watch(client.clone(), "long-event/", 2, 1_000_000),
+        )
+        .await,
+        run(
+            "resumed watch",
+            long::resumed_watch(client.clone(), "resumed/", 100, 2000),
+        )
+        .await,
         run("authentication", authentication(client.clone(), &endpoint)).await,
     ];
     ExitCode::from(u8::from(results.contains(&false)))

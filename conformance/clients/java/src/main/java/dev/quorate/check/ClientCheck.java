@@ -32,7 +32,7 @@ import java.util.concurrent.TimeUnit;
  * 1 if one has failed. The argument is host:port.
  */
 public final class ClientCheck {
-  private static final long TIMEOUT_S = 20;
+  static final long TIMEOUT_S = 20;
 
   private final String endpoint;
   private final Client client;
@@ -60,6 +60,11 @@ public final class ClientCheck {
       checks.put("locks", check::locks);
       checks.put("elections", check::elections);
       checks.put("maintenance", check::maintenance);
+      checks.put("list of 40 KB", new Dataset(client, "list/", 40, 1000)::list);
+      checks.put("list of 3 MB", new Dataset(client, "long-list/", 100, 30_000)::list);
+      checks.put("events of 100 KB", new Dataset(client, "event/", 2, 100_000)::liveWatch);
+      checks.put("events of 1 MB", new Dataset(client, "long-event/", 2, 1_000_000)::liveWatch);
+      checks.put("resumed watch", new Dataset(client, "resumed/", 100, 2000)::resumedWatch);
       checks.put("authentication", check::authentication);
       for (Map.Entry<String, Check> one : checks.entrySet()) passed &= report(one.getKey(), one.getValue());
     }
@@ -78,15 +83,15 @@ public final class ClientCheck {
     }
   }
 
-  private static ByteSequence bytes(String text) {
+  static ByteSequence bytes(String text) {
     return ByteSequence.from(text, StandardCharsets.UTF_8);
   }
 
-  private static <T> T get(CompletableFuture<T> future) throws Exception {
+  static <T> T get(CompletableFuture<T> future) throws Exception {
     return future.get(TIMEOUT_S, TimeUnit.SECONDS);
   }
 
-  private static void same(String what, Object found, Object expected) {
+  static void same(String what, Object found, Object expected) {
     if (!Objects.equals(found, expected)) throw new AssertionError(what + ": " + found + ", not " + expected);
   }
 
