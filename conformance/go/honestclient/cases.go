@@ -6,6 +6,10 @@ type testCase struct {
 	IsSlow         bool `json:"isSlow"`
 	NeedsAutopilot bool `json:"needsAutopilot"`
 	NeedsTLS       bool `json:"needsTls"`
+	// The case changes the whole server, so it is in no pair.
+	NeedsOwnServer bool `json:"needsOwnServer"`
+	// The case writes this much in its quick size. The quota of a pair follows from it.
+	WrittenBytes int `json:"writtenBytes"`
 	// The clients hold this much at once. Only a case that could exhaust the machine states the size.
 	HeldBytes int `json:"heldBytes"`
 	// A small put may wait this long instead of the usual time.
@@ -16,37 +20,37 @@ type testCase struct {
 func cases() []testCase {
 	readers, rangeBytes := size(50, 4), size(100*mb, longBytesMin)
 	return []testCase{
-		{Name: "pages of secrets", run: pagesOfSecrets},
-		{Name: "one huge range", run: hugeRange, IsSlow: true},
-		{Name: "long ranges at once", run: rangesAtOnce(readers, rangeBytes), HeldBytes: readers * rangeBytes},
-		{Name: "short lists at once", run: listsAtOnce},
-		{Name: "read-only transaction", run: readOnlyTransaction, IsSlow: true},
-		{Name: "writing transaction", run: writingTransaction},
-		{Name: "sorted by value", run: sortedByValue, IsSlow: true},
-		{Name: "delete with prev_kv", run: deleteWithPrevKV, IsSlow: true},
-		{Name: "range stream", run: rangeStream, IsSlow: true},
-		{Name: "gzip", run: gzipRange, IsSlow: true},
-		{Name: "watch with fragment", run: watchedDelete(1, 24*mb, true)},
-		{Name: "watch without fragment", run: watchedDelete(1, size(300*mb, 24*mb), false), IsSlow: true},
-		{Name: "several watchers", run: watchedDelete(size(10, 3), size(50*mb, 24*mb), false), IsSlow: true},
-		{Name: "JSON range", run: jsonRange},
-		{Name: "JSON watch", run: jsonWatch, IsSlow: true},
-		{Name: "slow uploads", run: slowUploads(grpcUploader)},
-		{Name: "slow JSON uploads", run: slowUploads(jsonUploader), IsSlow: true},
-		{Name: "ten slow readers", run: slowReaders(10), IsSlow: true},
-		{Name: "thirty slow readers", run: slowReaders(30)},
-		{Name: "reader meets compaction", run: readerMeets(compactPhysically, defragment)},
-		{Name: "reader meets defragmentation", run: readerMeets(defragment), IsSlow: true},
-		{Name: "compaction passes a reader", run: passedReader},
-		{Name: "sorts at once", run: sortsAtOnce, IsSlow: true},
-		{Name: "long puts at once", run: putsAtOnce},
-		{Name: "stopped reader", run: stoppedReader, IsSlow: true},
-		{Name: "short-lived keys", run: shortLivedKeys, NeedsAutopilot: true},
+		{Name: "pages of secrets", WrittenBytes: 49 * mb, run: pagesOfSecrets},
+		{Name: "one huge range", WrittenBytes: longBytesMin, run: hugeRange, IsSlow: true},
+		{Name: "long ranges at once", WrittenBytes: longBytesMin, run: rangesAtOnce(readers, rangeBytes), HeldBytes: readers * rangeBytes},
+		{Name: "short lists at once", WrittenBytes: mb, run: listsAtOnce},
+		{Name: "read-only transaction", WrittenBytes: longBytesMin, run: readOnlyTransaction, IsSlow: true},
+		{Name: "writing transaction", WrittenBytes: longBytesMin, run: writingTransaction},
+		{Name: "sorted by value", WrittenBytes: longBytesMin, run: sortedByValue, IsSlow: true},
+		{Name: "delete with prev_kv", WrittenBytes: longBytesMin, run: deleteWithPrevKV, IsSlow: true},
+		{Name: "range stream", WrittenBytes: longBytesMin, run: rangeStream, IsSlow: true},
+		{Name: "gzip", WrittenBytes: longBytesMin, run: gzipRange, IsSlow: true},
+		{Name: "watch with fragment", WrittenBytes: 24 * mb, run: watchedDelete(1, 24*mb, true)},
+		{Name: "watch without fragment", WrittenBytes: 24 * mb, run: watchedDelete(1, size(300*mb, 24*mb), false), IsSlow: true},
+		{Name: "several watchers", WrittenBytes: 24 * mb, run: watchedDelete(size(10, 3), size(50*mb, 24*mb), false), IsSlow: true},
+		{Name: "JSON range", WrittenBytes: 16 * mb, run: jsonRange},
+		{Name: "JSON watch", WrittenBytes: 24 * mb, run: jsonWatch, IsSlow: true},
+		{Name: "slow uploads", WrittenBytes: 70 * mb, run: slowUploads(grpcUploader)},
+		{Name: "slow JSON uploads", WrittenBytes: 70 * mb, run: slowUploads(jsonUploader), IsSlow: true},
+		{Name: "ten slow readers", WrittenBytes: 9 * mb, run: slowReaders(10), IsSlow: true},
+		{Name: "thirty slow readers", WrittenBytes: 9 * mb, run: slowReaders(30)},
+		{Name: "reader meets compaction", WrittenBytes: longBytesMin, run: readerMeets(compactPhysically, defragment)},
+		{Name: "reader meets defragmentation", WrittenBytes: longBytesMin, run: readerMeets(defragment), IsSlow: true},
+		{Name: "compaction passes a reader", WrittenBytes: 8 * mb, run: passedReader},
+		{Name: "sorts at once", WrittenBytes: mb, run: sortsAtOnce, IsSlow: true},
+		{Name: "long puts at once", WrittenBytes: 60 * mb, run: putsAtOnce},
+		{Name: "stopped reader", WrittenBytes: longBytesMin, run: stoppedReader, IsSlow: true},
+		{Name: "short-lived keys", WrittenBytes: 230 * mb, run: shortLivedKeys, NeedsAutopilot: true},
 		// A put follows all logins in the log.
-		{Name: "crowd", run: crowd, NeedsTLS: true, PutMsMax: 2000, IsSlow: true},
-		{Name: "calls on one connection", run: manyCalls, IsSlow: true},
+		{Name: "crowd", run: crowd, NeedsTLS: true, NeedsOwnServer: true, PutMsMax: 2000, IsSlow: true},
+		{Name: "calls on one connection", WrittenBytes: mb, run: manyCalls, IsSlow: true},
 		{Name: "watches on one connection", run: manyWatches, IsSlow: true},
-		{Name: "puts on one connection", run: manyLargePuts, IsSlow: true},
+		{Name: "puts on one connection", WrittenBytes: 50 * mb, run: manyLargePuts, IsSlow: true},
 		{Name: "lock waiters", run: lockWaiters, IsSlow: true},
 	}
 }

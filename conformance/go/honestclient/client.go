@@ -72,7 +72,7 @@ func (t *trial) connectMany(count int) []*clientv3.Client {
 }
 
 func (t *trial) newSession(client *clientv3.Client) *concurrency.Session {
-	session, err := concurrency.NewSession(client, concurrency.WithTTL(size(10, 5)))
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(size(10, 5)*timeFactor()))
 	t.check("the grant of a lease", err)
 	return session
 }

@@ -21,13 +21,13 @@ func manyWatches(t *trial) {
 	client, watches := t.connect(), make([]clientv3.WatchChan, size(20_000, 2000))
 	session := t.newSession(client)
 	t.begin()
-	t.atOnce(len(watches), func(index int) { watches[index] = t.watch(client, "watched") })
-	t.requireEvent(watches, t.put(client, "watched", string(make([]byte, 20*kb))))
+	t.atOnce(len(watches), func(index int) { watches[index] = t.watch(client, t.prefix+"watched") })
+	t.requireEvent(watches, t.put(client, t.prefix+"watched", string(make([]byte, 20*kb))))
 	t.requireAlive(session)
 }
 
 func manyLargePuts(t *trial) {
-	client, data := t.connect(), newDataset("uploads/", size(300*mb, 50*mb), mb)
+	client, data := t.connect(), t.newDataset("uploads/", size(300*mb, 50*mb), mb)
 	session := t.newSession(client)
 	t.begin()
 	puts := start(func() {
@@ -41,9 +41,11 @@ func manyLargePuts(t *trial) {
 
 // lockWaiters queues sessions in the server's lock service. Each session must then hold the lock alone.
 func lockWaiters(t *trial) {
+	// In etcd, a waiter watches its predecessor from a revision.
+	defer t.keepHistory()()
 	client, waiters := t.connect(), size(900, 200)
 	locks := v3lockpb.NewLockClient(client.ActiveConnection())
-	queue := t.watch(client, "lock/", clientv3.WithFilterDelete())
+	queue := t.watch(client, t.prefix+"lock/", clientv3.WithFilterDelete())
 	allQueued := start(func() {
 		for count := 0; count < waiters; {
 			count += len(t.nextEvents(queue))
@@ -53,7 +55,7 @@ func lockWaiters(t *trial) {
 	t.begin()
 	t.atOnce(waiters, func(int) {
 		session := t.newSession(client)
-		_, err := locks.Lock(t.ctx, &v3lockpb.LockRequest{Name: []byte("lock"), Lease: int64(session.Lease())})
+		_, err := locks.Lock(t.ctx, &v3lockpb.LockRequest{Name: []byte(t.prefix + "lock"), Lease: int64(session.Lease())})
 		t.check("a lock", err)
 		t.require(holders.Add(1) == 1, "two sessions hold the lock")
 		t.await(allQueued)

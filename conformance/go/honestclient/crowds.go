@@ -92,13 +92,13 @@ func sortsAtOnce(t *trial) {
 // putsAtOnce sends more bytes than the member can hold, while a fast client watches them.
 func putsAtOnce(t *trial) {
 	clients, value := t.connectMany(size(500, 120)), string(make([]byte, 500*kb))
-	watch := t.watch(t.connect(), "burst", clientv3.WithPrevKV())
+	watch := t.watch(t.connect(), t.prefix+"burst", clientv3.WithPrevKV())
 	t.begin()
 	watched := start(func() {
 		for events := 0; events < len(clients); {
 			events += len(t.nextEvents(watch))
 		}
 	})
-	t.atOnce(len(clients), func(index int) { t.put(clients[index], "burst", value) })
+	t.atOnce(len(clients), func(index int) { t.put(clients[index], t.prefix+"burst", value) })
 	t.await(watched)
 }

@@ -27,8 +27,8 @@ type dataset struct {
 	hashes     []uint32
 }
 
-func newDataset(prefix string, totalBytes, valueBytes int) *dataset {
-	data := &dataset{prefix: prefix, count: totalBytes / valueBytes, valueBytes: valueBytes}
+func (t *trial) newDataset(prefix string, totalBytes, valueBytes int) *dataset {
+	data := &dataset{prefix: t.prefix + prefix, count: totalBytes / valueBytes, valueBytes: valueBytes}
 	for index := range data.count {
 		data.hashes = append(data.hashes, crc32.ChecksumIEEE(data.value(index)))
 	}
@@ -47,7 +47,7 @@ func (data *dataset) value(index int) []byte {
 
 // store writes a new dataset.
 func (t *trial) store(prefix string, totalBytes, valueBytes int) *dataset {
-	client, data := t.connect(), newDataset(prefix, totalBytes, valueBytes)
+	client, data := t.connect(), t.newDataset(prefix, totalBytes, valueBytes)
 	defer client.Close()
 	batchKeys := min(batchKeysMax, mb/valueBytes)
 	t.atOnce(writers, func(writer int) {
@@ -85,6 +85,10 @@ func (t *trial) verifyKey(data *dataset, index int, kv *mvccpb.KeyValue) {
 // list reads and verifies a dataset with one range.
 func (t *trial) list(client *clientv3.Client, data *dataset) {
 	response, err := client.Get(t.ctx, data.prefix, clientv3.WithPrefix())
+	t.verifyRange(data, response, err)
+}
+
+func (t *trial) verifyRange(data *dataset, response *clientv3.GetResponse, err error) {
 	t.check("a range", err)
 	t.require(response.Count == int64(data.count), "a range counts %d of %d keys", response.Count, data.count)
 	t.verify(data, response.Kvs)

@@ -48,6 +48,8 @@ func jsonRange(t *trial) {
 }
 
 func jsonWatch(t *trial) {
+	// etcd reads the previous values from the history when it sends the events.
+	defer t.keepHistory()()
 	data := t.store("watched/", size(200*mb, 24*mb), 50*kb)
 	request := object{"key": []byte(data.prefix), "range_end": []byte(data.end()), "prev_kv": true}
 	responses := t.post(&http.Transport{}, "watch", object{"create_request": request})

@@ -14,10 +14,10 @@ func shortLivedKeys(t *trial) {
 	keys, padding := size(650_000, 28_000), strings.Repeat("k", size(64, 4*kb))
 	t.begin()
 	t.atOnce(writers, func(writer int) {
-		client, queue := t.connect(), fmt.Sprintf("queue/%d/", writer)
+		client, queue := t.connect(), fmt.Sprintf("%squeue/%d/", t.prefix, writer)
 		for first := 0; first < keys/writers; first += batchKeysMax {
 			session := t.newSession(client)
-			t.check("a lock", concurrency.NewMutex(session, "lock/"+queue).Lock(t.ctx))
+			t.check("a lock", concurrency.NewMutex(session, t.prefix+"lock/"+queue).Lock(t.ctx))
 			var puts []clientv3.Op
 			for offset := range batchKeysMax {
 				puts = append(puts, clientv3.OpPut(fmt.Sprintf("%s%07d%s", queue, first+offset, padding), "item"))

@@ -1,8 +1,9 @@
 // Command honestclient runs the honest half of the suite guards: clients that are large, slow or many, and that a
-// server must serve. Each case needs a new server.
+// server must serve. Each case or pair needs a new server.
 //
 //	honestclient -list                              prints the cases as JSON
 //	honestclient -endpoint HOST:PORT [-quick] NAME  runs a case, and prints its result as JSON
+//	honestclient -endpoint HOST:PORT -quick A B     runs two cases as a pair
 package main
 
 import (
@@ -18,6 +19,7 @@ var (
 	endpoint    = flag.String("endpoint", "", "the address of the server")
 	tlsEndpoint = flag.String("tls-endpoint", "", "the address of the server's listener with TLS")
 	isQuick     = flag.Bool("quick", false, "use the small sizes")
+	freeBytes   = flag.Int("free-bytes", 0, "the part of the quota that the cases of a pair leave free")
 	isList      = flag.Bool("list", false, "print the cases")
 	isNearby    = flag.Bool("nearby", false, "run the nearby session until the input ends")
 )
@@ -30,6 +32,16 @@ func size[T any](full, quick T) T {
 	return full
 }
 
+func isPair() bool { return flag.NArg() == 2 }
+
+// timeFactor extends the time limits and the leases of a pair. In etcd too, one case can delay the other for seconds.
+func timeFactor() int {
+	if isPair() {
+		return 4
+	}
+	return 1
+}
+
 func printJSON(value any) {
 	if err := json.NewEncoder(os.Stdout).Encode(value); err != nil {
 		log.Fatal(err)
@@ -40,16 +52,23 @@ func main() {
 	flag.Parse()
 	// Some cases hold gigabytes, which the default setting would double.
 	debug.SetGCPercent(size(25, 100))
-	all := cases()
-	index := slices.IndexFunc(all, func(one testCase) bool { return one.Name == flag.Arg(0) })
 	switch {
 	case *isList:
-		printJSON(all)
+		printJSON(cases())
 	case *isNearby:
 		printJSON(runTrial(nearbySession))
-	case index >= 0:
-		printJSON(runTrial(all[index].run))
+	case isPair():
+		printJSON(runTrial(runPair(caseNamed(flag.Arg(0)), caseNamed(flag.Arg(1)))))
 	default:
-		log.Fatalf("unknown case %q", flag.Arg(0))
+		printJSON(runTrial(caseNamed(flag.Arg(0)).run))
 	}
+}
+
+func caseNamed(name string) testCase {
+	all := cases()
+	index := slices.IndexFunc(all, func(one testCase) bool { return one.Name == name })
+	if index < 0 {
+		log.Fatalf("unknown case %q", name)
+	}
+	return all[index]
 }

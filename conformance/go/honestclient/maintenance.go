@@ -24,8 +24,7 @@ func changeLastKeys(t *trial, client *clientv3.Client, data *dataset) (revision 
 }
 
 func compactPhysically(t *trial, client *clientv3.Client) {
-	_, err := client.Compact(t.ctx, t.put(client, "last", ""), clientv3.WithCompactPhysical())
-	t.check("the physical compaction", err)
+	t.compact(client, t.put(client, t.prefix+"last", ""), clientv3.WithCompactPhysical())
 }
 
 // defragment avoids Client.Defragment, whose second connection would count as a disconnection.
@@ -39,10 +38,10 @@ func readerMeets(steps ...func(*trial, *clientv3.Client)) func(*trial) {
 	return func(t *trial) {
 		admin, data, link := t.connect(), t.storeLong(), newSlowLink(500*kb)
 		t.begin()
-		reader := start(func() { t.list(t.connect(over(link)), data) })
+		t.awaitHistory()
+		reader := start(func() { t.listSlowly(link, data) })
 		t.await(link.receiving)
-		_, err := admin.Compact(t.ctx, changeLastKeys(t, admin, data))
-		t.check("the compaction", err)
+		t.compact(admin, changeLastKeys(t, admin, data))
 		// A step may wait for the reader, so the reader must be fast enough to finish.
 		link.setRate(size(5*mb, 20*mb))
 		for _, step := range steps {
@@ -58,7 +57,8 @@ func readerMeets(steps ...func(*trial, *clientv3.Client)) func(*trial) {
 func stoppedReader(t *trial) {
 	admin, data, link := t.connect(), t.storeLong(), newSlowLink(500*kb)
 	t.begin()
-	start(func() { t.list(t.connect(over(link)), data) })
+	t.awaitHistory()
+	start(func() { t.listSlowly(link, data) })
 	t.await(link.receiving)
 	link.setRate(0)
 	changeLastKeys(t, admin, data)
@@ -69,7 +69,8 @@ func stoppedReader(t *trial) {
 func passedReader(t *trial) {
 	admin, data, link := t.connect(), t.store("long/", 8*mb, 50*kb), newSlowLink(500*kb)
 	t.begin()
-	done := start(func() { t.list(t.connect(over(link)), data) })
+	t.awaitHistory()
+	done := start(func() { t.listSlowly(link, data) })
 	t.await(link.receiving)
 	link.setRate(10 * kb)
 	changeLastKeys(t, admin, data)

@@ -15,9 +15,10 @@ import (
 // pagesOfSecrets reads like a starting kube-apiserver, in pages of 10,000 keys at one revision.
 func pagesOfSecrets(t *trial) {
 	client, data := t.connect(), t.store("/registry/secrets/", 49*mb, 4800)
-	revision := t.put(client, "last", "")
-	options := []clientv3.OpOption{clientv3.WithRange(data.end()), clientv3.WithLimit(10_000), clientv3.WithRev(revision)}
+	defer t.keepHistory()()
 	t.begin()
+	revision := t.put(client, t.prefix+"last", "")
+	options := []clientv3.OpOption{clientv3.WithRange(data.end()), clientv3.WithLimit(10_000), clientv3.WithRev(revision)}
 	var kvs []*mvccpb.KeyValue
 	for hasMore := true; hasMore; {
 		page, err := client.Get(t.ctx, data.key(len(kvs)), options...)
@@ -81,6 +82,8 @@ func deleteWithPrevKV(t *trial) {
 }
 
 func rangeStream(t *trial) {
+	// etcd reads each part of the stream at the revision of the first part.
+	defer t.keepHistory()()
 	data := t.storeLong()
 	t.begin()
 	stream, err := t.connect().GetStream(t.ctx, data.prefix, clientv3.WithPrefix())

@@ -20,7 +20,7 @@ func grpcUploader(t *trial, link *slowLink, key string, value []byte) {
 // slowUploads lets forty clients upload 1 MB each, while a fast client puts 200 KB and renews its lease.
 func slowUploads(upload func(t *trial, link *slowLink, key string, value []byte)) func(*trial) {
 	return func(t *trial) {
-		fast, data := t.connect(), newDataset("uploads/", 40*mb, mb)
+		fast, data := t.connect(), t.newDataset("uploads/", 40*mb, mb)
 		session, state := t.newSession(fast), strings.Repeat("s", 200*kb)
 		fastJSON := &http.Transport{}
 		t.begin()
@@ -31,11 +31,11 @@ func slowUploads(upload func(t *trial, link *slowLink, key string, value []byte)
 		})
 		repeatUntil(uploads, func() {
 			t.within(fastCallLimit(), "a put of 200 KB and a renewal of a fast client", func() {
-				t.put(fast, "state", state, clientv3.WithLease(session.Lease()))
+				t.put(fast, t.prefix+"state", state, clientv3.WithLease(session.Lease()))
 				t.requireAlive(session)
 			})
 			t.within(fastCallLimit(), "a JSON put of 200 KB of a fast client", func() {
-				t.putJSON(fastJSON, "state", []byte(state))
+				t.putJSON(fastJSON, t.prefix+"state", []byte(state))
 			})
 		})
 		for index := range data.count {
@@ -50,7 +50,7 @@ func slowReaders(readers int) func(*trial) {
 		fast, long, short := t.connect(), t.store("long/", 8*mb, 4*kb), t.store("short/", 500*kb, kb)
 		t.begin()
 		ranges := start(func() {
-			t.atOnce(readers, func(int) { t.list(t.connect(over(newSlowLink(size(500*kb, 3*mb)))), long) })
+			t.atOnce(readers, func(int) { t.listSlowly(newSlowLink(size(500*kb, 3*mb)), long) })
 		})
 		repeatUntil(ranges, func() {
 			t.within(fastCallLimit(), "a list of 500 KB of a fast client", func() { t.list(fast, short) })

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -12,9 +13,12 @@ import (
 const repeatInterval = 20 * time.Millisecond
 
 type result struct {
-	ElapsedMs    int64    `json:"elapsedMs"`
-	LongestPutMs int64    `json:"longestPutMs"`
-	Problems     []string `json:"problems,omitempty"`
+	ElapsedMs    int64 `json:"elapsedMs"`
+	LongestPutMs int64 `json:"longestPutMs"`
+	// Only a pair has the next two figures: the largest database, and the repeated ranges of slow readers.
+	DatabaseBytes int64    `json:"databaseBytes"`
+	Repeats       int      `json:"repeats"`
+	Problems      []string `json:"problems,omitempty"`
 }
 
 // A trial is one run of a case. Its first failure cancels all calls.
@@ -24,19 +28,22 @@ type trial struct {
 	began      time.Time
 	stopNearby func() result
 	result     result
+	// Only a part of a pair has these fields. All its keys start with the prefix.
+	pair   *pair
+	prefix string
 }
 
 func runTrial(run func(*trial)) result {
 	t := &trial{}
 	t.ctx, t.cancel = context.WithCancelCause(context.Background())
-	timeout := size(10*time.Minute, 2*time.Minute)
+	timeout := size(10*time.Minute, 2*time.Minute) * time.Duration(timeFactor())
 	time.AfterFunc(timeout, func() { t.cancel(fmt.Errorf("the case took more than %v", timeout)) })
 	<-start(func() { run(t) })
 	if err := context.Cause(t.ctx); err != nil {
 		t.result.Problems = []string{err.Error()}
 	}
 	if t.stopNearby != nil {
-		t.result.ElapsedMs = time.Since(t.began).Milliseconds()
+		t.result.ElapsedMs = cmp.Or(t.result.ElapsedMs, time.Since(t.began).Milliseconds())
 		nearby := t.stopNearby()
 		t.result.LongestPutMs = nearby.LongestPutMs
 		for _, problem := range nearby.Problems {
@@ -46,8 +53,13 @@ func runTrial(run func(*trial)) result {
 	return t.result
 }
 
-// begin ends the preparation of a case. It starts the nearby session and the clock.
+// begin ends the preparation of a case. It starts the nearby session and the clock, or waits until the pair does so.
 func (t *trial) begin() {
+	if t.pair != nil {
+		t.pair.prepared.Done()
+		t.await(t.pair.begun)
+		return
+	}
 	t.stopNearby = startNearby(t)
 	t.began = time.Now()
 }
@@ -94,6 +106,7 @@ func (t *trial) atOnce(count int, work func(index int)) {
 
 // within fails the trial as soon as work has taken longer than the limit.
 func (t *trial) within(limit time.Duration, what string, work func()) {
+	limit *= time.Duration(timeFactor())
 	timer := time.AfterFunc(limit, func() { t.cancel(fmt.Errorf("%s took more than %v", what, limit)) })
 	defer timer.Stop()
 	work()

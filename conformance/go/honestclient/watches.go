@@ -9,6 +9,7 @@ import (
 // revision from the history. All watches must continue after the revision.
 func watchedDelete(watchers, totalBytes int, hasFragments bool) func(*trial) {
 	return func(t *trial) {
+		defer t.keepHistory()()
 		writer, data := t.connect(), t.store("watched/", totalBytes, 50*kb)
 		options := []clientv3.OpOption{clientv3.WithPrevKV()}
 		if hasFragments {

@@ -25,13 +25,23 @@ export interface HonestCase {
   readonly isSlow: boolean;
   readonly needsAutopilot: boolean;
   readonly needsTls: boolean;
+  readonly needsOwnServer: boolean;
+  readonly writtenBytes: number;
   readonly heldBytes: number;
   readonly putMsMax?: number;
+}
+
+/** Describes the server and the client of a case or a pair. */
+interface Plan extends Partial<Pick<HonestCase, 'needsAutopilot' | 'needsTls'>> {
+  readonly args: readonly string[];
+  readonly quotaBytes?: number;
 }
 
 interface ClientResult {
   readonly elapsedMs: number;
   readonly longestPutMs: number;
+  readonly databaseBytes: number;
+  readonly repeats: number;
   readonly problems?: readonly string[];
 }
 
@@ -47,12 +57,12 @@ async function runClient<Result>({ quick }: Options, ...args: string[]): Promise
 export const listHonestCases = (options: Options): Promise<HonestCase[]> => runClient(options, '-list');
 
 async function flagsOf(
-  { needsAutopilot, needsTls }: HonestCase,
+  { needsAutopilot, needsTls, quotaBytes = 8192 * MEBIBYTE }: Plan,
   kind: ServerKind,
   directory: string,
   urls: string,
 ): Promise<string[]> {
-  const flags = [`--quota-backend-bytes=${8192 * MEBIBYTE}`];
+  const flags = [`--quota-backend-bytes=${quotaBytes}`];
   if (needsTls) {
     // With --auto-tls, etcd would use the curve P-521, whose handshakes are much slower.
     const { cert, key } = await (await CertificateAuthority.create(directory, 'ca')).issue('server');
@@ -64,9 +74,9 @@ async function flagsOf(
   return flags;
 }
 
-/** Runs a case on a new server, so that the memory of one case does not count for the next case. */
+/** Runs a case or a pair on a new server, so that the memory of one case does not count for the next case. */
 export async function runHonestCase(
-  next: HonestCase,
+  plan: Plan,
   kind: ServerKind,
   cap: MemoryCap | undefined,
   options: Options,
@@ -76,7 +86,7 @@ export async function runHonestCase(
     await freePort(),
     `127.0.0.1:${await freePort()}`,
   ];
-  const extraArgs = await flagsOf(next, kind, directory, `http://127.0.0.1:${clientPort},https://${tlsEndpoint}`);
+  const extraArgs = await flagsOf(plan, kind, directory, `http://127.0.0.1:${clientPort},https://${tlsEndpoint}`);
   const files = { dataDir: join(directory, 'data'), logFile: join(directory, 'server.log') };
   const prepared = await prepareServer(kind, { ...files, clientPort, extraArgs });
   const server = await launch(cap?.applyTo(prepared) ?? prepared);
@@ -87,7 +97,7 @@ export async function runHonestCase(
       options,
       `-endpoint=${endpoint}`,
       `-tls-endpoint=${tlsEndpoint}`,
-      next.name,
+      ...plan.args,
     );
     const problems = [...(result.problems ?? [])];
     const peakBytes = sampler.takePeakBytes();

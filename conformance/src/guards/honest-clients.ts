@@ -12,13 +12,16 @@ export const HONEST = 'honest';
 const [CLIENT_COPIES, ETCD_COPIES] = [1.4, 2];
 
 const titleOf = ({ name }: HonestCase): string => `${HONEST}: ${name}`;
-const rowOf = (name: string, cells: readonly string[]): string =>
-  name.padEnd(30) + cells.map((cell) => cell.padStart(15)).join('');
+const planOf = (next: HonestCase) => ({ ...next, args: [next.name] });
+export const rowOf = (name: string, cells: readonly string[], nameWidth = 30): string =>
+  name.padEnd(nameWidth) + cells.map((cell) => cell.padStart(15)).join('');
+
+export function timesOf({ problems, elapsedMs, longestPutMs }: Outcome): string[] {
+  return [`${problems.length > 0 ? 'FAIL ' : ''}${(elapsedMs / 1000).toFixed(1)} s`, `${longestPutMs} ms`];
+}
 
 function cellsOf(outcome: Outcome | undefined): string[] {
-  if (outcome === undefined) return ['-', '-', '-'];
-  const time = `${outcome.problems.length > 0 ? 'FAIL ' : ''}${(outcome.elapsedMs / 1000).toFixed(1)} s`;
-  return [time, `${outcome.longestPutMs} ms`, mebibytes(outcome.peakBytes)];
+  return outcome === undefined ? ['-', '-', '-'] : [...timesOf(outcome), mebibytes(outcome.peakBytes)];
 }
 
 async function selectCases(options: Options): Promise<HonestCase[]> {
@@ -32,11 +35,11 @@ async function selectCases(options: Options): Promise<HonestCase[]> {
 /** Runs a case on Quorate. Only Quorate has a cap, and a limit for the wait of a put. */
 async function runCapped(next: HonestCase, cap: MemoryCap, options: Options, report: Report): Promise<Outcome> {
   const { putMsMax = WAIT_MS_MAX } = next;
-  let outcome = await runHonestCase(next, 'quorate', cap, options);
+  let outcome = await runHonestCase(planOf(next), 'quorate', cap, options);
   // A disk or a machine that stalls delays the put too, but hardly twice during the same case.
   if (outcome.problems.length === 0 && outcome.longestPutMs > putMsMax) {
     report.note(`guards: repeating ${titleOf(next)} (${cellsOf(outcome).join(', ')})`);
-    outcome = await runHonestCase(next, 'quorate', cap, options);
+    outcome = await runHonestCase(planOf(next), 'quorate', cap, options);
   }
   if (outcome.longestPutMs <= putMsMax) return outcome;
   return { ...outcome, problems: [...outcome.problems, `a small put waited for ${outcome.longestPutMs} ms`] };
@@ -52,20 +55,28 @@ async function checkCase(next: HonestCase, kind: ServerKind, cap: MemoryCap, opt
   }
   let outcome: Outcome | undefined;
   await report.guard(name, async () => {
-    outcome = await (isCapped ? runCapped(next, cap, options, report) : runHonestCase(next, kind, undefined, options));
+    outcome = await (isCapped
+      ? runCapped(next, cap, options, report)
+      : runHonestCase(planOf(next), kind, undefined, options));
     report.verdict(name, outcome.problems);
   });
   return outcome;
 }
 
-/** Checks that Quorate serves in a small container the demanding clients that etcd serves without a limit. */
-export async function runHonestClients(options: Options, report: Report): Promise<void> {
+/** Builds the programs, and returns the servers that this part of the suite runs on. */
+export function prepareKinds(part: string, options: Options, report: Report): ServerKind[] {
   const { quick, reference, serverUnderTest } = options;
-  if (report.lacks(HONEST, programOnPath('go'))) return;
+  if (report.lacks(part, programOnPath('go'))) return [];
   const wanted = quick || reference === serverUnderTest ? [serverUnderTest] : [reference, serverUnderTest];
   const unbuilt = wanted.filter((kind) => !serverProgram(kind).found);
   if (!buildPrograms(HONEST_CLIENT, ...unbuilt)) throw new Error('the build of the Go programs failed');
-  const kinds = wanted.filter((kind) => !report.lacks(`${HONEST}, on ${kind}`, serverProgram(kind)));
+  return wanted.filter((kind) => !report.lacks(`${part}, on ${kind}`, serverProgram(kind)));
+}
+
+/** Checks that Quorate serves in a small container the demanding clients that etcd serves without a limit. */
+export async function runHonestClients(options: Options, report: Report): Promise<void> {
+  const kinds = prepareKinds(HONEST, options, report);
+  if (kinds.length === 0) return;
   const cases = await selectCases(options);
   const headings = kinds.flatMap((kind) => [`time, ${kind}`, 'longest put', 'peak memory']);
   const rows = [rowOf('honest clients', headings)];

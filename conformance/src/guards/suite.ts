@@ -2,6 +2,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { runExpensiveRequests } from './expensive-requests.ts';
 import { HONEST, runHonestClients } from './honest-clients.ts';
+import { PAIRS, runHonestPairs } from './honest-pairs.ts';
 import { MANY_KEYS, runManyKeys } from './many-keys.ts';
 import { planPasses } from './plan.ts';
 import { runSmallContainer, SMALL_CONTAINER } from './small-container.ts';
@@ -25,7 +26,10 @@ async function runAbusiveHalf(options: Options, report: Report): Promise<void> {
 export async function runGuardsSuite(options: Options, report: Report): Promise<void> {
   if (process.platform !== 'linux') return report.missing('guards', 'the suite needs Linux');
   const { filter } = options;
-  const isOnlyHonest = filter.startsWith(HONEST);
-  if (!isOnlyHonest) await runAbusiveHalf({ ...options, filter: filter === ABUSIVE ? '' : filter }, report);
-  if (isOnlyHonest || filter === '') await runHonestClients(options, report);
+  if (filter.startsWith(HONEST)) return runHonestClients(options, report);
+  if (filter.startsWith(PAIRS)) return runHonestPairs(options, report);
+  await runAbusiveHalf({ ...options, filter: filter === ABUSIVE ? '' : filter }, report);
+  if (filter !== '') return;
+  await runHonestClients(options, report);
+  await runHonestPairs(options, report);
 }
