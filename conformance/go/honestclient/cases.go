@@ -20,7 +20,8 @@ type testCase struct {
 func cases() []testCase {
 	readers, rangeBytes := size(50, 4), size(100*mb, longBytesMin)
 	return []testCase{
-		{Name: "pages of secrets", WrittenBytes: 49 * mb, run: pagesOfSecrets},
+		// These values of 49 MB fill the pages of the database badly.
+		{Name: "pages of secrets", WrittenBytes: 60 * mb, run: pagesOfSecrets},
 		{Name: "one huge range", WrittenBytes: longBytesMin, run: hugeRange, IsSlow: true},
 		{Name: "long ranges at once", WrittenBytes: longBytesMin, run: rangesAtOnce(readers, rangeBytes), HeldBytes: readers * rangeBytes},
 		{Name: "short lists at once", WrittenBytes: mb, run: listsAtOnce},
