@@ -11,7 +11,7 @@ const { Compare, LeaseGrantRequest, PutRequest, RangeRequest, RequestOp, TxnRequ
 export interface Figure {
   readonly name: string;
   readonly value: number;
-  readonly unit: 'per second' | 'ms' | 'µs' | 'MB' | 'MiB' | 'GB a day' | '% of a core';
+  readonly unit: 'per second' | 'ms' | 'µs' | 'MB' | 'MiB' | 'GB a day' | '% of a core' | 'done' | 'times';
   /** The factor by which Quorate must be better than etcd. */
   readonly goal?: number;
   /** The name of another figure that may reach the goal instead. */

@@ -11,7 +11,8 @@ import type { Server } from './servers.ts';
 
 export const kubeload = fileURLToPath(new URL('../../conformance/.bin/kubeload', import.meta.url));
 
-type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash';
+type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash' | 'listers';
+type PhaseResult = LoadResult & { readonly writes: number; readonly listMs: number };
 type Load = ReturnType<typeof startLoad>;
 
 const sampleMs = 500;
@@ -24,7 +25,7 @@ export function startLoad(members: readonly Server[], flags: readonly string[]) 
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   return {
     /** Without a phase, it waits until the objects are stored. */
-    async run(phase?: Phase): Promise<LoadResult & { readonly writes: number; readonly listMs: number }> {
+    async run<Result = PhaseResult>(phase?: Phase): Promise<Result> {
       if (phase !== undefined) child.stdin.write(`"${phase}"\n`);
       const { done, value } = await lines.next();
       if (done) throw new Error('the load has failed');

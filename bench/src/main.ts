@@ -13,6 +13,7 @@ import { everydayCases } from './everyday-cases.ts';
 import { greedyCases } from './greedy-cases.ts';
 import { kubeload, kubernetesCases } from './kubernetes-cases.ts';
 import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
+import { listersCase } from './listers.ts';
 import { manyKeysCases } from './many-keys.ts';
 import { compareQuietMembers, quietCases } from './quiet-member.ts';
 import { compareReplicas } from './replica/compare.ts';
@@ -27,7 +28,7 @@ const { values: options } = parseArgs({
   options: {
     case: { type: 'string', multiple: true },
     load: { type: 'string', multiple: true, default: [] },
-    rounds: { type: 'string', default: '3' },
+    rounds: { type: 'string' },
     only: { type: 'string' },
     floor: { type: 'boolean', default: false },
     json: { type: 'string' },
@@ -41,6 +42,8 @@ const { values: options } = parseArgs({
     'leader-faults': { type: 'boolean', default: false },
     'mix-with': { type: 'string' },
     cold: { type: 'boolean', default: false },
+    listers: { type: 'boolean', default: false },
+    'listers-minutes': { type: 'string', default: '10' },
     transfer: { type: 'boolean', default: false },
     counting: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
@@ -52,6 +55,8 @@ const { values: options } = parseArgs({
     'backup-seconds': { type: 'string', default: '10' },
   },
 });
+
+const rounds = Number(options.rounds ?? (options.listers ? 1 : 3));
 
 /** Returns the cases that `--case` selects. */
 function choose<Named extends { readonly name: string }>(all: readonly Named[]): Named[] {
@@ -95,7 +100,7 @@ async function main(): Promise<void> {
   }
   if (options['leader-faults']) {
     console.log(machine);
-    await compareLeaderFaults(kinds, choose(leaderFaults), Number(options.rounds), options['mix-with']);
+    await compareLeaderFaults(kinds, choose(leaderFaults), rounds, options['mix-with']);
     return;
   }
   if (options.transfer) {
@@ -103,21 +108,23 @@ async function main(): Promise<void> {
     return;
   }
   if (options.counting) {
-    await measureCounting(Number(options.rounds));
+    await measureCounting(rounds);
     return;
   }
   if (options.replica) {
-    await compareReplicas(Number(options.rounds));
+    await compareReplicas(rounds);
     return;
   }
   if (options.tools) {
-    await compareTools(Number(options.rounds));
+    await compareTools(rounds);
     return;
   }
   if (options.client) {
-    await compareClients(Number(options.rounds), kinds);
+    await compareClients(rounds, kinds);
     return;
   }
+  if (options.listers)
+    return compareServers([listersCase(Number(options['listers-minutes']), options.load)], kinds, etcd);
   if (options.cold) return compareServers([coldDiskCase], kinds, etcd);
   if (options.keys !== undefined) {
     await compareServers(choose(manyKeysCases(Number(options.keys), Number(options['value-bytes']))), kinds, etcd);
@@ -154,7 +161,6 @@ async function compareServers(
   kinds: readonly ServerKind[],
   etcd: string | undefined,
 ): Promise<void> {
-  const rounds = Number(options.rounds);
   console.log(
     `${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores · medians of ${rounds} alternating rounds`,
   );

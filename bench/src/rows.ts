@@ -8,7 +8,7 @@ export interface Row {
   readonly etcd: number | undefined;
   readonly quorate: number | undefined;
   readonly floor?: number | undefined;
-  /** The factor by which Quorate is better: a higher rate, or less of anything else. */
+  /** The factor by which Quorate is better: a higher rate, more work done, or less of anything else. */
   readonly ratio: number | undefined;
   /** The ratio that Quorate must reach, here or in the figure `substitute`. */
   readonly goal?: number | undefined;
@@ -32,8 +32,9 @@ export class Samples {
     return [...this.byName.values()].map(({ figure: { name, unit, goal, substitute }, byKind }) => {
       const etcd = median(byKind.get('etcd') ?? []);
       const quorate = median(byKind.get('quorate') ?? []);
-      const hasBoth = etcd !== undefined && quorate !== undefined && (unit === 'per second' ? etcd : quorate) > 0;
-      const ratio = hasBoth ? (unit === 'per second' ? quorate / etcd : etcd / quorate) : undefined;
+      const isMoreBetter = unit === 'per second' || unit === 'done';
+      const hasBoth = etcd !== undefined && quorate !== undefined && (isMoreBetter ? etcd : quorate) > 0;
+      const ratio = hasBoth ? (isMoreBetter ? quorate / etcd : etcd / quorate) : undefined;
       return { name, unit, etcd, quorate, floor: median(byKind.get('floor') ?? []), ratio, goal, substitute };
     });
   }
@@ -57,9 +58,9 @@ export function heading(): string {
 
 export function formatRow(row: Row): string {
   return columns([
-    ...[row.name, row.unit, formatValue(row.etcd), formatValue(row.quorate)],
+    ...[row.name, row.unit, formatValue(row.etcd, row), formatValue(row.quorate, row)],
     ...[formatRatio(row.ratio), row.goal === undefined ? '' : formatRatio(row.goal)],
-    row.floor === undefined ? '' : formatValue(row.floor),
+    row.floor === undefined ? '' : formatValue(row.floor, row),
   ]);
 }
 
@@ -72,7 +73,8 @@ function columns([name = '', unit = '', ...numbers]: readonly string[]): string 
 const formatRatio = (ratio: number | undefined): string =>
   ratio === undefined || Number.isNaN(ratio) ? '-' : `${ratio.toFixed(2)}x`;
 
-function formatValue(value: number | undefined): string {
+function formatValue(value: number | undefined, { unit }: Row): string {
   if (value === undefined) return '-';
-  return value >= 100 ? Math.round(value).toLocaleString('en') : value.toPrecision(3);
+  const isCount = unit === 'done' || unit === 'times';
+  return isCount || value >= 100 ? Math.round(value).toLocaleString('en') : value.toPrecision(3);
 }

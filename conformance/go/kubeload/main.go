@@ -1,7 +1,7 @@
 // Command kubeload uses a cluster as Kubernetes does, with one API server at each member.
 //
 // It stores the objects and prints a line. Then it runs a phase for each line of its input, and prints the result. All
-// lines are JSON. It exits with 1 if a call fails, or if an event is missing or wrong.
+// lines are JSON. It exits with 1 if an event is missing or wrong, or if a call fails in a run without listers.
 package main
 
 import (
@@ -29,6 +29,7 @@ var (
 	seconds      = flag.Int("seconds", 20, "the duration of a phase")
 	writers      = flag.Int("writers", 60, "the number of writers at full load")
 	rate         = flag.Int("rate", 200, "the writes in a second of a paced phase")
+	listers      = flag.Int("listers", 0, "the number of clients that keep listing in the phase listers")
 	isPatient    = flag.Bool("patient", false, "repeats a write that has timed out")
 )
 
@@ -58,6 +59,10 @@ func main() {
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	must(0, output.Encode(result{}))
 	for name := ""; input.Decode(&name) == nil; {
-		must(0, output.Encode(cluster.run(name)))
+		if name == "listers" {
+			must(0, output.Encode(cluster.runListers()))
+		} else {
+			must(0, output.Encode(cluster.run(name)))
+		}
 	}
 }

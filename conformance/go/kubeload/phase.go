@@ -62,15 +62,23 @@ func (c *cluster) write(number int) {
 	}
 }
 
-// compact removes the history that all watchers have received.
-func (c *cluster) compact() {
+// watchedRevision returns the revision up to which all watchers have received their events, or 0 before any write.
+func (c *cluster) watchedRevision() int64 {
 	revision := int64(math.MaxInt64)
 	for _, w := range c.watchers {
 		if w.resource.writes.Load() > 0 {
 			revision = min(revision, w.revision.Load())
 		}
 	}
-	if revision > c.compacted && revision < math.MaxInt64 {
+	if revision == math.MaxInt64 {
+		return 0
+	}
+	return revision
+}
+
+// compact removes the history that all watchers have received.
+func (c *cluster) compact() {
+	if revision := c.watchedRevision(); revision > c.compacted {
 		must(c.clients[0].Compact(ctx, revision, clientv3.WithCompactPhysical()))
 		c.compacted = revision
 	}
@@ -97,7 +105,7 @@ func (c *cluster) run(name string) (r result) {
 		if name == "hash" {
 			must(c.clients[0].HashKV(ctx, c.clients[0].Endpoints()[0], 0))
 		} else {
-			c.pods.list(c.clients[0])
+			must(0, c.pods.list(ctx, c.clients[0]))
 		}
 		r.ListMs = millisecondsSince(start)
 	}

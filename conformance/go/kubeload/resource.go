@@ -69,11 +69,17 @@ func (r *resource) write(client *clientv3.Client, index int, revision int64, opt
 		time.Sleep(time.Second)
 		response, err = txn.Commit()
 	}
+	if err != nil && *listers > 0 {
+		countFailure(err)
+		failedWrites.Add(1)
+		return revision
+	}
 	r.writes.Add(1)
 	if must(response, err).Succeeded {
 		return response.Header.Revision
 	}
-	if !hasTimedOut {
+	// A write that has failed may have been applied.
+	if !hasTimedOut && failedWrites.Load() == 0 {
 		log.Fatalf("%s does not have the revision %d", key, revision)
 	}
 	return response.Responses[0].GetResponseRange().Kvs[0].ModRevision
@@ -88,11 +94,14 @@ func (r *resource) update(client *clientv3.Client) {
 }
 
 // list reads all objects in pages at one revision.
-func (r *resource) list(client *clientv3.Client) {
+func (r *resource) list(ctx context.Context, client *clientv3.Client) error {
 	end := clientv3.WithRange(clientv3.GetPrefixRangeEnd(r.prefix))
 	count := 0
 	for key, revision, more := r.prefix, int64(0), true; more; {
-		page := must(client.Get(ctx, key, end, clientv3.WithLimit(*pageSize), clientv3.WithRev(revision)))
+		page, err := client.Get(ctx, key, end, clientv3.WithLimit(*pageSize), clientv3.WithRev(revision))
+		if err != nil {
+			return err
+		}
 		if revision == 0 {
 			revision = page.Header.Revision
 		}
@@ -107,6 +116,7 @@ func (r *resource) list(client *clientv3.Client) {
 	if count != len(r.objects) {
 		log.Fatalf("the list has %d right objects of %d", count, len(r.objects))
 	}
+	return nil
 }
 
 // A watcher counts the events of a resource.
