@@ -11,6 +11,20 @@ export function errorHeaders(code: number, message: string): HeaderList {
   return code === GrpcStatus.unauthenticated ? [jsonType, ['WWW-Authenticate', message]] : [jsonType];
 }
 
+/** etcd sends a longer response as one chunk. With a Content-Length, Perl's Net::Etcd gets only its first read. */
+const unchunkedBytesMax = 2048;
+
+/** Sends the JSON text of a message as the whole response. */
+export function sendMessage(response: HttpResponse, text: string | Uint8Array): void {
+  if (text.length <= unchunkedBytesMax || response.beginChunk === undefined) {
+    response.send(200, messageHeaders, text);
+    return;
+  }
+  response.begin(200, messageHeaders);
+  response.write(text);
+  response.end();
+}
+
 /** Sends a response that has only an error. */
 export function sendStatus(response: HttpResponse, code: number, message: string): void {
   response.send(httpStatusOf(code), errorHeaders(code, message), JSON.stringify({ code, message }));

@@ -1,7 +1,7 @@
 import type { AnyMessageCodec } from '@quorate/api';
 import type { ByteSource, SliceScheduler } from '@quorate/base';
 import { type CallBudget, whenAvailable } from '@quorate/transport';
-import type { HeaderList, HttpResponse } from '../http-types.ts';
+import type { HttpResponse } from '../http-types.ts';
 import { messageHeaders } from './json-responses.ts';
 import { conversionBytes, type JsonForm, measureJson, writeJson } from './sliced-json.ts';
 
@@ -34,14 +34,14 @@ export class PacedResponse {
     this.resolveDrained();
   }
 
-  private begin(headers: HeaderList): void {
-    if (!this.hasBegun) this.response.begin(200, headers);
+  private begin(): void {
+    if (!this.hasBegun) this.response.begin(200, messageHeaders);
     this.hasBegun = true;
   }
 
   /** @returns a promise if the caller must wait before the next write */
   write(text: string | Uint8Array, endsLine: boolean): Promise<void> | undefined {
-    this.begin(messageHeaders);
+    this.begin();
     if (this.isClosed || this.response.write(text, endsLine)) return undefined;
     this.drained ??= new Promise((resolve) => {
       this.resolveDrained = resolve;
@@ -52,9 +52,8 @@ export class PacedResponse {
   /**
    * Converts a long message while it writes it, and closes the source. With HTTP/1.1, a first pass finds the length.
    * @param heldBytes the memory that the source takes
-   * @param line the form of a line of a stream. Without it, the message is the whole response.
    */
-  async writeLong(type: AnyMessageCodec, source: ByteSource, heldBytes: number, line?: JsonForm): Promise<void> {
+  async writeLong(type: AnyMessageCodec, source: ByteSource, heldBytes: number, form: JsonForm = {}): Promise<void> {
     const { budget, response, slices } = this;
     const checkOpen = () => {
       if (this.isClosed) throw new Error('the client has disconnected');
@@ -70,13 +69,11 @@ export class PacedResponse {
         whenAvailable(budget, () => resolve(budget?.reserve(heldBytes + conversionBytes)), conversionBytes),
       );
       if (measured !== undefined) {
-        const bytes = await measureJson(type, measured, slices, line ?? {}, checkOpen).finally(() =>
-          measured.close?.(),
-        );
-        this.begin(line === undefined ? [...messageHeaders, ['Content-Length', String(bytes)]] : messageHeaders);
-        if (line !== undefined) response.beginChunk?.(bytes);
+        const bytes = await measureJson(type, measured, slices, form, checkOpen).finally(() => measured.close?.());
+        this.begin();
+        response.beginChunk?.(bytes);
       }
-      await writeJson(type, source, slices, { ...line, write });
+      await writeJson(type, source, slices, { ...form, write });
     } finally {
       budget?.reserve(0);
       source.close?.();

@@ -11,7 +11,7 @@ import {
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { type ParsedRequest, parseRequest } from './json-requests.ts';
-import { messageHeaders, sendStatus } from './json-responses.ts';
+import { sendMessage, sendStatus } from './json-responses.ts';
 import { PacedResponse } from './paced-response.ts';
 import { unslicedBytesMax } from './sliced-json.ts';
 
@@ -102,9 +102,9 @@ async function callMethod(
       onSource: sendLong,
     });
     if (isLong) return;
-    if (method.isJson) response.send(200, messageHeaders, reply);
+    if (method.isJson) sendMessage(response, reply);
     else if (reply.length > unslicedBytesMax) sendLong(new JoinedSource([reply]), reply.length);
-    else response.send(200, messageHeaders, JSON.stringify(toJson(method.response, method.response.decode(reply))));
+    else sendMessage(response, JSON.stringify(toJson(method.response, method.response.decode(reply))));
   } catch (error) {
     if (isLong) response.abort();
     else sendFailure(response, error);

@@ -7,7 +7,7 @@ import { call, startWithClient } from '../../testing/member-client.ts';
 
 const prefix = { key: btoa('p/'), range_end: btoa('p0') };
 
-/** Yields the body of a response with a length, or else each chunk of it. */
+/** Yields each chunk of a response. */
 async function* piecesOf(url: string, path: string, request: object): AsyncGenerator<string> {
   const body = JSON.stringify(request);
   const socket = connect(Number(new URL(url).port), '127.0.0.1').setEncoding('latin1');
@@ -16,9 +16,8 @@ async function* piecesOf(url: string, path: string, request: object): AsyncGener
   for await (const data of socket) {
     text += data;
     for (;;) {
-      const [head, decimal, hex] =
-        /^HTTP.*?content-length: (\d+).*?\r\n\r\n|^(?:HTTP.*?\r\n)?\r\n([\da-f]+)\r\n/is.exec(text) ?? [];
-      const end = (head?.length ?? 0) + (decimal === undefined ? Number.parseInt(hex ?? '', 16) : Number(decimal));
+      const [head, hex] = /^(?:HTTP.*?\r\n)?\r\n([\da-f]+)\r\n/s.exec(text) ?? [];
+      const end = (head?.length ?? 0) + Number.parseInt(hex ?? '', 16);
       if (!(text.length >= end)) break;
       yield text.slice(head?.length, end);
       text = text.slice(end);
@@ -34,12 +33,15 @@ async function start(t: TestContext) {
   return { put, open: (path: string, request: object) => piecesOf(member.clientUrls[0] as string, path, request) };
 }
 
-test('a long range as JSON has a Content-Length', async (t) => {
-  const pieces = (await start(t)).open('kv/range', prefix);
-  const { kvs } = JSON.parse((await pieces.next()).value);
-  await pieces.return(undefined);
-  assert.deepEqual(new Set(kvs.map(({ value }: { value: string }) => value)), new Set([btoa('x'.repeat(2000))]));
-  assert.equal(kvs.length, 100);
+test('a range of more than 2 KiB of JSON is one chunk', async (t) => {
+  const { open } = await start(t);
+  for (const limit of [1, 20, 100]) {
+    const pieces = open('kv/range', { ...prefix, limit });
+    const { kvs } = JSON.parse((await pieces.next()).value);
+    await pieces.return(undefined);
+    const values = kvs.map(({ value }: { value: string }) => atob(value));
+    assert.deepEqual(values, Array(limit).fill('x'.repeat(2000)));
+  }
 });
 
 test('each message of a watch is one chunk, in the catch-up and for a long event', async (t) => {
