@@ -19,8 +19,6 @@ export interface MemoryBudget {
   readonly limitBytes: number;
   readonly pageCacheBytes: number;
   readonly recordCacheSlots: number;
-  /** Whether a sort copies the values that share their pages with other values. */
-  readonly copiesKeptBytes: boolean;
   /** The changes that are applied and not in the database file yet. */
   readonly pendingBytes: number;
   /** The applied entries that stay in memory for slow followers. */
@@ -83,7 +81,6 @@ export function memoryBudgetOf(config: {
     limitBytes,
     pageCacheBytes,
     recordCacheSlots: recordCacheBytes / cachedRecordBytes,
-    copiesKeptBytes: usable < 4096 * mebibyte,
     pendingBytes,
     logBytes,
     snapshotEveryBytes: share(5, 256 * mebibyte),

@@ -186,7 +186,7 @@ async function loadStoreOver(
   leases: Lessor,
 ): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
-  const { recordCacheSlots, copiesKeptBytes, responseBytes, pendingBytes } = {
+  const { recordCacheSlots, responseBytes, pendingBytes } = {
     ...memoryBudgetOf(config),
     ...deps.caches,
   };
@@ -198,7 +198,6 @@ async function loadStoreOver(
       compactionCommitBytes: 2 * pendingBytes,
       compactionPauseMs: config.compactionSleepMs,
       recordCacheSlots,
-      copiesKeptBytes,
       sortedBytesMax: responseBytes / 4,
     },
     (step, share) => onStartStep?.(step === 'read' ? 'reading the keys' : 'sorting the keys', share),

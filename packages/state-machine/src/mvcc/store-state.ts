@@ -32,7 +32,6 @@ export interface StoreState {
   readonly onKeyRemoved: (id: number) => void;
   metadataOf(id: number, main: number, sub: number): KeyMetadata;
   record(main: number, sub: number): Uint8Array;
-  keepable(bytes: Uint8Array): Uint8Array;
 }
 
 /** Holds the create revision and the version of a key at one of its revisions. */

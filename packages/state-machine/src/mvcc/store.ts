@@ -70,8 +70,6 @@ export interface StoreOptions {
    * is 16384.
    */
   readonly recordCacheSlots?: number;
-  /** Makes {@link MvccStore.keepable} copy, which takes time and saves memory. */
-  readonly copiesKeptBytes?: boolean;
   /** A sort by value keeps values of this total size in memory, and reads the others for each comparison. */
   readonly sortedBytesMax?: number;
 }
@@ -116,7 +114,6 @@ export class MvccStore implements History, StoreState {
   readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
   private readonly recentUpdates: RecentUpdates;
-  private readonly copiesKeptBytes: boolean;
   readonly sortedBytesMax: number;
   private readonly recordInterner = new RecordInterner();
   /** Holds the leases of live keys, by key id. Keys without a lease are not in the map. */
@@ -164,7 +161,6 @@ export class MvccStore implements History, StoreState {
     this.recentUpdates = new RecentUpdates(recordCacheSlots);
     // Long records leave the memory of the record cache unused.
     this.digestsMax = 50 * recordCacheSlots;
-    this.copiesKeptBytes = options.copiesKeptBytes === true;
     this.sortedBytesMax = options.sortedBytesMax ?? Number.POSITIVE_INFINITY;
     this.compactor = new Compactor(this, {
       batch: options.compactionBatch ?? 1000,
@@ -520,14 +516,6 @@ export class MvccStore implements History, StoreState {
     if (!isDamagedPage(error)) throw error;
     this.isResponseDamaged = true;
     return undefined;
-  }
-
-  /** Returns bytes of a record for a caller that keeps them. The record itself keeps its whole page in memory. */
-  keepable(bytes: Uint8Array): Uint8Array {
-    if (!this.copiesKeptBytes || bytes.buffer.byteLength <= bytes.length * 1.25) return bytes;
-    const copy = allocate(bytes.length);
-    copy.set(bytes);
-    return copy;
   }
 
   /**

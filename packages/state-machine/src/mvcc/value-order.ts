@@ -1,3 +1,4 @@
+import { allocate } from '@quorate/api';
 import { compareBytes, copyBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { viewBytes } from './response-size.ts';
@@ -9,6 +10,8 @@ const partBytes = { first: 256, max: 256 * 1024 };
 /** Finding a record takes about as long as reading this many bytes. */
 const lookupBytes = 2048;
 const numbersPerPlace = 4;
+/** A view keeps its whole page in memory, so a value is copied if it has less than this share of the page. */
+const viewedShareMin = 1 / 4;
 
 /** Compares the values of a range. It keeps the first values in memory, and reads the others for each comparison. */
 export class ValueOrder {
@@ -16,6 +19,8 @@ export class ValueOrder {
   /** The bytes that all comparisons have read. */
   readBytes = 0;
   private readonly store: StoreState;
+  /** The page of the last value that was not copied. */
+  private viewed: ArrayBufferLike | undefined;
   private readonly kept = new ChunkedList<Uint8Array>();
   /** The revision, the start and the length of each further value. */
   private readonly places = new ChunkedList<number>();
@@ -31,12 +36,21 @@ export class ValueOrder {
   /** Adds the value `record[start, end)`. */
   add(main: number, sub: number, record: Uint8Array, start: number, end: number): void {
     if (this.heldBytes < this.store.sortedBytesMax) {
-      this.kept.push(this.store.keepable(record.subarray(start, end)));
-      this.heldBytes += record.length + viewBytes;
+      this.keep(record.subarray(start, end));
       return;
     }
     for (const number of [main, sub, start, end - start]) this.places.push(number);
     this.heldBytes += 8 * numbersPerPlace;
+  }
+
+  private keep(value: Uint8Array): void {
+    const { buffer, length } = value;
+    const isCopied = length < viewedShareMin * buffer.byteLength;
+    const kept = isCopied ? allocate(length) : value;
+    if (isCopied) kept.set(value);
+    this.kept.push(kept);
+    this.heldBytes += viewBytes + (isCopied ? length : buffer === this.viewed ? 0 : buffer.byteLength);
+    if (!isCopied) this.viewed = buffer;
   }
 
   /** Compares two values by the order of their addition. */
