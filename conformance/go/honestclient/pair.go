@@ -3,15 +3,19 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/stats"
 	"google.golang.org/grpc/status"
 )
 
@@ -119,22 +123,41 @@ func (t *trial) compact(client *clientv3.Client, revision int64, options ...clie
 	}
 }
 
-// listSlowly lists a dataset over a slow link. In a pair, the server may end the response once to free its quota.
+// A repeatCounter counts the calls that grpc-go repeats by itself after a refusal.
+type repeatCounter struct{ atomic.Int32 }
+
+func (counter *repeatCounter) HandleRPC(_ context.Context, event stats.RPCStats) {
+	if begin, isBegin := event.(*stats.Begin); isBegin && begin.IsTransparentRetryAttempt {
+		counter.Add(1)
+	}
+}
+func (*repeatCounter) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (*repeatCounter) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (*repeatCounter) HandleConn(context.Context, stats.ConnStats)                       {}
+
+// listSlowly lists a dataset over a slow link. In a pair, the server may end the response to free its quota.
 func (t *trial) listSlowly(link *slowLink, data *dataset) {
-	client := t.connect(over(link))
+	var repeats repeatCounter
+	client := t.connect(over(link), func(config *clientConfig) {
+		config.DialOptions = append(config.DialOptions, grpc.WithStatsHandler(&repeats))
+	})
 	response, err := client.Get(t.ctx, data.prefix, clientv3.WithPrefix())
 	if t.pair != nil && isUnavailable(err) {
-		t.pair.lock.Lock()
-		t.pair.result.Repeats++
-		t.pair.lock.Unlock()
-		// The case may have changed the last keys since the first attempt.
-		unchanged := *data
-		unchanged.count -= changedKeys
-		data = &unchanged
-		response, err = client.Get(t.ctx, data.prefix, clientv3.WithRange(data.key(data.count)))
-		t.check("the repeated range", err)
+		repeats.Add(1)
+		response, err = client.Get(t.ctx, data.prefix, clientv3.WithPrefix())
 	}
-	t.verifyRange(data, response, err)
+	if t.pair == nil || repeats.Load() == 0 {
+		t.verifyRange(data, response, err)
+		return
+	}
+	t.check("the repeated range", err)
+	t.pair.lock.Lock()
+	t.pair.result.Repeats += int(repeats.Load())
+	t.pair.lock.Unlock()
+	// The case may have changed the last keys since the first attempt.
+	unchanged := *data
+	unchanged.count -= changedKeys
+	t.verify(&unchanged, response.Kvs[:min(unchanged.count, len(response.Kvs))])
 }
 
 func isUnavailable(err error) bool {

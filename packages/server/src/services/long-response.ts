@@ -124,7 +124,7 @@ export class LongResponse<C extends Call> {
     const { member, memory } = this.deps;
     const { pin, size } = this.draft;
     if (source.isReopened || memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
-    pin.onInWay = undefined;
+    [pin.onInWay, pin.followsClient] = [undefined, false];
     size.heldBytes += source.leftBytes;
     this.readMs = member.clock.nowMs();
     this.count();
@@ -154,6 +154,7 @@ export class LongResponse<C extends Call> {
   ): Promise<boolean> {
     const { member, memory } = this.deps;
     const account = this.count();
+    this.draft.pin.followsClient = true;
     // While slow readers fill the memory, the next response must wait for this reservation.
     if (memory.bytes <= memory.limits.fullBytes / 2) account?.finishMessage();
     let leftBytes = source.length;

@@ -199,7 +199,7 @@ test('writes wait from three quarters of the free quota on, until the compaction
   assert.equal(compactor.delaysWrites, false);
   room.bytes = 250;
   assert.deepEqual([compactor.delaysWrites, compactor.pendingBytes > 0], [true, true]);
-  await clock.advanceAsync(1400);
+  await clock.advanceAsync(5400);
   await physical;
   assert.deepEqual([compactor.delaysWrites, compactor.pendingBytes], [false, 0]);
 });

@@ -5,8 +5,8 @@ export type Urgency = 'none' | 'caller' | 'room';
 
 /** The reader that holds a pin. */
 export interface PinOwner {
-  /** Replaces {@link graceMsDefault}. */
-  readonly graceMs?: number;
+  /** The client sets the pace of the reader, and not the member. */
+  readonly followsClient?: boolean;
   /** It is called again and again while the reader makes a compaction wait. */
   readonly onInWay?: ((urgency: Urgency) => void) | undefined;
   /** It is called before the compaction deletes what the reader needs. */
@@ -37,8 +37,8 @@ export const readerIdleMsMax = 20_000;
 const pollMs = { first: 5, max: 100 };
 /** A fast reader finishes within this time. */
 const inWayMs = 500;
-/** Even if the member lacks room, a reader has this time to finish or to move its rest into memory. */
-const graceMsDefault = 2 * inWayMs;
+/** If the member lacks room, a reader still has this time, which depends on who sets its pace. */
+const graceMs = { client: 2 * inWayMs, member: 5000 };
 
 export const brokenPinCode = 'mvcc/broken-pin';
 export const brokenPinError = (): Error =>
@@ -91,7 +91,8 @@ export class Pins {
         if (waitedMs >= inWayMs) pin.owner?.onInWay?.(urgency);
         if (pin.isUsed) usedMs.set(pin, nowMs);
         pin.isUsed = false;
-        const isOverdue = urgency === 'room' && waitedMs >= (pin.owner?.graceMs ?? graceMsDefault);
+        const isOverdue =
+          urgency === 'room' && waitedMs >= (pin.owner?.followsClient ? graceMs.client : graceMs.member);
         if (!isOverdue && nowMs - (usedMs.get(pin) ?? startMs) < wait.idleMsMax) continue;
         this.break(pin);
         broken++;

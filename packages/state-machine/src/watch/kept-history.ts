@@ -25,8 +25,6 @@ export const blockedMsMax: Readonly<Record<Urgency, number>> = { none: 10_000, c
  * does not read counts against its watcher. The time that the member needs for the catch-up does not.
  */
 export class KeptHistory implements PinOwner {
-  /** Writes wait at most this long for a catch-up. */
-  readonly graceMs = 5000;
   private readonly host: KeptHistoryHost;
   private pin: Pin | undefined;
   private timer: Timer | undefined;

@@ -313,6 +313,7 @@ export class WatchStream {
     const head = (isLast: boolean) => encoder.eventResponse(currentRevision, watcher.id, !isLast, emptyTail);
     const bytesMax = watcher.fragment ? options.fragmentBytes - head(false).length : Number.POSITIVE_INFINITY;
     const fragments = await slices.finishSteps(large.measure(bytesMax), 'watch');
+    large.pin.followsClient = true;
     for (const fragment of watcher.state === 'closed' ? [] : fragments) {
       sendTimes.sentSlowly(fragment.count);
       if (!(await output.send(large.response(head(fragment === fragments.at(-1)), fragment), watcher.key)))
