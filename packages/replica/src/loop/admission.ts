@@ -1,4 +1,4 @@
-import { BufferPool, type Clock, type Logger } from '@quorate/base';
+import { type Clock, copyBytes, type Logger } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
@@ -39,8 +39,6 @@ export interface AdmissionStatus {
 interface DelayedRequest<Result, Failure, Author> {
   readonly kind: number;
   readonly request: Uint8Array;
-  /** The pool's buffer that has the request. */
-  readonly buffer: Uint8Array;
   /** The length of the request and its extra bytes. */
   readonly bytes: number;
   readonly call: ProposalOutcome<Result, Failure>;
@@ -59,7 +57,6 @@ const smallShare = 1 / 64;
 const bulkShare = 1 / 8;
 /** A wide window takes at most this share of the bytes that the proposer may queue. */
 const wideShare = 1 / 16;
-const freeCopyBytesMax = 2 * 1024 * 1024;
 
 /**
  * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
@@ -72,7 +69,6 @@ export class Admission<Result, Failure, Author> {
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
   private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
-  private readonly copies = new BufferPool(freeCopyBytesMax);
   /** The size of the delayed requests, without their extra bytes. */
   private delayedBytes = 0;
   /** The used part of the spare bytes for small requests. */
@@ -132,17 +128,7 @@ export class Admission<Result, Failure, Author> {
       return;
     }
     this.delayedBytes += request.length;
-    const buffer = this.copies.acquire(request.length);
-    buffer.set(request);
-    delayed.push(connection, {
-      kind,
-      request: buffer.subarray(0, request.length),
-      buffer,
-      bytes,
-      call,
-      author,
-      sinceMs: nowMs,
-    });
+    delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
@@ -266,13 +252,12 @@ export class Admission<Result, Failure, Author> {
   private admitDelayed(nowMs: number): void {
     const { delayed, window } = this;
     while (delayed.length > 0 && !window.isFull) {
-      const { kind, request, buffer, bytes, call, author, sinceMs } = delayed.shift();
+      const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
       this.delayedBytes -= request.length;
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
       else if (this.admit(kind, request, bytes, call, author, sinceMs, nowMs)) this.deps.onWork();
-      this.copies.release(buffer);
     }
     if (!window.isFull) this.passedBytes = 0;
   }

@@ -35,7 +35,6 @@ import { putEvent } from './put-event.ts';
 import { bytesPerKey, isPlainGet, type KeyReceiver, RangeReader, type RangeResult } from './range-reader.ts';
 import { RecentUpdates } from './recent-updates.ts';
 import { RecordCache } from './record-cache.ts';
-import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
 import type { KeyMetadata, StoreState } from './store-state.ts';
 import { peekRecord } from './stored-record.ts';
@@ -115,7 +114,6 @@ export class MvccStore implements History, StoreState {
   private readonly recordCache: RecordCache;
   private readonly recentUpdates: RecentUpdates;
   readonly sortedBytesMax: number;
-  private readonly recordInterner = new RecordInterner();
   /** Holds the leases of live keys, by key id. Keys without a lease are not in the map. */
   private readonly leaseOfKey = new Map<number, bigint>();
   readonly encoder = new KeyValueEncoder();
@@ -561,8 +559,7 @@ export class MvccStore implements History, StoreState {
 
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub = 0): void {
     const { fields, encoder } = this;
-    this.backend.rangeRevisions(from, fromSub, to + 1, (main, sub, tombstone, stored) => {
-      const record = this.recordInterner.intern(main, sub, stored);
+    this.backend.rangeRevisions(from, fromSub, to + 1, (main, sub, tombstone, record) => {
       fields.read(record);
       const { keyStart, keyEnd } = fields;
       const event = {
