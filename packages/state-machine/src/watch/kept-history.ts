@@ -29,7 +29,8 @@ export class KeptHistory implements PinOwner {
   private pin: Pin | undefined;
   private timer: Timer | undefined;
   private urgency: Urgency = 'none';
-  private blockedMs = new WeakMap<Watcher, number>();
+  /** The time for which each watcher was blocked before it reached the revision. */
+  private readonly blocked = new WeakMap<Watcher, { readonly revision: number; ms: number }>();
 
   constructor(host: KeptHistoryHost) {
     this.host = host;
@@ -37,6 +38,7 @@ export class KeptHistory implements PinOwner {
 
   /** Call it before a compaction deletes anything. The history is complete from `previousRevision` on. */
   compacted(previousRevision: number): void {
+    this.urgency = 'none';
     if (this.pin !== undefined) return;
     this.pin = this.host.history.pins.addForWatchers(previousRevision, this);
     this.check(this.pin, 0);
@@ -56,8 +58,6 @@ export class KeptHistory implements PinOwner {
     if (this.pin !== undefined) history.pins.release(this.pin);
     this.pin = undefined;
     this.timer?.cancel();
-    this.urgency = 'none';
-    this.blockedMs = new WeakMap();
     this.host.cancelBelow(history.compactRevision);
   }
 
@@ -86,9 +86,13 @@ export class KeptHistory implements PinOwner {
   private mayWait(watcher: Watcher, elapsedMs: number): boolean {
     // The compaction waits for a large revision anyway, as long as the client reads it.
     if (watcher.stream.pinnedRevision < watcher.nextRevision) return true;
-    const blockedMs = (this.blockedMs.get(watcher) ?? 0) + elapsedMs;
-    this.blockedMs.set(watcher, blockedMs);
-    return blockedMs < blockedMsMax[this.urgency];
+    let blocked = this.blocked.get(watcher);
+    if (blocked === undefined || watcher.nextRevision > blocked.revision) {
+      blocked = { revision: this.host.history.compactRevision, ms: 0 };
+      this.blocked.set(watcher, blocked);
+    }
+    blocked.ms += elapsedMs;
+    return blocked.ms < blockedMsMax[this.urgency];
   }
 
   /** Catch-up moves a watcher to its next event, which may be after the compaction. */

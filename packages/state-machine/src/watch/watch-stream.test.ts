@@ -374,6 +374,20 @@ for (const [delay, expected] of [
   });
 }
 
+test('a watcher that catches up with each compaction gets its whole time again, although the pin never ends', () => {
+  const { store, clock, output, stream } = start();
+  stream.create(createRequest({}));
+  for (let round = 0; round < 3; round++) {
+    output.setBackpressure(true);
+    for (let i = 0; i < 3; i++) store.put('foo');
+    store.compact(store.currentRevision);
+    clock.advance(0.6 * blockedMsMax.none);
+    output.setBackpressure(false);
+    clock.settle();
+  }
+  assert.equal(received(output).join().match(/foo@/g)?.length, 9);
+});
+
 test('a compaction spares the watchers in catch-up, but admits no new watcher below it', () => {
   const { store, clock, output, stream } = start();
   for (let i = 0; i < 3; i++) store.put('foo');
