@@ -24,7 +24,7 @@ export class ByteQueue {
     this.end += end - start;
   }
 
-  /** Returns the whole content as a view that is valid until the next `append`. */
+  /** Lends the whole content. */
   peek(): Uint8Array {
     return this.buffer.subarray(this.start, this.end);
   }

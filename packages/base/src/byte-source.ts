@@ -5,7 +5,7 @@ import type { Steps } from './steps.ts';
 export interface ByteSource {
   readonly length: number;
   /**
-   * Returns the next bytes, at most `bytesMax`. They are valid until the next read of any source. One call takes about
+   * Returns the next bytes, at most `bytesMax`. They are borrowed, from all sources alike. One call takes about
    * a millisecond at most, and may return no bytes. A read of 0 bytes only says that the reader still needs the rest.
    */
   read(bytesMax: number): Uint8Array;

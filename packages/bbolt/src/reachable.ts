@@ -28,7 +28,7 @@ export interface ScanSource {
  * Finds all pages in use from the root, level by level in file order, so that the file is read about once. This is how
  * the free pages are found when the file does not list them. Without `visit`, leaves without buckets are not checked.
  * @param onProgress receives the share of the file's pages that were found
- * @param visit receives each page, which is valid only during the call
+ * @param visit borrows each page
  * @throws CodedError bbolt/corrupt
  */
 export async function reachablePages(

@@ -8,7 +8,7 @@ const readAheadBytesMax = 128 * 1024;
 
 /**
  * Provides the pages of a long walk from leaf to leaf, with one read for many leaves. The size of the reads doubles
- * while the leaves follow each other in the file. A leaf is valid until the next page is requested.
+ * while the leaves follow each other in the file. The leaves are borrowed.
  *
  * The buffer may hold old bytes of free pages. The walk never asks for these pages, and the pages of its own
  * transaction do not change.

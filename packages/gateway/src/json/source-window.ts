@@ -38,7 +38,7 @@ export class SourceWindow {
     }
   }
 
-  /** Returns buffered bytes, which are valid until the next {@link fill}. */
+  /** Lends buffered bytes. */
   take(count: number): Uint8Array {
     this.start += count;
     return this.bytes.subarray(this.start - count, this.start);

@@ -11,7 +11,7 @@ const hexDigits = Int8Array.from({ length: 256 }, (_, code) => '0123456789abcdef
 /** The events of a response. The last one is `end`. */
 export interface ResponseEvents {
   head(status: number, header: ReadHeader): void;
-  /** A part of the body has arrived. It is a view that is valid only during the call. */
+  /** A part of the body has arrived. The bytes are borrowed. */
   data(bytes: Uint8Array): void;
   end(): void;
 }

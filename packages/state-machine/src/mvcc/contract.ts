@@ -62,7 +62,7 @@ export interface History {
   /**
    * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
    * compacted and not kept for watchers.
-   * @param isTransient the caller needs the bytes only until its next call
+   * @param isTransient the caller only borrows the bytes
    */
   keyValueAt(key: string, revision: number, isTransient?: boolean): Uint8Array | undefined;
 }

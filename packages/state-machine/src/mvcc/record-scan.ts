@@ -6,7 +6,7 @@ import type { LongWork } from './long-work.ts';
 const bytesPerClockCheck = 64 * 1024;
 
 export interface RecordReceiver {
-  /** The record is valid only during the call. */
+  /** The record is borrowed. */
   add(main: number, sub: number, tombstone: boolean, record: Uint8Array): void;
 }
 

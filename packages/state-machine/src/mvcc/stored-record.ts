@@ -5,7 +5,7 @@ import { recordOverheadBytes } from './superseded-records.ts';
 /** One read of a record has at most this size. */
 const partBytesMax = 256 * 1024;
 
-/** Finds the record of a put without reading all of it. The result is valid until the next call of the store. */
+/** Finds the record of a put without reading all of it. The result is borrowed from the store. */
 export function locateRecord(
   store: StoreState,
   main: number,
@@ -14,7 +14,7 @@ export function locateRecord(
   return store.backend.locateRevision?.(main, sub) ?? store.record(main, sub);
 }
 
-/** Reads a record without new memory. The result is valid until the next call of the store. */
+/** Reads a record without new memory. The result is borrowed from the store. */
 export function peekRecord(store: StoreState, main: number, sub: number): Uint8Array {
   const record = locateRecord(store, main, sub);
   return record instanceof Uint8Array ? record : record.subarray(0, record.length);

@@ -12,7 +12,7 @@ export type PairVisitor = (key: Uint8Array, value: Uint8Array) => boolean | unde
 /** Receives records of bucket `key` in ascending (main, sub) order. The rules of {@link PairVisitor} apply. */
 export type RevisionVisitor = (main: number, sub: number, tombstone: boolean, value: Uint8Array) => boolean | undefined;
 
-/** Works like a {@link RevisionVisitor}. The value is `source[start, end)`, and is valid only during the visit. */
+/** Works like a {@link RevisionVisitor}. The value is `source[start, end)`, and is borrowed. */
 export type RevisionSpanVisitor = (
   main: number,
   sub: number,
@@ -94,7 +94,7 @@ export type RevisionPair = readonly [main: number, sub: number];
  * reject, and writes throw `backend/failed`.
  */
 export interface Backend extends BackendReader {
-  /** Finds the record of a put without reading all of it. The result is valid until the next call of the backend. */
+  /** Finds the record of a put without reading all of it. The result is borrowed. */
   locateRevision?(main: number, sub: number): StoredValue | undefined;
 
   /** Reads the pages that the deletion of a put needs. @throws CodedError bbolt/corrupt */

@@ -59,7 +59,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
 
   /** The stream is open and its headers are written. The call now sends the messages that it has. */
   abstract onOpened(connection: CallConnection): void;
-  /** Receives a message. If `owned` is false, `message` is a view that is valid only during this method. */
+  /** Receives a message. If `owned` is false, `message` is borrowed. */
   protected abstract onMessageBytes(message: Uint8Array, owned: boolean): void;
   protected abstract onHeaders(metadata: Metadata): void;
   /** Receives the final status of the call, exactly once. */

@@ -132,7 +132,7 @@ export class HpackEncoder {
     this.position = writeLiteralField(name, value, this.buffer, this.position);
   }
 
-  /** Returns the block since {@link begin}: a view that is valid until the next `begin`. */
+  /** Lends the block since {@link begin}. */
   end(): Uint8Array {
     return this.buffer.subarray(0, this.position);
   }

@@ -4,7 +4,7 @@ import { frameHeaderBytes } from './constants.ts';
 /** Receives complete frames. */
 export interface FrameSink {
   /**
-   * Receives the payload `source[start, end)`, which is valid during the call. Returns false if the connection has
+   * Receives the payload `source[start, end)`, which is borrowed. Returns false if the connection has
    * ended and needs no more frames.
    */
   onFrame(type: number, flags: number, streamId: number, source: Uint8Array, start: number, end: number): boolean;

@@ -58,7 +58,7 @@ export abstract class Http2Stream {
   }
 
   /**
-   * Receives bytes of the body as a view that is valid during the call. `ended` is true with the last ones, which may
+   * Borrows bytes of the body. `ended` is true with the last ones, which may
    * be empty.
    */
   abstract onBody(source: Uint8Array, start: number, end: number, ended: boolean): void;

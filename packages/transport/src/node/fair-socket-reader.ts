@@ -87,7 +87,7 @@ export class FairSocketReader {
     this.socket = socket;
   }
 
-  /** Calls `onData` with the received data, which is valid only during the call. */
+  /** Lends the received data to `onData`. */
   read(onData: (bytes: Uint8Array) => void, bytesMax: number): void {
     this.onData = onData;
     const receive = (bytes: Uint8Array) => {

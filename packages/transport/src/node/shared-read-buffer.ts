@@ -13,7 +13,7 @@ interface SocketInternals {
 }
 
 /**
- * Lets a flowing socket pass its bytes to `onData`, for which they are valid only during the call. Otherwise Node.js
+ * Lets a flowing socket lend its bytes to `onData`. Otherwise Node.js
  * allocates memory for each read and passes it through its stream layer. The socket still emits `data` for bytes that
  * it has buffered or reads while it is paused, and for all bytes if Node.js has changed its private parts.
  */
