@@ -20,7 +20,7 @@ import { childOf, findLeaf, keyAt, type Tree, valueAt } from './tree.ts';
 
 /** The part of a write transaction that its buckets use. */
 export interface BucketOwner extends BucketPages {
-  /** Lends leaves for a short look. */
+  /** Provides leaves for a short look. Each is valid until the next one is read. */
   readonly transient: DeletionPages;
   /**
    * Reads a page that the transaction will change as an in-memory node. The content is valid until the end of the

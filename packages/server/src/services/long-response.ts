@@ -49,6 +49,7 @@ export class LongResponse<C extends Call> {
   private resume = () => {};
   /** The time of the last read, while the response waits for its client. */
   private readMs = Number.POSITIVE_INFINITY;
+  private isMoving = false;
   private isClosed = false;
 
   /** @param applied the response to a write */
@@ -124,7 +125,7 @@ export class LongResponse<C extends Call> {
     const { member, memory } = this.deps;
     const { pin, size } = this.draft;
     if (source.isReopened || memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
-    [pin.onInWay, pin.followsClient] = [undefined, false];
+    [pin.onInWay, pin.followsClient, this.isMoving] = [undefined, false, true];
     size.heldBytes += source.leftBytes;
     this.readMs = member.clock.nowMs();
     this.count();
@@ -154,12 +155,14 @@ export class LongResponse<C extends Call> {
   ): Promise<boolean> {
     const { member, memory } = this.deps;
     const account = this.count();
-    this.draft.pin.followsClient = true;
     // While slow readers fill the memory, the next response must wait for this reservation.
     if (memory.bytes <= memory.limits.fullBytes / 2) account?.finishMessage();
     let leftBytes = source.length;
+    this.draft.pin.followsClient = true;
     const watched = interceptReads(source, (inner, bytesMax) => {
       if (this.account !== undefined) this.readMs = member.clock.nowMs();
+      // A second source serves the first pass of the JSON gateway, which does not wait for the client.
+      this.draft.pin.followsClient = inner === source && !this.isMoving;
       try {
         const bytes = inner.read(bytesMax);
         if (inner === source) leftBytes -= bytes.length;

@@ -1,4 +1,4 @@
-import { type ByteSource, copyBytes, Fifo, interceptReads, type Steps } from '@quorate/base';
+import { type ByteSource, copyBytes, Fifo, type Steps } from '@quorate/base';
 
 const bytesPerStep = 256 * 1024;
 
@@ -24,7 +24,7 @@ export class ReadAhead implements ByteSource {
     const close = () => {
       this.isReopened = false;
     };
-    return { ...interceptReads(this.source.reopen(), (source, bytesMax) => source.read(bytesMax)), close };
+    return Object.assign(this.source.reopen(), { close });
   }
 
   whenLoaded(): Promise<unknown> | undefined {

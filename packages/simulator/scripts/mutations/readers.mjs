@@ -8,18 +8,21 @@ export const readers = [
   {
     name: 'reader queues borrowed bytes',
     why: 'Two lists get the values of each other.',
+    seeds: 0,
     test,
     edits: [edit('server/long-messages.js', 'copyBytes(part)', 'part')],
   },
   {
     name: 'reader gets released bytes at the end of a TLS connection',
     why: 'The last bytes of a connection are those of another response.',
+    seeds: 0,
     test,
     edits: [edit('node/tls-writer.js', 'copyBytes(chunk)', 'chunk')],
   },
   {
     name: 'reader of a list has no pin',
     why: 'A compaction deletes the records of a response that is being sent.',
+    seeds: 0,
     test,
     edits: [
       edit('mvcc/key-value-list.js', '+= listBytes;\n        this.pin.hold(store.pins, revision);', '+= listBytes;'),
@@ -28,12 +31,14 @@ export const readers = [
   {
     name: 'reader of a range stream has no pin',
     why: 'A compaction between two chunks removes keys from the list.',
+    seeds: 0,
     test,
     edits: [edit('services/range-stream.js', 'reader.pinWith(pin.hold(store.pins, revision));', '')],
   },
   {
     name: 'reader of a watch has no pin',
     why: 'A compaction cancels a watcher that is briefly behind.',
+    seeds: 0,
     test,
     edits: [edit('watch/watch-hub.js', 'this.kept.compacted(previousRevision);', 'this.kept.release();')],
   },
