@@ -13,13 +13,12 @@ export type JsonOutput = boolean | number | string | JsonOutput[] | { [name: str
 /** Returns a value for `JSON.stringify` with the keys in the order of their declaration. */
 export function toJson<M extends object>(type: MessageCodec<M>, message: M): { [name: string]: JsonOutput } {
   const values = message as Record<string, unknown>;
-  const entries: [string, JsonOutput][] = [];
+  const json: { [name: string]: JsonOutput } = {};
   for (const field of type.fields) {
     const value = values[field.key];
-    if (isLeftOut(field, value)) continue;
-    entries.push([field.name, fieldToJson(field, value)]);
+    if (!isLeftOut(field, value)) json[field.name] = fieldToJson(field, value);
   }
-  return Object.fromEntries(entries);
+  return json;
 }
 
 function isLeftOut(field: Field, value: unknown): boolean {

@@ -12,7 +12,7 @@ import {
   utf8ToBytes,
 } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { unslicedBytesMax, writeJson } from './sliced-json.ts';
+import { measureJson, unslicedBytesMax, writeJson } from './sliced-json.ts';
 
 async function jsonPieces(type: AnyMessageCodec, bytes: Uint8Array, slices: SliceScheduler): Promise<Uint8Array[]> {
   const pieces: Uint8Array[] = [];
@@ -49,10 +49,16 @@ const cases: Readonly<Record<string, [AnyMessageCodec, object]>> = {
   'very many keys': [RangeResponse, large],
   'a few large values': [RangeResponse, RangeResponse.create({ header, kvs: fewLarge, count: 5 })],
   'a nested response': [TxnResponse, TxnResponse.create({ header, succeeded: true, responses })],
-  'a large single field': [WatchResponse, WatchResponse.create({ header, cancelReason: 'a "b"', events })],
+  'a large single field': [WatchResponse, WatchResponse.create({ header, cancelReason: 'ä "b" 😀', events })],
   'repeated bytes': [
     etcdserverpb.LeaseTimeToLiveResponse,
     etcdserverpb.LeaseTimeToLiveResponse.create({ ttl: 5, keys: [huge.key, huge.value, huge.key] }),
+  ],
+  'nested texts and lists': [
+    etcdserverpb.MemberListResponse,
+    etcdserverpb.MemberListResponse.create({
+      members: [etcdserverpb.Member.create({ id: 7n, name: 'né', peerUrls: ['€', '"'], isLearner: true })],
+    }),
   ],
   'a small message': [AlarmResponse, AlarmResponse.create({ alarms: [etcdserverpb.AlarmMember.create({ alarm: 1 })] })],
   'an empty message': [RangeResponse, RangeResponse.create()],
@@ -62,6 +68,9 @@ for (const [name, [type, message]] of Object.entries(cases)) {
   test(`sliced JSON is equal to that of the whole message: ${name}`, async () => {
     const bytes = type.encode(message);
     assert.equal(await slicedText(type, bytes), wholeText(type, bytes));
+    const slices = new SliceScheduler(new ManualClock({ turns: 'automatic' }));
+    const size = await measureJson(type, new JoinedSource([bytes]), slices, {}, () => {});
+    assert.equal(size, utf8ToBytes(wholeText(type, bytes)).length);
   });
 }
 

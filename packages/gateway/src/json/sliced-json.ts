@@ -26,7 +26,7 @@ const fieldHeadBytesMax = 20;
 export type PieceSink = (piece: Uint8Array, isLast: boolean) => Promise<void> | undefined;
 
 export interface JsonForm {
-  /** The texts before and after the message. */
+  /** The ASCII texts before and after the message. */
   readonly around?: readonly [before: string, after: string];
   /** Escapes characters of the text. */
   readonly escapeText?: (text: string) => string;
@@ -41,31 +41,18 @@ export interface JsonOutput extends JsonForm {
  * not block the event loop. The fields must be in the order of their numbers, as a member encodes them.
  * @throws DecodeError, and the errors of the source and the sink (as a rejection)
  */
-export async function writeJson(
+export function writeJson(
   type: AnyMessageCodec,
   source: ByteSource,
   slices: SliceScheduler,
   output: JsonOutput,
 ): Promise<void> {
-  const { write, around: [before, after] = ['', ''] } = output;
-  const writer = new JsonWriter(source, before, output.escapeText);
-  const steps = writer.message(type, source.length);
-  for (let isDone = false; !isDone; ) {
-    await slices.run((slice) => {
-      let drained: Promise<void> | undefined;
-      do {
-        isDone = steps.next().done === true;
-        if (!isDone && writer.text.length < pieceCharacters) continue;
-        drained = write(utf8ToBytes(isDone ? writer.text + after : writer.text), isDone);
-        writer.text = '';
-      } while (!isDone && drained === undefined && !slice.isOver());
-      return drained;
-    });
-  }
+  const writer = new JsonWriter(source, output);
+  return writer.convert(type, slices, (text, isLast) => output.write(utf8ToBytes(text), isLast));
 }
 
 /**
- * Returns the size of the text that {@link writeJson} writes.
+ * Returns the size of the text that {@link writeJson} writes. It adds the lengths of the parts, and never joins them.
  * @param checkOpen throws to end the work
  */
 export async function measureJson(
@@ -75,14 +62,14 @@ export async function measureJson(
   form: JsonForm,
   checkOpen: () => void,
 ): Promise<number> {
-  let bytes = 0;
-  const write = (piece: Uint8Array) => {
+  const writer = new JsonWriter(source, form);
+  let characters = 0;
+  await writer.convert(type, slices, (text) => {
     checkOpen();
-    bytes += piece.length;
+    characters += text.length;
     return undefined;
-  };
-  await writeJson(type, source, slices, { ...form, write });
-  return bytes;
+  });
+  return characters + writer.extraBytes;
 }
 
 /** A long message whose fields are being written. */
@@ -96,18 +83,43 @@ interface OpenMessage {
 const listEndOf = (field: Field | undefined): string => (field?.label === 'repeated' ? ']' : '');
 
 class JsonWriter {
-  text: string;
+  /** The number of bytes by which the UTF-8 of all text so far exceeds its length. */
+  extraBytes = 0;
+  private text = '';
   private readonly input: SourceWindow;
-  private readonly escapeText: JsonOutput['escapeText'];
+  private readonly length: number;
+  private readonly form: JsonForm;
   private readonly open: OpenMessage[] = [];
 
-  constructor(source: ByteSource, text: string, escapeText: JsonOutput['escapeText']) {
+  constructor(source: ByteSource, form: JsonForm) {
     this.input = new SourceWindow(source, partBytes + fieldHeadBytesMax);
-    this.text = text;
-    this.escapeText = escapeText;
+    this.form = form;
+    this.length = source.length;
   }
 
-  *message(type: AnyMessageCodec, length: number): Steps<void> {
+  async convert(
+    type: AnyMessageCodec,
+    slices: SliceScheduler,
+    write: (text: string, isLast: boolean) => Promise<void> | undefined,
+  ): Promise<void> {
+    const [before, after] = this.form.around ?? ['', ''];
+    this.text = before;
+    const steps = this.message(type, this.length);
+    for (let isDone = false; !isDone; ) {
+      await slices.run((slice) => {
+        let drained: Promise<void> | undefined;
+        do {
+          isDone = steps.next().done === true;
+          if (!isDone && this.text.length < pieceCharacters) continue;
+          drained = write(isDone ? this.text + after : this.text, isDone);
+          this.text = '';
+        } while (!isDone && drained === undefined && !slice.isOver());
+        return drained;
+      });
+    }
+  }
+
+  private *message(type: AnyMessageCodec, length: number): Steps<void> {
     const { input, open } = this;
     this.begin(type, length);
     for (let message = open.at(-1); message !== undefined; message = open.at(-1)) {
@@ -147,7 +159,7 @@ class JsonWriter {
     else if (length > partBytes) this.begin(type, length);
     else {
       if (!input.has(length)) yield* input.fill(length);
-      this.value(toJson(type, type.decode(input.take(length))));
+      this.text += this.textOf(field, toJson(type, type.decode(input.take(length))));
     }
   }
 
@@ -157,7 +169,7 @@ class JsonWriter {
     if (field === undefined) return;
     for (const value of [json[field.name] ?? []].flat()) {
       this.name(message, field);
-      this.value(value);
+      this.text += this.textOf(field, value);
     }
   }
 
@@ -181,8 +193,22 @@ class JsonWriter {
     else this.text += `${listEndOf(last)}${last === undefined ? '' : ','}"${field.name}":${isList ? '[' : ''}`;
   }
 
-  private value(value: unknown): void {
-    const text = JSON.stringify(value);
-    this.text += this.escapeText?.(text) ?? text;
+  /** Returns what `JSON.stringify` does, which would spend most of its time on searching base64 for escapes. */
+  private textOf(field: Field, value: unknown): string {
+    if (Array.isArray(value)) return `[${value.map((item) => this.textOf(field, item)).join()}]`;
+    const { kind, label } = field;
+    if (label !== 'map' && (kind === 'bytes' || kind === 'int64' || kind === 'uint64')) return `"${value}"`;
+    if (label !== 'map' && field.message !== undefined) {
+      let text = '';
+      for (const inner of field.message().fields) {
+        const item = (value as Record<string, unknown>)[inner.name];
+        if (item !== undefined) text += `${text === '' ? '' : ','}"${inner.name}":${this.textOf(inner, item)}`;
+      }
+      return `{${text}}`;
+    }
+    const plain = JSON.stringify(value);
+    const text = this.form.escapeText?.(plain) ?? plain;
+    if (kind === 'string' || label === 'map') this.extraBytes += utf8ToBytes(text).length - text.length;
+    return text;
   }
 }
