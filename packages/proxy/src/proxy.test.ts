@@ -293,19 +293,23 @@ test('requests keep their order when more arrive over a socket than a stream que
   assert.deepEqual(created, ids);
 });
 
-test('a client that does not read delays no other client and misses no event', async () => {
-  const one = setUp();
-  const [quick, slow] = [await watchKey(one, 'a'), await watchKey(one, 'a')];
-  slow.stream.pause();
-  const value = bytes('v'.repeat(100_000));
-  for (let i = 0; i < 40; i++) one.etcd.put(bytes('a'), value);
-  assert.equal((await quick.next(40)).length, 40);
-  assert.equal(one.state.watches(), 1);
-  slow.stream.resume();
-  const received = await slow.next(40);
-  assert.deepEqual(
-    received.map((line) => line.split('@')[1]),
-    Array.from({ length: 40 }, (_, i) => String(i + 2)),
-  );
-  for (const client of [quick, slow]) client.stream.cancel();
-});
+for (const count of [40, 120])
+  test(`a client that is ${count / 10} MB behind delays no other client and misses no event`, async () => {
+    const one = setUp();
+    const [quick, slow] = [await watchKey(one, 'a'), await watchKey(one, 'a')];
+    slow.stream.pause();
+    const value = bytes('v'.repeat(100_000));
+    for (let i = 0; i < count; i++) {
+      one.etcd.put(bytes('a'), value);
+      await quick.next(1);
+    }
+    assert.equal(one.state.watches(), 1);
+    slow.stream.resume();
+    const received = await slow.next(count);
+    assert.deepEqual(
+      received.map((line) => line.split('@')[1]),
+      Array.from({ length: count }, (_, i) => String(i + 2)),
+    );
+    assert.equal(one.etcd.historyReads > 0, count === 120, 'only a client that is far behind depends on the history');
+    for (const client of [quick, slow]) client.stream.cancel();
+  });

@@ -26,6 +26,7 @@ export class FakeEtcd {
   readonly clock = new NodeClock();
   readonly random = new SeededRandom(1);
   readonly history: mvccpb.KeyValue[] = [];
+  historyReads = 0;
   private readonly watchers = new Set<FakeWatcher>();
   revision = 1;
   ranges = 0;
@@ -108,7 +109,9 @@ export class FakeEtcd {
       this.watchers.add(watcher);
       call.write(WatchResponse.encode(WatchResponse.create({ header, created: true })));
       const missed = this.history.filter((kv) => kv.modRevision >= startRevision);
-      if (startRevision > 0) this.sendEvents(watcher, missed);
+      if (startRevision === 0) return;
+      this.historyReads++;
+      this.sendEvents(watcher, missed);
     });
     call.onCancel(() => {
       if (watcher !== undefined) this.watchers.delete(watcher);

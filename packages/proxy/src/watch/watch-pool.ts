@@ -6,6 +6,8 @@ export class WatchPool {
   private readonly deps: SharedWatchDeps;
   private readonly watches = new Map<string, SharedWatch>();
   private privateCount = 0;
+  /** The sum of the responses that sessions have sent to full streams. */
+  lagBytes = 0;
 
   constructor(deps: Omit<SharedWatchDeps, 'onEnded'>) {
     this.deps = { ...deps, onEnded: (watch) => this.remove(watch) };

@@ -10,11 +10,16 @@ type ResponseHeader = etcdserverpb.ResponseHeader;
 
 /** When this number of requests waits on a stream, the client is paused. */
 const queuedMax = 64;
+/**
+ * A full stream still gets this much, and all full streams together get `all`. So a client that is briefly behind stays
+ * on its watches, where no compaction takes its events.
+ */
+const lagBytesMax = { one: 8 * 1024 * 1024, all: 32 * 1024 * 1024 };
 
 /**
  * Serves the watch stream of one client. It handles the requests one by one, so that the responses have the same order.
- * While the client does not read fast enough, its watchers leave the shared watches. Later they continue on private
- * watches after the last revision that they sent.
+ * When the client is far behind, its watchers leave the shared watches. Later they continue on private watches after
+ * the last revision that they sent.
  */
 export class WatchSession {
   readonly call: StreamCall;
@@ -25,6 +30,7 @@ export class WatchSession {
   private lastAutomaticId = -1;
   private isBusy = false;
   private isClosed = false;
+  private lagBytes = 0;
   isBlocked = false;
 
   constructor(pool: WatchPool, call: StreamCall, metadata: RequestMetadata) {
@@ -46,6 +52,7 @@ export class WatchSession {
     for (const watcher of this.watchers.values()) watcher.detach();
     this.watchers.clear();
     this.queue.length = 0;
+    this.addLag(-this.lagBytes);
   }
 
   fail(code: number, message: string): void {
@@ -55,7 +62,14 @@ export class WatchSession {
 
   /** Sends a response. Other sessions may send the same body. */
   send(watchIdField: Uint8Array, body: Uint8Array): void {
-    if (!this.call.writeShared(watchIdField, body)) this.isBlocked = true;
+    if (!this.call.writeShared(watchIdField, body)) this.addLag(body.length);
+  }
+
+  private addLag(bytes: number): void {
+    if (this.isClosed && bytes > 0) return;
+    this.lagBytes += bytes;
+    this.pool.lagBytes += bytes;
+    this.isBlocked = this.lagBytes > 0 && (this.lagBytes > lagBytesMax.one || this.pool.lagBytes > lagBytesMax.all);
   }
 
   remove(watcher: ClientWatcher): void {
@@ -175,7 +189,8 @@ export class WatchSession {
   }
 
   private sendResponse(response: AnyIdWatchResponse): void {
-    if (!this.call.write(AnyIdWatchResponse.encode(response))) this.isBlocked = true;
+    const encoded = AnyIdWatchResponse.encode(response);
+    if (!this.call.write(encoded)) this.addLag(encoded.length);
     if (this.isBlocked) this.pauseAll();
   }
 
@@ -185,7 +200,7 @@ export class WatchSession {
   }
 
   private drained(): void {
-    this.isBlocked = false;
+    this.addLag(-this.lagBytes);
     for (const watcher of this.watchers.values()) watcher.resume();
   }
 }
