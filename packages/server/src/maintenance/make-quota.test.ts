@@ -57,7 +57,7 @@ test('compacted history does not count for the quota, whether it is deleted alre
   assert.deepEqual(allows(1000, { inUseBytes: 950, pendingBytes: 25 }), [false, false]);
 });
 
-test('the size of the file counts before the first compaction, and for requests at twice the quota', () => {
+test('the size of the file counts only before the first compaction', () => {
   assert.deepEqual(allows(900, { inUseBytes: 100, compactRevision: -1 } as object), [false, false]);
-  assert.deepEqual(allows(1800, { inUseBytes: 100 }), [false, true]);
+  assert.deepEqual(allows(6000, { inUseBytes: 100 }), [true, true]);
 });

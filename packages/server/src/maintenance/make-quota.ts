@@ -10,8 +10,9 @@ const suggestedBytesMax = 8 * 1024 * 1024 * 1024;
 const quotaName = { 'quota-name': 'v3-applier' };
 
 /**
- * Creates the quotas for new requests and for committed entries. Compacted history does not count, but requests fail at
- * twice the quota. A member that catches up may exceed that, and must raise no alarm.
+ * Creates the quotas for new requests and for committed entries. Compacted history does not count. With `history`, no
+ * history counts, but requests fail at twice the quota. A member that catches up may exceed that, and must raise no
+ * alarm.
  */
 export function makeQuotas(
   deps: { readonly logger: Logger; readonly metrics: Metrics },
@@ -26,11 +27,8 @@ export function makeQuotas(
   if (history === undefined) {
     // The autopilot gives free pages back, so they do not count.
     const size = autopilot ? () => backend().sizeInUse() : () => backend().size();
-    const needed = () => neededBytes(store());
-    return {
-      quota: makeQuota(deps, size, quotaBytes, costShareMax, () => Math.max(needed(), size() / 2)),
-      applyQuota: new Quota(size, quotaBytes, costShareMax, needed),
-    };
+    const quota = makeQuota(deps, size, quotaBytes, costShareMax, () => neededBytes(store()));
+    return { quota, applyQuota: quota };
   }
   const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
   return {
