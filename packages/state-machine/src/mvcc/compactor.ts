@@ -25,8 +25,8 @@ const deletionsPerCommitMax = 16_000;
 /** Without writes, a commit deletes only this share of `commitBytes`, which takes less memory. */
 const quietShare = 1 / 16;
 const smallCommit = { bytes: 512 * 1024, pauseMs: 25 };
-/** {@link Compactor.whenDeletedOrBlocked} waits this long for readers. The default timeout of etcdctl is 5 s. */
-const blockedMsMax = 3000;
+/** A reader that has delayed a compaction this long blocks it. The default timeout of etcdctl is 5 s. */
+const blockedMsMax = 2500;
 
 interface Job {
   readonly revision: number;
@@ -116,14 +116,13 @@ export class Compactor {
   async whenDeletedOrBlocked(): Promise<boolean> {
     const { clock } = this.store;
     this.hurry();
-    const startMs = clock.nowMs();
     // `run` reports a failure.
     const ended = this.whenIdle().then(
       () => true,
       () => true,
     );
     while (!(await withTimeout(clock, blockedMsMax / 10, ended, () => false)))
-      if (clock.nowMs() - Math.max(this.blockedSinceMs, startMs) >= blockedMsMax) return false;
+      if (clock.nowMs() - this.blockedSinceMs >= blockedMsMax) return false;
     return true;
   }
 
