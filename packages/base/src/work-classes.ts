@@ -31,6 +31,8 @@ export const workClasses = {
   request: { weight: 1, debtTurnsMax: 0 },
   /** Connections that continue after a long write. */
   output: { weight: 1, debtTurnsMax: 0 },
+  /** Ranges that sort by something other than the key. They read all their keys, even for a short response. */
+  sort: { weight: 1 },
   /** Long reads. This class is the last, because its asynchronous work ends a turn. */
   other: { weight: 1 },
 } satisfies Record<string, WorkClass>;

@@ -1,5 +1,13 @@
 import { type ErrorSymbol, errors, GrpcStatus } from '@quorate/api';
-import { type ByteSource, collectBytes, hasCode, interceptReads, messageOf, type Steps } from '@quorate/base';
+import {
+  type ByteSource,
+  collectBytes,
+  hasCode,
+  interceptReads,
+  messageOf,
+  type SliceShare,
+  type Steps,
+} from '@quorate/base';
 import {
   brokenPinCode,
   brokenPinError,
@@ -65,22 +73,24 @@ export class LongResponse<C extends Call> {
    * Runs the steps that find the keys and their lengths, only as fast as there is memory.
    * @returns undefined if the call has ended
    */
-  async prepare<Result>(steps: Steps<Result>): Promise<{ readonly value: Result } | undefined> {
+  async prepare<Result>(steps: Steps<Result>, share?: SliceShare): Promise<{ readonly value: Result } | undefined> {
     const { call } = this;
     let last: IteratorResult<unknown, Result> | undefined;
     call.onCancel(() => this.resume());
     try {
       while (!call.cancelled && !this.isClosed) {
         if (last?.done === true) return last;
-        await this.deps.member.slices.run((slice) =>
-          metered(call, () => {
-            do {
-              if (call.cancelled || this.isClosed) break;
-              if (this.count()?.mayGrow(true) === false) return this.whenResumed();
-              last = steps.next();
-            } while (last.done !== true && !slice.isOver());
-            return undefined;
-          }),
+        await this.deps.member.slices.run(
+          (slice) =>
+            metered(call, () => {
+              do {
+                if (call.cancelled || this.isClosed) break;
+                if (this.count()?.mayGrow(true) === false) return this.whenResumed();
+                last = steps.next();
+              } while (last.done !== true && !slice.isOver());
+              return undefined;
+            }),
+          share,
         );
       }
       steps.return(undefined as Result);

@@ -144,7 +144,8 @@ function readRange(
     response.failWith(error);
     return;
   }
-  void response.prepare(finishRange(reader, size)).then((prepared) => {
+  const share = request.sortTarget === etcdserverpb.SortTarget.KEY ? 'other' : 'sort';
+  void response.prepare(finishRange(reader, size), share).then((prepared) => {
     reader.close();
     if (prepared !== undefined) reply(recheck?.());
   });
