@@ -71,9 +71,14 @@ export class LongResponse<C extends Call> {
 
   /**
    * Runs the steps that find the keys and their lengths, only as fast as there is memory.
+   * @param isInWay tells whether the steps delay a compaction, which raises their share
    * @returns undefined if the call has ended
    */
-  async prepare<Result>(steps: Steps<Result>, share?: SliceShare): Promise<{ readonly value: Result } | undefined> {
+  async prepare<Result>(
+    steps: Steps<Result>,
+    share?: SliceShare,
+    isInWay = () => false,
+  ): Promise<{ readonly value: Result } | undefined> {
     const { call } = this;
     let last: IteratorResult<unknown, Result> | undefined;
     call.onCancel(() => this.resume());
@@ -91,6 +96,7 @@ export class LongResponse<C extends Call> {
               return undefined;
             }),
           share,
+          { backlog: isInWay() ? 1 : 0 },
         );
       }
       steps.return(undefined as Result);

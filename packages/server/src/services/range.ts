@@ -145,7 +145,9 @@ function readRange(
     return;
   }
   const share = request.sortTarget === etcdserverpb.SortTarget.KEY ? 'other' : 'sort';
-  void response.prepare(finishRange(reader, size), share).then((prepared) => {
+  const revision = request.revision > 0 ? request.revision : store.currentRevision;
+  const isInWay = () => share === 'sort' && store.compactRevision > revision;
+  void response.prepare(finishRange(reader, size), share, isInWay).then((prepared) => {
     reader.close();
     if (prepared !== undefined) reply(recheck?.());
   });
