@@ -42,6 +42,26 @@ export function collectDeclarations(entries, imported = []) {
 }
 
 /**
+ * Imports names from the files that declare them. The index of their package would bring all its declarations along.
+ * @param {string} line
+ * @param {string} source
+ * @param {readonly string[]} imported
+ */
+function importDirectly(line, source, imported) {
+  const [, keyword, names = '', specifier = ''] =
+    /^(import(?: type)?) \{ (.+) \} from '(@quorate\/.+)';$/.exec(line) ?? [];
+  const index = imported.includes(specifier) ? undefined : workspaceExport(specifier, 'types');
+  if (index === undefined) return [line];
+  const exports = [...readFileSync(index, 'utf8').matchAll(/^export (?:type )?\{ (.+?),? \} from '(\..+)';$/gm)];
+  return names.split(', ').map((name) => {
+    const plain = name.replace(/^type | as \w+$|,$/g, '');
+    const [, , file] = exports.find(([, list = '']) => list.replaceAll('type ', '').split(', ').includes(plain)) ?? [];
+    const from = file && `./${relative(dirname(source), join(dirname(index), file)).replaceAll(sep, '/')}`;
+    return `${keyword} { ${name} } from '${from ?? specifier}';`;
+  });
+}
+
+/**
  * @param {string} source
  * @param {string} path
  * @param {readonly string[]} imported
@@ -49,7 +69,8 @@ export function collectDeclarations(entries, imported = []) {
  */
 function rewriteImports(source, path, imported, onImport) {
   const text = readFileSync(source, 'utf8').replace(/\n?\/\/# sourceMappingURL=.*\s*$/, '\n');
-  const lines = text.split('\n').flatMap((line) => {
+  const direct = text.split('\n').flatMap((line) => importDirectly(line, source, imported));
+  const lines = direct.flatMap((line) => {
     let isForeign = false;
     const rewritten = line.replace(/(\bfrom |\bimport\()(['"])([^'"]+)\2/g, (match, before, quote, specifier) => {
       if (imported.includes(specifier)) return match;

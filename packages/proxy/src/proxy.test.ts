@@ -293,12 +293,12 @@ test('requests keep their order when more arrive over a socket than a stream que
   assert.deepEqual(created, ids);
 });
 
-for (const count of [40, 120])
-  test(`a client that is ${count / 10} MB behind delays no other client and misses no event`, async () => {
+for (const count of [40, 80])
+  test(`a client that is ${count} MB behind delays no other client and misses no event`, async () => {
     const one = setUp();
     const [quick, slow] = [await watchKey(one, 'a'), await watchKey(one, 'a')];
     slow.stream.pause();
-    const value = bytes('v'.repeat(100_000));
+    const value = bytes('v'.repeat(1_000_000));
     for (let i = 0; i < count; i++) {
       one.etcd.put(bytes('a'), value);
       await quick.next(1);
@@ -310,6 +310,6 @@ for (const count of [40, 120])
       received.map((line) => line.split('@')[1]),
       Array.from({ length: count }, (_, i) => String(i + 2)),
     );
-    assert.equal(one.etcd.historyReads > 0, count === 120, 'only a client that is far behind depends on the history');
+    assert.equal(one.etcd.historyReads > 0, count === 80, 'only a client that is far behind depends on the history');
     for (const client of [quick, slow]) client.stream.cancel();
   });

@@ -12,9 +12,9 @@ type ResponseHeader = etcdserverpb.ResponseHeader;
 const queuedMax = 64;
 /**
  * A full stream still gets this much, and all full streams together get `all`. So a client that is briefly behind stays
- * on its watches, where no compaction takes its events.
+ * on its watches, where no compaction takes its events. etcd's proxy buffers 1,024 responses of any size.
  */
-const lagBytesMax = { one: 8 * 1024 * 1024, all: 32 * 1024 * 1024 };
+const lagBytesMax = { one: 64 * 1024 * 1024, all: 256 * 1024 * 1024 };
 
 /**
  * Serves the watch stream of one client. It handles the requests one by one, so that the responses have the same order.
