@@ -165,6 +165,17 @@ const nameByClass = new Map<unknown, string>(
   }).map(([name, Class]) => [Class, name]),
 );
 
+// A program may load this package twice, as Next.js does. So `instanceof` looks for a symbol that all copies share.
+for (const [Class, name] of nameByClass as Map<typeof EtcdError, string>) {
+  const brand = Symbol.for(`quorate.${name}`);
+  Object.defineProperty(Class.prototype, brand, { value: true });
+  Object.defineProperty(Class, Symbol.hasInstance, {
+    value(this: typeof EtcdError, value: unknown) {
+      return this === Class ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
+}
+
 type ErrorClass = new (message: string, details: ErrorDetails) => EtcdError;
 
 const classBySymbol: Partial<Record<ErrorSymbol, ErrorClass>> = {

@@ -19,7 +19,7 @@ export { callPolicies } from './connection/caller.ts';
 export type { Channel, ClientDeps } from './connection/channel.ts';
 export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';
-export { bytes, json, type StandardSchema, text, type ValueCodec } from './keys/codecs.ts';
+export { bytes, type JsonCodec, json, type StandardSchema, text, type ValueCodec } from './keys/codecs.ts';
 export { type Condition, compare, type Operator } from './keys/compare.ts';
 export type { KeySpace, PutOptions } from './keys/key-space.ts';
 export type { KeyValue } from './keys/key-value.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Warnings } from '../warnings.ts';
-import { codecForUpdate, codecWithWarnings, json, text } from './codecs.ts';
+import { beginUpdate, codecWithWarnings, json, text } from './codecs.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the values of these tests have many shapes.
 type Any = any;
@@ -32,7 +32,7 @@ for (const schema of [undefined, anything]) {
   test(`an update ${schema ? 'with' : 'without'} a schema keeps the text of each number that it does not change`, () => {
     const codec = codecWithWarnings({ ...json<Any>(schema) }, new Warnings());
     const update = (stored: string, change: (value: Any) => unknown) =>
-      text.decode(codecForUpdate(codec, text.encode(stored), undefined).encode(change(JSON.parse(stored))));
+      text.decode(((one) => one.encode(change(one.given)))(beginUpdate(codec, text.encode(stored), 0)));
     const stored = `{"n":1.0,"a":${first},"ids":[${second},${first}],"f":[1.0,-0,1e3,0.12345678901234567890],"s":"\\"1.0"}`;
     assert.equal(
       update(stored, (value) => ({ ...value, n: 2 })),

@@ -3,6 +3,7 @@ import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/bas
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
 import type { Warnings } from '../warnings.ts';
+import { NearTimes } from './near-times.ts';
 import { SchemaUpdate } from './schema-update.ts';
 import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
 
@@ -55,13 +56,19 @@ type SchemaResult<Output> =
   | { readonly issues: readonly SchemaIssue[] };
 
 /** The interface of Standard Schema (standardschema.dev), which Zod, Valibot, ArkType and others implement. */
-export interface StandardSchema<Output> {
+export interface StandardSchema<Output, Input = unknown> {
   readonly '~standard': {
     readonly version: 1;
     readonly vendor: string;
     readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    readonly types?: { readonly input: unknown; readonly output: Output } | undefined;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
+}
+
+/** The codec of a schema whose output is `Value`, and whose input is `Stored`. */
+export interface JsonCodec<Value, Stored> extends ValueCodec<Value> {
+  /** This property exists only for the compiler. */
+  readonly types?: { readonly stored: Stored };
 }
 
 /**
@@ -72,7 +79,9 @@ export interface StandardSchema<Output> {
  * const users = client.namespace('users/', json(z.object({ name: z.string() })));
  * ```
  */
-export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCodec<Value> {
+export function json<Value = unknown, Input = unknown>(
+  schema?: StandardSchema<Value, Input>,
+): JsonCodec<Value, unknown extends Input ? never : Input> {
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
     throw new InvalidRequestError('the schema of json must implement Standard Schema');
   const parse = (source: string): Value => {
@@ -87,42 +96,59 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
       throw new InvalidValueError(`the value is not JSON: ${error.message}`, { cause: error });
     }
   };
+  const check = (source: string): string => {
+    if (schema !== undefined) parse(source);
+    return source;
+  };
   const codec: ValueCodec<Value> = {
-    encode(value) {
-      const source = stringify(value);
-      if (schema !== undefined) parse(source);
-      return utf8ToBytes(source);
-    },
+    encode: (value) => utf8ToBytes(check(stringify(value))),
     decode: (source) => read(text.decode(source)),
   };
-  const update = (stored: string, given: unknown) => {
-    const merger = schema && new SchemaUpdate(parse, stored, given);
-    return (value: unknown) => utf8ToBytes(keepNumbers(stored, merger?.apply(value, stringify) ?? stringify(value)));
+  const update = (source: string | undefined, wallMs: number, isStoredForm: boolean): Update<unknown> => {
+    const write = (changed: string) => utf8ToBytes(source === undefined ? changed : keepNumbers(source, changed));
+    if (schema !== undefined && !isStoredForm) {
+      const merger = new SchemaUpdate({ parse, stringify, times: new NearTimes(wallMs) }, source);
+      return { given: merger.given, encode: (value) => write(merger.apply(value)) };
+    }
+    return { given: source && JSON.parse(source), encode: (value) => write(check(stringify(value))) };
   };
-  jsonCodecs.set(codec.decode, { ...codec, read, update });
+  Object.assign(codec.decode, { [internals]: { ...codec, read, update } });
   return codec;
 }
 
-interface JsonCodec extends ValueCodec<unknown> {
-  readonly read: (source: string) => unknown;
-  readonly update: (stored: string, given: unknown) => (value: unknown) => Uint8Array;
+/** One attempt of an update. */
+interface Update<Value> {
+  /** The program's function gets this value. */
+  readonly given: Value | undefined;
+  encode(value: Value): Uint8Array;
 }
 
-/**
- * The codecs of `json`, by their `decode`. These functions are no methods of a codec, because a program's
- * `{ ...json(schema), encode }` would inherit them, and `update` would then bypass that `encode`.
- */
-const jsonCodecs = new WeakMap<object, JsonCodec>();
+interface JsonInternals extends ValueCodec<unknown> {
+  readonly read: (source: string) => unknown;
+  readonly update: (source: string | undefined, wallMs: number, isStoredForm: boolean) => Update<unknown>;
+}
 
-/** Returns the codec that writes a changed version of `given`, which is the decoded stored value. */
-export function codecForUpdate<Value>(
+/** All copies of this package find the internals of `json` under this symbol of the function `decode`. */
+const internals: unique symbol = Symbol.for('quorate.json');
+
+/** An update must not bypass the `encode` of a program's `{ ...json(schema), encode }`, so that codec has none. */
+function internalsOf({ encode, decode }: ValueCodec<unknown>): JsonInternals | undefined {
+  const found = (decode as { readonly [internals]?: JsonInternals } | undefined)?.[internals];
+  return found?.encode === encode ? found : undefined;
+}
+
+/** @param isStoredForm the program changes the input of a schema, and not its output */
+export function beginUpdate<Value>(
   codec: ValueCodec<Value>,
   stored: Uint8Array | undefined,
-  given: unknown,
-): ValueCodec<Value> {
-  const own = jsonCodecs.get(codec.decode);
-  if (own === undefined || own.encode !== codec.encode || stored === undefined) return codec;
-  return { encode: own.update(text.decode(stored), given), decode: codec.decode };
+  wallMs: number,
+  isStoredForm = false,
+): Update<Value> {
+  const given = stored && codec.decode(stored);
+  const update = internalsOf(codec)?.update(stored && text.decode(stored), wallMs, isStoredForm) as
+    | Update<Value>
+    | undefined;
+  return update ?? { given, encode: (value) => codec.encode(value) };
 }
 
 /** Returns a codec that writes `value` as it is now, because the program may change it before a later write. */
@@ -133,8 +159,8 @@ export function codecForValue<Value>(codec: ValueCodec<Value>, value: Value): Va
 
 /** Returns a codec that warns if it rounds an integer. An error would stop programs that do not use that field. */
 export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: Warnings): ValueCodec<Value> {
-  const own = jsonCodecs.get(codec.decode);
-  if (own === undefined || own.decode !== codec.decode || own.encode !== codec.encode) return codec;
+  const own = internalsOf(codec);
+  if (own === undefined || own.decode !== codec.decode) return codec;
   const decode = (stored: Uint8Array) => {
     const source = text.decode(stored);
     const value = own.read(source) as Value;
@@ -142,8 +168,7 @@ export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: War
       warnings.once('json() has rounded an integer above 2^53; update keeps its stored digits, but put does not');
     return value;
   };
-  jsonCodecs.set(decode, own);
-  return { encode: codec.encode, decode };
+  return { encode: codec.encode, decode: Object.assign(decode, { [internals]: own }) };
 }
 
 function stringify(value: unknown): string {

@@ -1,6 +1,8 @@
 import { hasToJson, isTaggedData, typeOf } from '@quorate/base';
 
 export type Fields = Readonly<Record<string, unknown>>;
+/** The names and indexes that lead to a part of a value. */
+export type Path = readonly string[];
 
 /** Returns whether a value is an object whose content is its fields, unlike an array, a date or a promise. */
 export function hasFields(value: unknown): value is Fields {

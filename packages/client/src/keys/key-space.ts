@@ -5,24 +5,19 @@ import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
-import {
-  ConflictError,
-  InvalidRequestError,
-  LeaseLostError,
-  LockTimeoutError,
-  UnknownOutcomeError,
-} from '../errors.ts';
+import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
 import { type RegisterOptions, Registration } from '../leases/registration.ts';
 import { Candidate, type LeaderTask, type LeadOptions } from '../locks/candidate.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
-import { type LockOptions, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
+import { type LockOptions, type OwnedKey, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
 import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordinator.ts';
+import { runLocked } from '../locks/run-locked.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import { bytes, codecForUpdate, codecForValue, codecWithWarnings, type ValueCodec } from './codecs.ts';
+import { beginUpdate, bytes, codecForValue, codecWithWarnings, type JsonCodec, type ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
@@ -57,8 +52,14 @@ const noOptions: PutOptions = {};
 /** The longest pause of `update` after a conflict. */
 const conflictPauseMsMax = 100;
 
-/** Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. */
-export class KeySpace<Value = string> {
+/** The input of a schema, or else the type of the values. */
+type StoredForm<Value, Stored> = [Stored] extends [never] ? Value : Stored;
+
+/**
+ * Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. With
+ * `json(schema)`, `Value` is the output of the schema, and `Stored` is its input.
+ */
+export class KeySpace<Value = string, Stored = never> {
   protected readonly parts: ClientParts;
   protected readonly reader: KeyValueReader<Value>;
 
@@ -71,9 +72,9 @@ export class KeySpace<Value = string> {
   }
 
   /** Returns a key space for the keys that begin with a prefix. Key names in the new key space omit the prefix. */
-  namespace(prefix: Key): KeySpace<Value>;
+  namespace(prefix: Key): KeySpace<Value, Stored>;
   /** Returns a key space for the keys that begin with a prefix, and converts their values with `codec`. */
-  namespace<Other>(prefix: Key, codec: ValueCodec<Other>): KeySpace<Other>;
+  namespace<Other, Input = never>(prefix: Key, codec: JsonCodec<Other, Input>): KeySpace<Other, Input>;
   namespace<Other>(prefix: Key, codec?: ValueCodec<Other>): KeySpace<Value> | KeySpace<Other> {
     const namespace = this.reader.namespace.child(prefix);
     return codec === undefined
@@ -82,7 +83,7 @@ export class KeySpace<Value = string> {
   }
 
   /** Returns a key space with the same keys and another type of values, for example `client.withValues(bytes)`. */
-  withValues<Other>(codec: ValueCodec<Other>): KeySpace<Other> {
+  withValues<Other, Input = never>(codec: JsonCodec<Other, Input>): KeySpace<Other, Input> {
     return new KeySpace(this.parts, this.reader.namespace, codec);
   }
 
@@ -119,8 +120,9 @@ export class KeySpace<Value = string> {
     return (await this.parts.caller.call(Range, request, policy, options)).count;
   }
 
-  /** Writes a key. */
-  async put(key: Key, value: Value, options: PutOptions = noOptions): Promise<PutResult<Value>> {
+  /** Writes a key. With `json(schema)`, the value is stored as it is, so pass the input of the schema. */
+  async put(key: Key, input: Value | Stored, options: PutOptions = noOptions): Promise<PutResult<Value>> {
+    const value = input as Value;
     if (options !== noOptions) this.checkPut(options);
     const { ttlSeconds, ifRevision, timeoutMs, signal } = options;
     const writer = ttlSeconds === undefined ? this : this.withValues(codecForValue(this.reader.codec, value));
@@ -147,21 +149,45 @@ export class KeySpace<Value = string> {
    * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
    * another client writes the key in between, `change` runs again. The updates of this client take turns. The key keeps
    * its lease unless the options say otherwise. With `json(schema)`, the fields that `change` leaves alone keep their
-   * stored form, and so do the fields that the schema does not know.
+   * stored form. Fields that the schema does not know stay with their object if `change` edits or spreads it.
    * @throws ConflictError if conflicts continue until the timeout
-   * @throws InvalidValueError if the schema would read a changed field as another value
+   * @throws InvalidValueError if a read might not return the result, or unknown fields might be lost; use `updateStored`
    */
   async update(
     key: Key,
     change: (value: Value | undefined) => Value | PromiseLike<Value>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value> & { readonly value: Value }> {
-    const { warnings } = this.parts;
-    requireFunction('the second argument of update', change);
-    rejectIfRevision('update', options);
-    warnings.checkOptions('update', options, knownOptions.update);
+    return await this.updateInTurn('update', key, change, options);
+  }
+
+  /**
+   * Works like `update`, but `change` gets and returns the value as it is stored, with its unknown fields. The schema of
+   * `json` only checks both values.
+   */
+  async updateStored<Input = Stored>(
+    this: KeySpace<Value, Input>,
+    key: Key,
+    change: (
+      value: StoredForm<Value, Input> | undefined,
+    ) => StoredForm<Value, Input> | PromiseLike<StoredForm<Value, Input>>,
+    options: CallOptions & PutSettings = {},
+  ): Promise<PutResult<Value>> {
+    const { revision, previous } = await this.updateInTurn('updateStored', key, change as () => never, options);
+    return { revision, previous };
+  }
+
+  private async updateInTurn(
+    name: 'update' | 'updateStored',
+    key: Key,
+    change: (value: Value | undefined) => Value | PromiseLike<Value>,
+    options: CallOptions & PutSettings,
+  ): Promise<PutResult<Value> & { readonly value: Value }> {
+    requireFunction(`the second argument of ${name}`, change);
+    rejectIfRevision(name, options);
+    this.parts.warnings.checkOptions(name, options, knownOptions.update);
     return await this.parts.updates.run(this.reader.namespace.keyOf(key), options, (run) =>
-      this.updateNow(key, (value) => run(() => change(value)), options),
+      this.updateNow(key, (value) => run(() => change(value)), options, name === 'updateStored'),
     );
   }
 
@@ -169,6 +195,7 @@ export class KeySpace<Value = string> {
     key: Key,
     change: (value: Value | undefined) => Promise<Value>,
     options: CallOptions & PutSettings,
+    isStoredForm: boolean,
   ): Promise<PutResult<Value> & { readonly value: Value }> {
     const { clock, random, defaultTimeoutMs } = this.parts.caller.parts;
     const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
@@ -178,9 +205,10 @@ export class KeySpace<Value = string> {
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.withValues(bytes).get(key, call);
-      const old = current && codec.decode(current.value);
-      const writer = this.withValues(codecForUpdate(codec, current?.value, old));
-      const value = await change(old);
+      const update = beginUpdate(codec, current?.value, clock.wallMs(), isStoredForm);
+      const value = await change(update.given);
+      const encoded = copyBytes(update.encode(value));
+      const writer = this.withValues({ encode: () => encoded, decode: (stored) => codec.decode(stored) });
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {
         return { ...(await writer.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };
@@ -280,11 +308,11 @@ export class KeySpace<Value = string> {
    * const registration = await client.register('services/mail/a', '10.0.0.1:25', { onChange: console.log });
    * ```
    */
-  async register(key: Key, value: Value, options: RegisterOptions = {}): Promise<Registration> {
+  async register(key: Key, value: Value | Stored, options: RegisterOptions = {}): Promise<Registration> {
     this.parts.warnings.checkOptions('register', options, knownOptions.register);
     if (options.onChange !== undefined) requireFunction('the option onChange of register', options.onChange);
     // The program may change its objects later.
-    const encoded = copyBytes(putRequest(this.reader, key, value, noOptions).value);
+    const encoded = copyBytes(putRequest(this.reader, key, value as Value, noOptions).value);
     const name = typeof key === 'string' ? key : copyBytes(key);
     const registration = new Registration(this.parts, this.reader.namespace, name, encoded, options);
     await registration.start();
@@ -296,9 +324,12 @@ export class KeySpace<Value = string> {
    * @throws LockTimeoutError if the lock is not acquired within `waitMs`
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return new Lock(await this.enterQueue(name, options));
+  }
+
+  private enterQueue(name: string, options: LockOptions): Promise<OwnedKey> {
     this.parts.warnings.checkOptions('lock', options, knownOptions.lock);
-    const queue = new OwnerQueue(this.parts, this.reader.namespace, name);
-    return new Lock(await queue.enter(emptyBytes, options, Boolean(options.etcd3)));
+    return new OwnerQueue(this.parts, this.reader.namespace, name).enter(emptyBytes, options, Boolean(options.etcd3));
   }
 
   /** Acquires a lock if no client holds it. @returns undefined if another client holds the lock */
@@ -314,7 +345,7 @@ export class KeySpace<Value = string> {
   /**
    * Runs a task while this client holds the lock. The task should end soon after `lock.signal` is aborted, because
    * another client may then hold the lock. If the lock is lost, this method rejects with a LeaseLostError, even if the
-   * task has succeeded.
+   * task has succeeded. `close` aborts the signal, and releases the lock only after the task has ended.
    *
    * ```ts
    * await client.withLock('report', async (lock) => upload(report, { token: lock.token, signal: lock.signal }));
@@ -326,18 +357,7 @@ export class KeySpace<Value = string> {
     options: LockOptions = {},
   ): Promise<Result> {
     requireFunction('the second argument of withLock(name, task, options)', task);
-    const lock = await this.lock(name, options);
-    try {
-      const result = await task(lock);
-      if (!lock.isHeld && !lock.isReleased)
-        throw new LeaseLostError(`the lock ${JSON.stringify(name)} was lost while the task was running`);
-      return result;
-    } finally {
-      const { isHeld } = lock;
-      const released = lock.release().catch(() => {});
-      // A lock that is lost expires by itself, and the cluster may be out of reach.
-      if (isHeld) await released;
-    }
+    return await runLocked(this.parts, name, await this.enterQueue(name, options), task);
   }
 
   /**

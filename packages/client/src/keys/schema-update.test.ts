@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { codecForUpdate, json, type StandardSchema } from './codecs.ts';
+import { beginUpdate, json, type StandardSchema } from './codecs.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the schemas of these tests have many shapes.
 type Any = any;
@@ -21,9 +21,9 @@ function schemaOf(convert: Convert): StandardSchema<Any> {
 /** Returns the value that `update` stores. */
 function update(convert: Convert, stored: unknown, change: Convert): unknown {
   const codec = json(schemaOf(convert));
-  const bytes = utf8ToBytes(JSON.stringify(stored));
-  const given = codec.decode(bytes);
-  return JSON.parse(utf8FromBytes(codecForUpdate(codec, bytes, given).encode(change(given))));
+  const bytes = stored === undefined ? undefined : utf8ToBytes(JSON.stringify(stored));
+  const { given, encode } = beginUpdate(codec, bytes, Date.UTC(2030, 0));
+  return JSON.parse(utf8FromBytes(encode(change(given))));
 }
 
 const setting = (fields: object) => (value: Any) => ({ ...value, ...fields });
@@ -57,18 +57,17 @@ test('the items of an array keep their stored form when they are moved, edited o
     [c, b, a],
   );
   assert.deepEqual(
-    changed((list) => [...list.slice(1), added]),
-    [b, c, added],
+    changed((list) => [...list, added]),
+    [a, b, c, added],
   );
   assert.deepEqual(
     changed((list) => [{ ...list[2], retries: 9 }, list[0]]),
     [{ ...c, retries: 9 }, a],
   );
   const ports = (list: Any[]) => list.map(({ port }) => ({ port }));
-  assert.deepEqual(
-    update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]),
-    [{ port: 2, note: 'x' }],
-  );
+  assert.throws(() => update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]), /spread the old object/);
+  assert.throws(() => changed((list) => [...list, { ...list[0], name: 'd' }]), /would reach another object/);
+  assert.throws(() => changed(([x, y]) => [{ ...x, ...y }]), /would reach another object/);
 });
 
 test('an update never removes the wrong item of an array that the schema sorts', () => {
@@ -78,7 +77,14 @@ test('an update never removes the wrong item of an array that the schema sorts',
     ['b'],
   );
   const byName = (list: Any[]) => services(list).sort((x, y) => x.name.localeCompare(y.name));
-  assert.deepEqual(update(byName, [b, a], rest), [b]);
+  assert.deepEqual(update(byName, [a, b], rest), [b]);
+  assert.throws(() => update(byName, [b, a], rest), refused('the value'));
+  const add = (list: Any[]) => [...list, 'a'];
+  assert.deepEqual(
+    update((list) => list.toSorted(), ['b'], add),
+    ['a', 'b'],
+  );
+  assert.throws(() => update((list) => list.toReversed(), ['b'], add), refused('the value'));
 });
 
 test('an update refuses a change that the schema would convert again or ignore', () => {
@@ -95,18 +101,28 @@ test('an update refuses a change that the schema would convert again or ignore',
   );
   const renamed = ({ seconds }: Any) => ({ ms: seconds * 1000 });
   assert.throws(() => update(renamed, { seconds: 2 }, setting({ ms: 3000 })), refused('ms'));
-  assert.deepEqual(
-    update(renamed, { seconds: 2 }, () => ({ seconds: 3 })),
-    { seconds: 3 },
+  const migrated = ({ name, old }: Any) => ({ name: name ?? old });
+  assert.throws(() => update(migrated, { old: 'a' }, setting({ name: undefined })), refused('name'));
+  assert.throws(() => update(migrated, {}, setting({ other: 1 })), refused('other'));
+  assert.throws(
+    () =>
+      update(
+        (cents) => cents / 100,
+        undefined,
+        () => 15,
+      ),
+    refused('the value'),
   );
+  const known = (list: Any[]) => list.filter((item) => item !== 'future');
+  assert.throws(() => update(known, ['a', 'future'], (list) => [...list, 'b']), /hides a part/);
 });
 
-test('an update accepts a change that the schema only normalizes, or that has the stored type', () => {
+test('an update accepts a change that the schema only normalizes', () => {
   assert.deepEqual(update(service, a, setting({ name: ' z ' })), { ...a, name: ' z ' });
   const tagged = (value: Any) => ({ ...service(value), tags: new Set(value.tags.split(',')) });
   const stored = { ...a, tags: 'x,y' };
-  assert.deepEqual(update(tagged, stored, setting({ tags: 'z' })), { ...a, tags: 'z' });
-  assert.throws(() => update(tagged, stored, setting({ tags: 'z', timeout: 5 })), refused('timeout'));
+  assert.deepEqual(update(tagged, stored, setting({ name: 'z' })), { ...stored, name: 'z' });
+  assert.throws(() => update(tagged, stored, setting({ tags: 'z' })), refused('tags'));
   assert.throws(() => update(tagged, stored, setting({ tags: new Set('z') })), /has the type Set/);
 });
 
@@ -114,7 +130,13 @@ test('an update keeps the text of a date or a bigint, and stores a default that 
   let ids = 0;
   const convert = ({ at, size, id = ++ids }: Any) => ({ at: new Date(at), size: BigInt(size), id });
   const stored = { at: '2030-01-01', size: '7' };
-  assert.deepEqual(update(convert, stored, setting({})), { ...stored, id: 1 });
+  let seen: Any;
+  assert.deepEqual(
+    update(convert, stored, (value) => (seen = value)),
+    { ...stored, id: seen.id },
+  );
+  const renamed = ({ made_at }: Any) => ({ madeAt: made_at });
+  assert.deepEqual(update(renamed, { made_at: stored.at }, setting({})), { made_at: stored.at });
   const at = new Date(0);
   assert.deepEqual(update(convert, { ...stored, id: 1 }, setting({ at })), { at: at.toJSON(), size: '7', id: 1 });
 });
@@ -126,7 +148,7 @@ test('an update rejects a value that contains itself', () => {
 
 test('an update uses the method encode of a codec that extends the JSON codec', () => {
   const codec = { ...json(schemaOf(service)), encode: () => Uint8Array.of(1) };
-  assert.deepEqual(codecForUpdate(codec, utf8ToBytes(JSON.stringify(a)), a).encode(a), Uint8Array.of(1));
+  assert.deepEqual(beginUpdate(codec, utf8ToBytes(JSON.stringify(a)), 0).encode(a), Uint8Array.of(1));
 });
 
 test('a moved object takes its unknown fields along', () => {
@@ -139,34 +161,35 @@ test('a moved object takes its unknown fields along', () => {
     update(all, { x: a }, ({ x }) => ({ y: x })),
     { y: a },
   );
-  const queues = (lists: Any[]) => lists.map(services);
+  const queues = ({ open, done }: Any) => ({ open: services(open), done: services(done) });
   assert.deepEqual(
-    update(queues, [[a, b], []], ([[first, ...rest]]) => [rest, [first]]),
-    [[b], [a]],
+    update(queues, { open: [a, b], done: [] }, ({ open: [first, ...open] }) => ({ open, done: [first] })),
+    { open: [b], done: [a] },
   );
 });
 
 test('items that differ only in unknown fields are never confused', () => {
+  const names = (list: Any[]) => list.map(({ name }) => ({ name }));
   const twins = [a, { ...a, note: 'of the twin' }];
   assert.deepEqual(
-    update(services, twins, (list) => list.slice(1)),
+    update(names, twins, (list) => list.slice(1)),
     twins.slice(1),
   );
   assert.deepEqual(
-    update(services, twins, (list) => list.reverse()),
+    update(names, twins, (list) => list.reverse()),
     twins.toReversed(),
   );
-  assert.throws(() => update(services, twins, (list) => structuredClone(list).slice(1)), /cannot tell/);
+  assert.throws(() => update(names, twins, (list) => structuredClone(list).slice(1)), /spread the old object/);
 });
 
-test('an object that moves to another schema reads there as the program has returned it', () => {
-  for (const x of [a, { name: 'a', timeout: 0 }]) {
-    const convert = ({ x, history }: Any) => ({ x: service(x), history });
-    assert.deepEqual(
-      update(convert, { x }, (value) => ({ ...value, history: [value.x] })),
-      { x, history: [service(x)] },
-    );
-  }
+test('an object that moves to another schema never shows its unknown fields there', () => {
+  const convert = ({ x, history }: Any) => ({ x: service(x), history });
+  const archive = (value: Any) => ({ ...value, history: [value.x] });
+  assert.throws(() => update(convert, { x: { ...a, timeout: 0 } }, archive), { name: 'InvalidValueError' });
+  assert.deepEqual(update(convert, { x: { name: 'a', timeout: 0 } }, archive), {
+    x: { name: 'a', timeout: 0, retries: 3 },
+    history: [{ name: 'a', timeout: 0, retries: 3 }],
+  });
 });
 
 test('a promise or an error never replaces an object', () => {

@@ -1,185 +1,143 @@
-import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
-import { matchItems } from './match-items.ts';
-import { Origins, storedItems } from './origins.ts';
-
-type Path = readonly (string | number)[];
-
-/** A part that `update` stores as the program has returned it, and that the schema reads as another value. */
-interface Conversion {
-  readonly path: Path;
-  readonly read: unknown;
-}
-
-/** Validates a JSON text, and returns the output of the schema. */
-type Parse = (source: string) => unknown;
-
-const partAt = (value: unknown, path: Path): unknown =>
-  path.reduce((part, step) => (part as Fields | undefined)?.[step], value);
-
-function refusal(path: Path): InvalidValueError {
-  return new InvalidValueError(
-    `update cannot store the change of ${path.length === 0 ? 'the value' : path.join('.')}, because the schema would ` +
-      'read it as another value; change the stored form with `withValues(json()).update`',
-  );
-}
+import { isPlain, type Origin, Origins } from './origins.ts';
+import { type JsonSchema, refusal, writeChecked } from './write-checked.ts';
 
 /**
  * One `update` of a value with a schema. The program changes the output of the schema, but the cluster stores its
- * input, and a schema cannot be inverted. So this class applies only the changes to the stored value, and then checks
- * how the schema reads the result.
+ * input. So this class applies the changes to the stored forms of the marked objects.
  */
 export class SchemaUpdate {
-  private readonly parse: Parse;
-  /** For each merged object, the former values of the changed fields that only the schema had supplied. */
-  private readonly supplied = new Map<unknown, Map<string, unknown>>();
-  private readonly conversions: Conversion[] = [];
+  /** The program gets this value. */
+  readonly given: unknown;
+  private readonly schema: JsonSchema;
   private readonly origins = new Origins();
-  private readonly moved = new Set<unknown>();
-  /** If it is false, all moved objects are stored as the program has returned them. */
-  private movesStoredForms = true;
-  private readonly stored: unknown;
-  /** The program may modify its own copy of the output. */
-  private readonly before: unknown;
+  private readonly root: Origin | undefined;
+  /** The objects of the result that hide data, by their origins. */
+  private readonly heirs = new Map<Origin, unknown>();
+  private readonly probes = new Map<string, boolean>();
+  private hasNewObject = false;
+  private storesDefaults = false;
 
-  /** @param given the output that the program gets next */
-  constructor(parse: Parse, storedSource: string, given: unknown) {
-    this.parse = parse;
-    this.stored = JSON.parse(storedSource);
-    this.before = parse(storedSource);
-    this.origins.add(given, { stored: this.stored, before: this.before });
+  constructor(schema: JsonSchema, source: string | undefined) {
+    this.schema = schema;
+    if (source === undefined) return;
+    const [given, stored] = [schema.parse(source), JSON.parse(source)];
+    if (isSame(given, stored)) this.given = given;
+    else [this.given, this.root] = this.origins.mark(given, schema.parse(source), stored);
   }
 
-  /**
-   * Returns the JSON text to store.
-   * @throws InvalidValueError if the result is invalid, or if the schema would distort a change
-   */
-  apply(wanted: unknown, serialize: (value: unknown) => string): string {
+  /** Returns the JSON text to store. @throws InvalidValueError */
+  apply(wanted: unknown): string {
     try {
-      return this.attempt(wanted, serialize);
+      return this.attempt(wanted);
     } catch (error) {
-      if (this.moved.size === 0) throw error;
-      // The new place of an object has another schema.
-      this.movesStoredForms = false;
-      this.conversions.length = 0;
-      return this.attempt(wanted, serialize);
+      try {
+        // A moved object may have other defaults, and a migrated value may be valid as the program has returned it.
+        this.storesDefaults = true;
+        return this.attempt(wanted);
+      } catch {
+        if (!(error instanceof RangeError)) throw error;
+        throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', {
+          cause: error,
+        });
+      }
+    } finally {
+      this.origins.close();
     }
   }
 
-  private attempt(wanted: unknown, serialize: (value: unknown) => string): string {
-    let merged: unknown;
-    try {
-      merged = this.merge(this.stored, this.before, wanted);
-    } catch (cause) {
-      if (!(cause instanceof RangeError)) throw cause;
-      throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', { cause });
+  private attempt(wanted: unknown): string {
+    const merged = this.merge(wanted, this.root);
+    const lost = this.hasNewObject && this.origins.hiding.find((origin) => !this.heirs.has(origin));
+    if (lost)
+      throw refusal(lost.path, 'a new object may replace it, and lacks its unknown fields; spread the old object');
+    return writeChecked(this.schema, merged, wanted);
+  }
+
+  /** @param place the origin of the part that was in this place */
+  private merge(after: unknown, place: Origin | undefined): unknown {
+    if (place !== undefined && place.parts === undefined) {
+      const isUnchanged = isSame(place.before, after);
+      if (place.hidesData && !isUnchanged) throw refusal(place.path, 'the schema hides a part of it');
+      if (place.hidesData) this.heirs.set(place, after);
+      if (place.hidesData || (isUnchanged && !this.storesDefaults && !this.hasMovedData(after))) return place.stored;
     }
-    const source = serialize(merged);
-    this.compare(merged, wanted, this.parse(source), []);
-    this.checkConversions(source);
-    return source;
+    if (Array.isArray(after))
+      return Array.from(after, (item, i) => this.merge(item, hasFields(item) ? undefined : place?.parts?.get(`${i}`)));
+    if (!hasFields(after)) return after;
+    const origins = this.origins.of(after);
+    // A record that `Object.fromEntries` has filtered is no copy of one of its items.
+    const isRecord = place?.hidesData === false && Object.values(after).every(hasFields);
+    this.hasNewObject ||= origins.length === 0 && !isRecord;
+    const hiding = origins.find(({ hidesData }) => hidesData);
+    if (hiding && (origins.length > 1 || (this.heirs.get(hiding) ?? after) !== after))
+      throw refusal(hiding.path, 'its unknown fields would reach another object');
+    if (hiding) this.heirs.set(hiding, after);
+    const origin = origins[0] ?? (place && isPlain(place) ? place : undefined);
+    if (origin?.parts && hasFields(origin.stored)) return this.mergeFields(after, origin, origin.stored);
+    return Object.fromEntries(Object.entries(after).map(([name, value]) => [name, this.merge(value, undefined)]));
   }
 
-  private merge(stored: unknown, before: unknown, after: unknown): unknown {
-    const origin = this.origins.of(after);
-    if (origin !== undefined && origin.before !== before) {
-      this.moved.add(after);
-      return this.movesStoredForms ? this.merge(origin.stored, origin.before, after) : after;
-    }
-    if (isSame(before, after) && !this.origins.hasMoves(before, after)) return stored;
-    if (hasFields(stored) && hasFields(before) && hasFields(after)) return this.mergeFields(stored, before, after);
-    // A new object may hold moved ones.
-    if (hasFields(after)) return this.origins.hasMoves(undefined, after) ? this.mergeFields({}, {}, after) : after;
-    if (!Array.isArray(after)) return after;
-    const items = storedItems(stored, before);
-    return this.mergeItems(items ?? [], items ? (before as unknown[]) : [], after);
+  private hasMovedData(value: unknown): boolean {
+    if (!hasFields(value) && !Array.isArray(value)) return false;
+    return !this.origins.of(value).every(isPlain) || Object.values(value).some((part) => this.hasMovedData(part));
   }
 
-  private mergeItems(stored: unknown[], before: unknown[], after: unknown[]): unknown[] {
-    const certain = after.map((item) => {
-      const origin = this.origins.of(item);
-      return origin && (origin.list === before ? origin.index : -1);
-    });
-    const sources = matchItems(before, after, certain);
-    const taken = new Set(sources);
-    const removed = groupBy(
-      [...before.keys()].filter((index) => !taken.has(index)),
-      (index) => fingerprint(before[index]),
-    );
-    return sources.map((source = -1, index) => {
-      const twins =
-        certain[index] === undefined && hasFields(before[source]) ? removed.get(fingerprint(before[source])) : [];
-      if (twins?.some((twin) => !isSame(stored[twin], stored[source])))
-        throw new InvalidValueError('update cannot tell which of two equal items is removed; do not copy the items');
-      return this.merge(stored[source], before[source], after[index]);
-    });
-  }
-
-  private mergeFields(stored: Fields, before: Fields, after: Fields): Fields {
-    const supplied = new Map<string, unknown>();
-    const names = new Set([...Object.keys(stored), ...Object.keys(after)]);
+  private mergeFields(after: Fields, origin: Origin, stored: Fields): Fields {
+    const names = new Set([...Object.keys(stored), ...Object.keys(after), ...(origin.parts?.keys() ?? [])]);
     const entries = [...names].map((name) => {
-      const [kept, old] = [fieldOf(stored, name), fieldOf(before, name)];
-      const value = this.merge(kept, old, fieldOf(after, name));
-      if (kept === undefined && old !== undefined && value !== undefined) supplied.set(name, old);
-      return [name, value];
+      const [place, value] = [origin.parts?.get(name), fieldOf(after, name)];
+      if (place === undefined)
+        return [name, value === undefined ? fieldOf(stored, name) : this.merge(value, undefined)];
+      const merged = this.merge(value, place);
+      const isSupplied = place.stored === undefined;
+      if ((value === undefined || (isSupplied && merged !== undefined)) && this.isRenamed(origin, stored, name))
+        throw refusal(place.path, 'the schema computes it from other fields');
+      // A default such as the current time would be different at the next read.
+      const isTime = isSupplied && merged === undefined && this.schema.times.areIn(value);
+      return [name, isTime && this.isInput(origin, stored, name, value) ? value : merged];
     });
-    const merged = Object.fromEntries(entries);
-    this.supplied.set(merged, supplied);
-    return merged;
+    return Object.fromEntries(entries);
   }
 
-  /** Finds the parts that the schema reads differently from what the program wants. */
-  private compare(merged: unknown, wanted: unknown, read: unknown, path: Path, isInMoved = false): void {
-    const isMoved = isInMoved || this.moved.has(wanted);
-    if (isMoved && merged === undefined && wanted !== undefined && !isSame(wanted, read)) throw refusal(path);
-    // The schema may compute a field that is not stored, and may hide a field that it does not know.
-    if (merged === undefined || read === undefined || isSame(wanted, read)) return;
-    if (hasFields(merged) && hasFields(wanted) && hasFields(read)) {
-      for (const [name, value] of Object.entries(wanted)) {
-        const [supplied, readField] = [this.supplied.get(merged)?.get(name), fieldOf(read, name)];
-        const isIgnored = supplied !== undefined && isSame(supplied, readField);
-        if (isIgnored) throw refusal([...path, name]);
-        this.compare(fieldOf(merged, name), value, readField, [...path, name], isMoved);
+  /** Tells whether the schema fills a missing field from the fields that it hides. */
+  private isRenamed(origin: Origin, stored: Fields, name: string): boolean {
+    if (!origin.hidesData) return false;
+    return this.probe('renamed', origin, name, (read) => {
+      const visible = Object.fromEntries(Object.entries(stored).filter(([one]) => origin.parts?.has(one)));
+      const [first, bare, again] = [stored, visible, stored].map((fields) => read({ ...fields, [name]: undefined }));
+      return first === again ? first !== bare : !this.isInput(origin, stored, name, origin.parts?.get(name)?.before);
+    });
+  }
+
+  /** Tells whether the schema accepts a stored field of this name, and does not ignore it. */
+  private isInput(origin: Origin, stored: Fields, name: string, value: unknown): boolean {
+    return this.probe('input', origin, name, (read) => {
+      const [valid, invalid] = [value, [[]]].map((one) => read({ ...stored, [name]: one }));
+      return valid === fingerprint(value) && invalid !== valid;
+    });
+  }
+
+  /** Lets `test` see how the schema would read a field of another stored object. It runs once for each shape. */
+  private probe(
+    kind: string,
+    { stored, parts, path }: Origin,
+    name: string,
+    test: (read: (fields: Fields) => string) => boolean,
+  ): boolean {
+    const read = (fields: Fields) => {
+      try {
+        const root = this.schema.parse(
+          JSON.stringify(this.root?.stored, (_, part) => (part === stored ? fields : part)),
+        );
+        return fingerprint([...path, name].reduce((part, step) => fieldOf(Object(part), step), root));
+      } catch {
+        return 'invalid';
       }
-    } else if (Array.isArray(merged) && Array.isArray(wanted) && Array.isArray(read) && read.length === wanted.length) {
-      for (const [index, item] of wanted.entries())
-        this.compare(merged[index], item, read[index], [...path, index], isMoved);
-    } else if (isSame(merged, wanted)) this.conversions.push({ path, read });
-    else throw refusal(path);
-  }
-
-  /**
-   * A conversion is harmless if a second one changes nothing, as with `trim`. It is also harmless if the schema rejects
-   * its own output, because the program must then have returned the stored form. Otherwise, as with a change of the
-   * unit, nobody can tell which form the program means.
-   */
-  private checkConversions(source: string): void {
-    if (this.conversions.length === 0 || this.convertAgain(source, this.conversions)) return;
-    // One rejected output must not hide the other conversions. The items of an array are tried together.
-    const groups = groupBy(this.conversions, ({ path }) =>
-      fingerprint(path.filter((step) => typeof step === 'string')),
-    );
-    for (const group of groups.values()) this.convertAgain(source, group);
-  }
-
-  /** Passes the outputs to the schema again, and throws if one changes. Returns false if the schema rejects them. */
-  private convertAgain(source: string, conversions: readonly Conversion[]): boolean {
-    let again: unknown;
-    try {
-      const root = { value: JSON.parse(source) };
-      for (const { path, read } of conversions) {
-        const steps = ['value', ...path];
-        const name = steps.pop() as string | number;
-        Object.defineProperty(partAt(root, steps), name, { value: read });
-      }
-      again = this.parse(JSON.stringify(root.value));
-    } catch {
-      return false;
-    }
-    const changed = conversions.find(({ path, read }) => !isSame(partAt(again, path), read));
-    if (changed !== undefined) throw refusal(changed.path);
-    return true;
+    };
+    const shape = JSON.stringify([kind, name, Object.keys(stored as Fields), [...(parts?.keys() ?? [])]]);
+    if (!this.probes.has(shape)) this.probes.set(shape, test(read));
+    return this.probes.get(shape) === true;
   }
 }

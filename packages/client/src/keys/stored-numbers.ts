@@ -3,7 +3,6 @@ import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quor
 import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame } from './fingerprint.ts';
-import { matchItems } from './match-items.ts';
 
 /** Returns the numbers of valid JSON, as they are written. */
 const numbersOf = (source: string): string[] =>
@@ -33,6 +32,15 @@ const copiedDigitsMin = 10;
 const doubt = (one: string, other: unknown) =>
   new InvalidValueError(`update cannot tell ${one} from ${other}; change this value with the codec \`text\``);
 
+/** Finds how each field spells its exact numbers, so that `1.0` stays when an item moves. */
+function findSpellings(part: JsonValue, column: string, found: Map<string, string>): Map<string, string> {
+  if (part instanceof JsonNumber && !isRounded(part.text)) found.set(`${column} ${Number(part.text)}`, part.text);
+  else if (Array.isArray(part)) for (const item of part) findSpellings(item, column, found);
+  else if (part instanceof JsonObject)
+    for (const [name, field] of part.members) findSpellings(field, `${column}.${name}`, found);
+  return found;
+}
+
 /**
  * Returns the changed JSON, in which each unchanged number has its stored text.
  * @throws InvalidValueError if a number of the result may stand for a rounded number, but also for another one
@@ -40,6 +48,8 @@ const doubt = (one: string, other: unknown) =>
 export function keepNumbers(storedSource: string, changedSource: string): string {
   const numbers = numbersOf(storedSource);
   if (!numbers.some(isRewritten)) return changedSource;
+  const document = parseJsonDocument(storedSource, Infinity);
+  const spellings = findSpellings(document, '', new Map());
   const texts = groupBy(new Set(numbers), Number);
   /** The rounded numbers that are still in their place, and those that a new short number equals. */
   const [kept, equalled] = [new Set<string>(), new Set<string>()];
@@ -61,31 +71,31 @@ export function keepNumbers(storedSource: string, changedSource: string): string
     return inPlace ?? (isCopy ? rounded : String(value));
   }
 
-  function write(stored: JsonValue | undefined, before: unknown, after: unknown, mayHaveShifted: boolean): string {
-    if (typeof after === 'number')
-      return writeNumber(
-        after,
-        stored instanceof JsonNumber && before === after ? stored.text : undefined,
-        mayHaveShifted,
-      );
+  /** @param column the path without the indexes of arrays */
+  function write(
+    stored: JsonValue | undefined,
+    before: unknown,
+    after: unknown,
+    column: string,
+    mayHaveShifted: boolean,
+  ): string {
+    if (typeof after === 'number') {
+      const isInPlace = stored instanceof JsonNumber && before === after;
+      return writeNumber(after, isInPlace ? stored.text : spellings.get(`${column} ${after}`), mayHaveShifted);
+    }
     if (Array.isArray(after)) {
       const [items, old] = Array.isArray(stored) ? [stored, before as unknown[]] : [[], []];
       const isChanged = mayHaveShifted || !isSame(old, after);
-      return `[${matchItems(old, after).map((from = -1, i) => write(items[from], old[from], after[i], isChanged))}]`;
+      return `[${after.map((item, i) => write(items[i], old[i], item, column, isChanged))}]`;
     }
     if (!hasFields(after)) return JSON.stringify(after);
     const [members, old] = stored instanceof JsonObject ? [new Map(stored.members), before as Fields] : [undefined, {}];
     const field = (name: string) =>
-      `${JSON.stringify(name)}:${write(members?.get(name), fieldOf(old, name), after[name], mayHaveShifted)}`;
+      `${JSON.stringify(name)}:${write(members?.get(name), fieldOf(old, name), after[name], `${column}.${name}`, mayHaveShifted)}`;
     return `{${Object.keys(after).map(field)}}`;
   }
 
-  const result = write(
-    parseJsonDocument(storedSource, Infinity),
-    JSON.parse(storedSource),
-    JSON.parse(changedSource),
-    false,
-  );
+  const result = write(document, JSON.parse(storedSource), JSON.parse(changedSource), '', false);
   for (const text of equalled) if (!kept.has(text)) throw doubt(text, Number(text));
   return result;
 }

@@ -102,7 +102,8 @@ export class Leases implements LeaseOwner {
   /** Revokes a lease and deletes its keys. The call also succeeds if the lease does not exist. */
   async revoke(lease: Lease | bigint, options: CallOptions = {}): Promise<void> {
     const id = leaseIdOf(lease);
-    const own = lease instanceof Lease ? lease : this.renewal.find(id);
+    // The lease may come from another copy of this package.
+    const own = typeof (lease as Lease).end === 'function' ? (lease as Lease) : this.renewal.find(id);
     if (own === undefined) return await this.sendRevoke(id, options);
     this.abandoned.set(id, 'revoking');
     this.renewal.remove(own);

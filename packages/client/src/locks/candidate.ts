@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { copyBytes, Deferred, emptyBytes, withTimeout } from '@quorate/base';
+import { copyBytes, emptyBytes } from '@quorate/base';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { isOutage } from '../connection/failure.ts';
@@ -76,7 +76,7 @@ export class Candidate<Value = string> implements AsyncDisposable {
 
   private end(reason: unknown): void {
     this.ending.abort(reason);
-    this.leadership?.end(reason);
+    this.leadership?.guard.end(reason);
   }
 
   private async campaign(value: Uint8Array, ttlSeconds: number | undefined): Promise<void> {
@@ -102,22 +102,14 @@ export class Candidate<Value = string> implements AsyncDisposable {
 
   /** Resolves when both the leadership and the task have ended. */
   private async lead(owned: OwnedKey): Promise<void> {
-    const { clock, leases, warnings } = this.parts;
-    const { lease } = owned;
-    const leadership = new GuardedLeadership(this.parts, this.reader, owned);
+    const leadership = new GuardedLeadership(this.parts, this.reader, owned, this.describeTask());
+    const { guard } = leadership;
     this.leadership = leadership;
-    if (this.ending.signal.aborted) leadership.end(this.ending.signal.reason);
-    const done = new Deferred();
-    leases.keepFor(lease, done.promise);
-    void this.runTask(leadership).then(done.resolve);
-    await new Promise((resolve) => whenAborted(leadership.signal, resolve));
-    if (!this.parts.closing.cancelled)
-      await withTimeout(clock, lease.ttlSeconds * 1000, done.promise, () =>
-        warnings.report(`${this.describeTask()} still runs ${lease.ttlSeconds} s after its signal was aborted`),
-      );
-    await done.promise;
+    if (this.ending.signal.aborted) guard.end(this.ending.signal.reason);
+    await guard.run(() => this.runTask(leadership));
+    await new Promise((resolve) => whenAborted(guard.signal, resolve));
     // The lease expires by itself, so `close` need not wait long for a cluster that is out of reach.
-    await leases.revoke(lease, { timeoutMs: resignMs }).catch(() => {});
+    await this.parts.leases.revoke(owned.lease, { timeoutMs: resignMs }).catch(() => {});
   }
 
   private async runTask(leadership: GuardedLeadership<Value>): Promise<void> {
@@ -130,7 +122,7 @@ export class Candidate<Value = string> implements AsyncDisposable {
       const isAbort = signal.aborted && (error === signal.reason || (error as Error | null)?.name === 'AbortError');
       if (isAbort) this.failures = 0;
       else this.parts.warnings.reportFailure(this.describeTask(), error);
-      leadership.end(error);
+      leadership.guard.end(error);
     }
   }
 

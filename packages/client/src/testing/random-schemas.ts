@@ -1,0 +1,128 @@
+// Draws schemas of Zod and Valibot, and values that fit them.
+import { nextBelow, type Random } from '@quorate/base';
+import * as v from 'valibot';
+import { z } from 'zod';
+
+// biome-ignore lint/suspicious/noExplicitAny: the drawn values have many shapes.
+export type Any = any;
+
+const plainLeaves = ['number', 'string', 'optional', 'default', 'now'] as const;
+const convertedLeaves = ['trimmed', 'cents'] as const;
+
+export interface ObjectShape {
+  readonly kind: 'object';
+  readonly fields: Readonly<Record<string, Shape>>;
+  /** `renamed` stores the field `a` as `old`. `union` is a member of a union. `versioned` migrates the field `id`. */
+  readonly form: 'plain' | 'frozen' | 'union' | 'renamed' | 'versioned';
+}
+
+export type Shape =
+  | { readonly kind: (typeof plainLeaves)[number] | (typeof convertedLeaves)[number] }
+  | ObjectShape
+  | { readonly kind: 'list' | 'sorted' | 'record'; readonly item: ObjectShape };
+
+export const pick = <Item>(random: Random, items: readonly Item[]): Item =>
+  items[nextBelow(random, items.length)] as Item;
+export const mapFields = <From, To>(fields: Readonly<Record<string, From>>, map: (value: From, name: string) => To) =>
+  Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, map(value, name)]));
+export const sortById = (items: Any[]): Any[] => items.toSorted((a, b) => a.id - b.id);
+
+/** @param converts the schema may do more than check, strip and give defaults */
+export function drawShape(random: Random, converts: boolean, depth = 2, isSorted = false): ObjectShape {
+  const field = (): Shape => {
+    const kinds = ['object', 'list', 'list', 'record', converts ? 'sorted' : 'list'] as const;
+    if (depth === 0 || nextBelow(random, 2) === 0)
+      return { kind: pick(random, [...plainLeaves, ...(converts ? convertedLeaves : [])]) };
+    const kind = pick(random, kinds);
+    const item = drawShape(random, converts, depth - 1, kind === 'sorted');
+    return kind === 'object' ? item : { kind, item };
+  };
+  const forms = converts && !isSorted ? (['renamed', 'versioned'] as const) : [];
+  const form = pick(random, ['plain', 'plain', 'frozen', 'union', ...forms] as const);
+  return { kind: 'object', form, fields: { id: { kind: 'number' }, a: field(), b: field() } };
+}
+
+/** The values are few, so that objects often look alike. */
+export function drawLeaf(random: Random, { kind }: Shape): Any {
+  if (kind === 'string') return pick(random, ['x', 'y']);
+  if (kind === 'trimmed') return pick(random, ['x', ' x', 'y ']);
+  if (['optional', 'default', 'now'].includes(kind) && nextBelow(random, 2) === 0) return undefined;
+  return nextBelow(random, 4);
+}
+
+/** @param secret returns the value of a field that the schema does not know */
+export function drawStored(random: Random, shape: Shape, secret: () => number | undefined): Any {
+  if ('item' in shape) {
+    const items = Array.from({ length: nextBelow(random, 4) }, () => drawStored(random, shape.item, secret));
+    return shape.kind === 'record' ? Object.fromEntries(items.map((item, i) => [`k${i}`, item])) : items;
+  }
+  if (shape.kind !== 'object') return drawLeaf(random, shape);
+  const { a, ...others } = mapFields(shape.fields, (field) => drawStored(random, field, secret));
+  const extra = { union: { type: 'one' }, versioned: { version: 1 + nextBelow(random, 2) } }[shape.form as string];
+  return { ...others, [shape.form === 'renamed' ? 'old' : 'a']: a, ...extra, secret: secret() };
+}
+
+const rename = ({ old, ...others }: Any) => ({ ...others, a: old });
+const migrate = (value: Any) => ({ ...value, version: 2, id: value.version === 1 ? value.id * 10 : value.id });
+
+export function zodSchema(shape: Shape, now: () => number): Any {
+  if ('item' in shape) {
+    const item = zodSchema(shape.item, now);
+    if (shape.kind === 'record') return z.record(z.string(), item);
+    return shape.kind === 'list' ? z.array(item) : z.array(item).transform(sortById);
+  }
+  if (shape.kind !== 'object')
+    return {
+      number: () => z.number(),
+      string: () => z.string(),
+      optional: () => z.number().optional(),
+      default: () => z.number().default(3),
+      now: () => z.number().default(now),
+      trimmed: () => z.string().trim(),
+      cents: () => z.number().transform((cents) => cents / 100),
+    }[shape.kind]();
+  const { a, ...others } = mapFields(shape.fields, (field) => zodSchema(field, now));
+  const fields = { a, ...others };
+  return {
+    plain: () => z.object(fields),
+    frozen: () => z.object(fields).readonly(),
+    union: () => z.union([z.object({ type: z.literal('other') }), z.object({ ...fields, type: z.literal('one') })]),
+    renamed: () => z.object({ ...others, old: a }).transform(rename),
+    versioned: () => z.object({ ...fields, version: z.number() }).transform(migrate),
+  }[shape.form]();
+}
+
+export function valibotSchema(shape: Shape, now: () => number): Any {
+  if ('item' in shape) {
+    const item = valibotSchema(shape.item, now);
+    if (shape.kind === 'record') return v.record(v.string(), item);
+    return shape.kind === 'list' ? v.array(item) : v.pipe(v.array(item), v.transform(sortById));
+  }
+  if (shape.kind !== 'object')
+    return {
+      number: () => v.number(),
+      string: () => v.string(),
+      optional: () => v.optional(v.number()),
+      default: () => v.optional(v.number(), 3),
+      now: () => v.optional(v.number(), now),
+      trimmed: () => v.pipe(v.string(), v.trim()),
+      cents: () =>
+        v.pipe(
+          v.number(),
+          v.transform((cents) => cents / 100),
+        ),
+    }[shape.kind]();
+  const { a, ...others } = mapFields(shape.fields, (field) => valibotSchema(field, now));
+  const fields = { a, ...others };
+  return {
+    plain: () => v.object(fields),
+    frozen: () =>
+      v.pipe(
+        v.object(fields),
+        v.transform((one) => Object.freeze(one)),
+      ),
+    union: () => v.union([v.object({ type: v.literal('other') }), v.object({ ...fields, type: v.literal('one') })]),
+    renamed: () => v.pipe(v.object({ ...others, old: a }), v.transform(rename)),
+    versioned: () => v.pipe(v.object({ ...fields, version: v.number() }), v.transform(migrate)),
+  }[shape.form]();
+}
