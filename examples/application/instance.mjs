@@ -16,7 +16,7 @@ const ttlSeconds = 5;
 /** @param {string} ports @param {string} instance */
 const urlOf = (ports, instance) => `http://127.0.0.1:${ports.split(',')[names.indexOf(instance)]}`;
 
-// The start waits until two of the three instances run.
+// The first start waits for all three instances, and a later start for two.
 const member = await startQuorate({
   dataDir: `${DATA}/${name}`,
   peerUrls: [urlOf(PEER_PORTS, name)],

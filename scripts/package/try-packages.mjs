@@ -102,6 +102,14 @@ export async function tryPackages(tarballs, hasRunners) {
     await step('npm install of the test runners', npmInstall(folder, 'vitest', 'jest'));
     await step('vitest', npx('vitest', 'run', '--pool=threads', 'vitest.spec.mjs'));
     await step('Jest', npx('jest', 'jest.spec.js'));
+    await step(
+      'fake timers in the setup of vitest',
+      npx('vitest', 'run', '--config=fake-timers.config.mjs', 'fake-timers'),
+    );
+    await step(
+      'fake timers in the setup of Jest',
+      npx('jest', '--setupFilesAfterEnv=./fake-timers-setup.cjs', '--', 'fake-timers.spec'),
+    );
   }
   rmSync(parent, { recursive: true });
 }

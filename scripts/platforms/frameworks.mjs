@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import { addPrograms, createProject, npmInstall, run, tarballOf } from '../package/commands.mjs';
 import { installedManifests } from '../package/installed-packages.mjs';
 import { libraries } from '../package/modules.mjs';
+import { embeddingRecipes } from './embedding-code.mjs';
 import { checkBunHot, checkNext } from './hot-reload.mjs';
+import { checkNodeWatch } from './node-watch.mjs';
 import { checkPm2 } from './pm2.mjs';
 
 const node = process.execPath;
@@ -40,12 +42,24 @@ async function checkNest(project) {
 const checkJsdom = (project) =>
   run(addPrograms(project), [node, 'node_modules/jest/bin/jest.js', '--env=jsdom', 'jest.spec.js']);
 
+/** @param {string} project */
+async function checkRecipes(project) {
+  const files = embeddingRecipes().map((code, i) => {
+    writeFileSync(join(project, `recipe-${i}.mts`), code);
+    return `recipe-${i}.mts`;
+  });
+  const options = ['--strict', '--noUncheckedIndexedAccess', '--noEmit', '--module', 'nodenext'];
+  await run(project, [node, 'node_modules/typescript/bin/tsc', ...options, ...files]);
+}
+
 const nest = ['@nestjs/core@11', '@nestjs/common@11', 'typescript@5', '@types/node@20'];
 
 export const frameworks = [
   framework('Next.js 16', ['next@16', 'react@19', 'react-dom@19'], checkNext),
   framework('bun --hot', [], checkBunHot),
+  framework('node --watch', [], checkNodeWatch),
   framework('pm2 7', [], checkPm2),
+  framework('the recipes under strict', ['node-cron@4', 'typescript@5', '@types/node@20'], checkRecipes),
   framework('NestJS 11', nest, checkNest, libraries),
   framework('Jest 30 with jsdom', ['jest@30', 'jest-environment-jsdom@30'], checkJsdom, libraries),
 ];

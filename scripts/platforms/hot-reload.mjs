@@ -8,7 +8,7 @@ import { run } from '../package/commands.mjs';
 import { embeddingCode } from './embedding-code.mjs';
 import { toolCommand } from './tools.mjs';
 
-/** @typedef {(action: string) => Promise<any>} Call calls an action of the application's route */
+/** @typedef {(action: string) => Promise<any>} Call calls an action of the route, or reads the page at a path */
 
 const variables = { NEXT_TELEMETRY_DISABLED: '1', DO_NOT_TRACK: '1' };
 const timeoutMs = 180_000;
@@ -32,12 +32,15 @@ async function withServer(project, [program, ...args], use) {
   try {
     await server.waitForLog(/Ready/);
     await use(async (action) => {
-      const response = await fetch(`http://127.0.0.1:${port}/?action=${action}`, {
-        headers: { connection: 'close' },
-        signal: AbortSignal.timeout(timeoutMs),
-      });
+      const response = await fetch(
+        `http://127.0.0.1:${port}/${action.startsWith('/') ? action.slice(1) : `?action=${action}`}`,
+        {
+          headers: { connection: 'close' },
+          signal: AbortSignal.timeout(timeoutMs),
+        },
+      );
       assert.equal(response.status, 200, action);
-      return response.json();
+      return action.startsWith('/') ? response.text() : response.json();
     });
   } catch (error) {
     throw new Error(`${error}\n${server.log}`);
@@ -56,17 +59,28 @@ async function checkReload(project, call) {
   assert.equal(await call('useThreads'), 200);
 }
 
+/** @param {Call} call */
+async function checkCopies(call) {
+  const expected = '{visits:1,timeout:2,owner:ann,id:1234567890123456789} true';
+  assert.equal(await call('changeJob'), expected);
+  assert.ok((await call('/report')).includes(expected), 'the page has another result than the route');
+}
+
 /** @param {string} project */
 export async function checkNext(project) {
   addApplication(project);
   const next = [process.execPath, 'node_modules/next/dist/bin/next'];
-  await withServer(project, [...next, 'dev', '--hostname=127.0.0.1'], (call) => checkReload(project, call));
+  await withServer(project, [...next, 'dev', '--hostname=127.0.0.1'], async (call) => {
+    await checkReload(project, call);
+    await checkCopies(call);
+  });
   assert.doesNotMatch(
     await run(project, ['sh', '-c', 'exec "$@" 2>&1', 'sh', ...next, 'build'], variables),
     /warning/i,
   );
   await withServer(project, [...next, 'start', '--hostname=127.0.0.1'], async (call) => {
     assert.equal(await call('visit'), '3');
+    await checkCopies(call);
     assert.equal(await call('useThreads'), 200);
   });
 }

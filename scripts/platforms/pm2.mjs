@@ -2,10 +2,31 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connect } from '@quorate/client';
 import { reusablePorts, waitUntil } from '@quorate/testing/network';
 import { addPrograms, run } from '../package/commands.mjs';
 import { embeddingCode } from './embedding-code.mjs';
 import { tool } from './tools.mjs';
+
+/** @param {string} report the keys that the workers have written, with their times @param {string[]} urls */
+async function checkWrites(report, urls) {
+  const writes = [...report.matchAll(/(\S+) (\d+)\n/g)];
+  const client = connect(urls);
+  const entries = await client
+    .range({ prefix: 'writes/' })
+    .toArray()
+    .finally(() => client.close());
+  const keys = new Set(entries.map(({ key }) => key));
+  assert.deepEqual(
+    writes.filter(([, key = '']) => !keys.has(key)),
+    [],
+    'writes are lost',
+  );
+  const times = writes.map(([, , time]) => Number(time));
+  const pauseMs = Math.max(...times.map((time, i) => time - (times[i - 1] ?? time)));
+  console.log(`pm2: ten reloads beside ${writes.length} writes; the longest pause was ${pauseMs} ms`);
+  assert.ok(writes.length > 100 && pauseMs < 15_000, 'an outage has lasted');
+}
 
 /** @param {string} project */
 export async function checkPm2(project) {
@@ -29,6 +50,12 @@ export async function checkPm2(project) {
   try {
     assert.deepEqual((await countsAfter('start', 'pm2-worker.mjs', '-i', '3')).sort(), [1, 2, 3]);
     assert.ok(Math.min(...(await countsAfter('restart', 'pm2-worker'))) > 3, 'the restart has lost the count');
+    writeFileSync(join(project, 'writes.txt'), '');
+    for (let reloads = 0; reloads < 10; reloads++) await countsAfter('reload', 'pm2-worker');
+    await checkWrites(
+      readFileSync(join(project, 'writes.txt'), 'utf8'),
+      starts().map(([, , url = '']) => url),
+    );
   } finally {
     await pm2('kill');
   }

@@ -1,7 +1,7 @@
 import { services } from '@quorate/api';
 import type { Database } from '@quorate/bbolt';
 import { openDatabase } from '@quorate/bbolt/node';
-import { compare, connect, json, type KeyValue, type Lock, op } from '@quorate/client';
+import { compare, connect, json, type KeySpace, type KeyValue, type Lock, op, type StandardSchema } from '@quorate/client';
 import type { RawNode } from '@quorate/raft';
 import { startTestCluster } from '@quorate/testing';
 import { type QuorateOptions, type RunningMember, startQuorate } from 'quorate';
@@ -36,6 +36,14 @@ const result = await users
 export const outcome: string | number = result.succeeded
   ? (result.results[1]?.value.name ?? '')
   : result.results[0].deleted;
+declare const price: StandardSchema<{ readonly euros: number }, { readonly cents: number }>;
+const prices = client.namespace('prices/', json(price));
+await prices.put('tea', { cents: 150 });
+await prices.updateStored('tea', (stored = { cents: 0 }) => ({ cents: stored.cents + 1 }));
+// @ts-expect-error: the stored form has no euros.
+await prices.updateStored('tea', () => ({ euros: 1 }));
+await users.updateStored('ann', (user) => ({ name: user?.name ?? '' }));
+export const annotated: KeySpace<{ readonly euros: number }> = prices;
 export const token = (lock: Lock): number => lock.token;
 for await (const event of client.watch({ prefix: 'a' })) {
   const value: string = event.type === 'put' ? event.current.value : event.key;

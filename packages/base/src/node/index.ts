@@ -5,5 +5,6 @@ export * from './node-disk.ts';
 export * from './node-random.ts';
 export * from './shared-clocks.ts';
 export * from './socket-internals.ts';
+export { emitWarning, tolerateClosedStderr } from './standard-error.ts';
 export * from './try-write.ts';
 export * from './uses-v8.ts';

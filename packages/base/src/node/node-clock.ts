@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
+import { runInNewContext } from 'node:vm';
 import { type Clock, type NativeTimers, setLongTimer, type Timer, type Timing } from '@quorate/base';
 import { ApproximateTimers } from './approximate-timers.ts';
 import { loopTurns } from './loop-turns.ts';
@@ -14,7 +15,8 @@ const unrefTimers: typeof timers = { ...timers, set: (callback, delayMs) => setT
 
 const lateMsMin = 10;
 
-const { now } = Date;
+/** The setup file of a test may have replaced `Date` before this module is loaded. */
+const now: () => number = String(Date.now).includes('[native code]') ? Date.now : runInNewContext('Date.now');
 
 /**
  * Uses the clock and the event loop of the machine. It avoids the global functions, which the fake timers of a test

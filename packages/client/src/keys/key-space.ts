@@ -151,7 +151,8 @@ export class KeySpace<Value = string, Stored = never> {
    * its lease unless the options say otherwise. With `json(schema)`, the fields that `change` leaves alone keep their
    * stored form. Fields that the schema does not know stay with their object if `change` edits or spreads it.
    * @throws ConflictError if conflicts continue until the timeout
-   * @throws InvalidValueError if a read might not return the result, or unknown fields might be lost; use `updateStored`
+   * @throws InvalidValueError if a read might not return the result, or unknown fields might be lost; use
+   * `updateStored`
    */
   async update(
     key: Key,
@@ -162,8 +163,8 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   /**
-   * Works like `update`, but `change` gets and returns the value as it is stored, with its unknown fields. The schema of
-   * `json` only checks both values.
+   * Works like `update`, but `change` gets and returns the value as it is stored, with its unknown fields. The schema
+   * of `json` only checks both values.
    */
   async updateStored<Input = Stored>(
     this: KeySpace<Value, Input>,

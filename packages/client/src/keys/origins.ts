@@ -27,7 +27,9 @@ function agrees(stored: unknown, read: unknown): boolean {
   return Object.keys(stored).every((name) => fieldOf(read, name) === undefined || agrees(stored[name], read[name]));
 }
 
-/** A schema may sort a list. If it converts the items, only an unconverted field with unique values proves the order. */
+/**
+ * A schema may sort a list. If it converts the items, only an unconverted field with unique values proves the order.
+ */
 function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boolean {
   if (stored.length !== read.length) return false;
   if (stored.length === 1 || agrees(stored, read)) return true;

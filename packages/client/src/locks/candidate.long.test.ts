@@ -52,6 +52,20 @@ describe('candidates', { concurrency: true, timeout: 120_000 }, () => {
     await closed;
   });
 
+  test('a closed client keeps the lock of withLock until the task has ended', async (t) => {
+    const { client, other } = await startClients(t);
+    const [started, counts] = [new Deferred(), [] as number[]];
+    const locked = client.withLock('job', async ({ signal }) => {
+      started.resolve();
+      await once(signal, 'abort');
+      while (counts.length < 5) counts.push(await other.count({ prefix: 'job/' }));
+    });
+    await started.promise;
+    await Promise.all([client.close(), assert.rejects(locked, { name: 'LeaseLostError' })]);
+    assert.deepEqual(counts, [1, 1, 1, 1, 1]);
+    await other.lock('job');
+  });
+
   test('a task that resigns keeps its key until it ends', async (t) => {
     const { client, other } = await startClients(t);
     const seen: unknown[] = [];

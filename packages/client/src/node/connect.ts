@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { silentLogger } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { emitWarning, NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { createGrpcClient } from '@quorate/transport/node';
@@ -69,7 +69,7 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
     if (endpointAddress(endpoint) === undefined) throw new TypeError(endpointProblem(endpoint));
   }
   requireOptions('connect', options);
-  const { onWarning = (message: string) => process.emitWarning(message, 'QuorateWarning') } = options;
+  const { onWarning = emitWarning } = options;
   const warnings = new Warnings(onWarning);
   warnings.checkOptions('connect', options, knownOptions.connect);
   warnings.checkOptions('tls', options.tls, knownOptions.tls);

@@ -24,6 +24,8 @@ const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   sharesProcess: ofType('boolean', 'true or false'),
   memoryLimit: (name, value) =>
     typeof value === 'number' || typeof value === 'string' ? value : refuse(name, 'a number or a size', value),
+  predecessorWaitMs: (name, value) =>
+    typeof value === 'number' && value >= 0 ? value : refuse(name, 'a number of milliseconds', value),
   autopilot: ofType('boolean', 'true or false'),
   disk: ofType('object', 'a disk, for example a MemoryDisk'),
   clientUrls: readUrls,

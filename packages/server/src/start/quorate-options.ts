@@ -38,11 +38,16 @@ export interface QuorateOptions {
    * by it. The heap of the process remains the program's concern.
    */
   readonly memoryLimit?: number | string;
+  /**
+   * The start waits up to this time while another process has the directory or a port, as during `pm2 reload`. By
+   * default it fails at once.
+   */
+  readonly predecessorWaitMs?: number;
   /** Sets any flag of the server by its name without the leading dashes, for example `{ 'snapshot-count': '5000' }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Receives the whole log. Without a logger, the member prints each problem that needs a person to standard error, and
-   * warnings about these options go to `process.emitWarning`.
+   * Receives the whole log. Pino's logger works too. Without a logger, the member prints each problem that needs a
+   * person to standard error, and warnings about these options go to `process.emitWarning`.
    */
   readonly logger?: Logger;
   /** Without a logger, the member then prints no problems. */

@@ -1,4 +1,5 @@
-import { CodedError, silentLogger } from '@quorate/base';
+import { CodedError, delay, silentLogger } from '@quorate/base';
+import { emitWarning, NodeClock } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
@@ -7,12 +8,15 @@ import { flags } from '../config/flag-table.ts';
 import { flagHint } from '../config/name-hints.ts';
 import { emptySettings, type RawSettings } from '../config/parse.ts';
 import { checkValue } from '../config/values.ts';
+import { AdvisedCommands } from './advised-commands.ts';
 import { type CheckedOptions, checkOptions } from './check-options.ts';
+import { hostLogger } from './host-logger.ts';
 import type { QuorateOptions, QuorateWorkerOptions } from './quorate-options.ts';
 import { type RunningMember, startMember } from './start-member.ts';
-import { type EmbeddedMember, withClients } from './with-clients.ts';
+import { type EmbeddedMember, endpointsOf, withClients } from './with-clients.ts';
 import { startInWorker } from './worker/start-in-worker.ts';
 
+const predecessorPollMs = 250;
 const byName = new Map(flags.map((flag) => [flag.name, flag]));
 
 /** Starts a member in a worker thread. Resolves when the member serves clients. */
@@ -42,17 +46,45 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
   refuseUnusedTls(config, checked);
   const logger = checked.logger ?? (checked.quiet ? silentLogger : problemLogOf(config));
   for (const warning of checked.warnings) {
-    if (checked.logger === undefined) process.emitWarning(warning, 'QuorateWarning');
-    else logger.warn(warning);
+    if (checked.logger === undefined) emitWarning(warning);
+    else hostLogger(logger, String).warn(warning);
   }
-  const onFatal =
-    checked.onFatal ??
-    ((error: unknown) => {
-      throw error;
-    });
-  const start = { logger, onFatal, signal: checked.signal, ...(disk === undefined ? {} : { disk }) };
-  const running = await (checked.worker ? startInWorker([settings, embedding], start) : startMember(config, start));
+  const commands = new AdvisedCommands(config);
+  const onFatal = (error: unknown) => {
+    if (checked.onFatal === undefined) throw commands.completeError(error);
+    checked.onFatal(commands.completeError(error));
+  };
+  const log = logger === silentLogger ? 'nothing' : logger instanceof ProblemLog ? 'problems' : 'all';
+  const start = {
+    logger: log === 'nothing' ? logger : hostLogger(logger, commands.complete),
+    onFatal,
+    signal: checked.signal,
+    ...(disk === undefined ? {} : { disk }),
+  };
+  const running = await startWhenFree(checked, () =>
+    checked.worker ? startInWorker([settings, embedding], log, start) : startMember(config, start),
+  ).catch((error: unknown) => Promise.reject(commands.completeError(error)));
+  commands.endpoint = endpointsOf(running)[0] ?? commands.endpoint;
   return withClients(running, config.clientTls);
+}
+
+/** Repeats the start while the process that this one replaces still has the ports or the directory. */
+async function startWhenFree<Started>(
+  { predecessorWaitMs = 0, signal }: CheckedOptions,
+  start: () => Promise<Started>,
+): Promise<Started> {
+  const clock = new NodeClock();
+  const endMs = clock.nowMs() + predecessorWaitMs;
+  for (;;) {
+    try {
+      return await start();
+    } catch (error) {
+      const { code } = Object(error);
+      if (!['EADDRINUSE', 'datadir/locked'].includes(code) || clock.nowMs() >= endMs) throw error;
+    }
+    await delay(clock, predecessorPollMs);
+    signal?.throwIfAborted();
+  }
 }
 
 function problemLogOf({ name }: MemberConfig): ProblemLog {

@@ -12,14 +12,16 @@ export interface EmbeddedMember extends Omit<RunningMember, 'member'>, AsyncDisp
   client(options?: ConnectOptions): Client;
 }
 
+/** Windows cannot connect to the address that stands for all addresses, and no certificate has it. */
+export function endpointsOf({ clientUrls }: Pick<RunningMember, 'clientUrls'>): string[] {
+  return clientUrls.map((url) => url.replace(/\/\/(0\.0\.0\.0)?:/, '//127.0.0.1:').replace('//[::]:', '//[::1]:'));
+}
+
 export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSettings): EmbeddedMember {
-  const clients: Client[] = [];
-  // Windows cannot connect to the address that stands for all addresses, and no certificate has it.
-  const endpoints = running.clientUrls.map((url) =>
-    url.replace(/\/\/(0\.0\.0\.0)?:/, '//127.0.0.1:').replace('//[::]:', '//[::1]:'),
-  );
+  const clients = new Set<Client>();
+  const endpoints = endpointsOf(running);
   const stop = async (options?: StopOptions) => {
-    const closing = clients.splice(0).map((client) => client.close());
+    const closing = [...clients].map((client) => client.close());
     // Clients revoke their leases while the member still serves them.
     if (closing.length > 0 && options?.graceful !== false) await Promise.allSettled(closing);
     await Promise.all([running.stop(options), ...closing]);
@@ -31,7 +33,9 @@ export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSett
         endpoints,
         needsCa ? { ...options, tls: { ...trustedCaOptions(tls), ...options.tls } } : options,
       );
-      clients.push(client);
+      const close = client.close.bind(client);
+      client.close = () => close().finally(() => clients.delete(client));
+      clients.add(client);
       return client;
     },
     stop,

@@ -1,5 +1,6 @@
 import { fstatSync } from 'node:fs';
 import { attempt } from '@quorate/base';
+import { tolerateClosedStderr } from '@quorate/base/node';
 import { openStandardStream } from './descriptor.ts';
 import { openJournal } from './journal.ts';
 import { LineQueue, type LineQueueOptions } from './line-queue.ts';
@@ -50,7 +51,15 @@ function standardOutput(name: 'stdout' | 'stderr', options: LineQueueOptions): L
   return new LineQueue(target.isFile ? { background: target } : target, options);
 }
 
-/** Returns `process.stderr`, or an output in the background if that stream would wait for a file. */
+/**
+ * Writes to `process.stderr`, or in the background if that stream would wait for a file. A closed pipe drops the line.
+ */
 export function openStandardError(): { write(line: string): void } {
-  return attempt(() => fstatSync(2).isFile()) ? openBackgroundOutput('stderr', { queuedBytesMax }) : process.stderr;
+  if (attempt(() => fstatSync(2).isFile())) return openBackgroundOutput('stderr', { queuedBytesMax });
+  return {
+    write(line) {
+      tolerateClosedStderr();
+      process.stderr.write(line);
+    },
+  };
 }

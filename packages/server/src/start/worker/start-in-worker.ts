@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { CodedError, silentLogger } from '@quorate/base';
-import { ProblemLog } from '@quorate/text-formats';
+import { CodedError } from '@quorate/base';
 import { pathBeside } from '../path-beside.ts';
 import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
 import { LogCounts } from './log-counts.ts';
@@ -11,11 +10,11 @@ import { decodeError, type MemberIdentity, type WorkerData, type WorkerMessage }
 /** Starts a member in a thread of its own. The logger and `onFatal` run in the calling thread. */
 export async function startInWorker(
   configArguments: WorkerData['configArguments'],
+  log: WorkerData['log'],
   { logger, onFatal, signal }: StartOptions,
 ): Promise<Omit<RunningMember, 'member'>> {
   signal?.throwIfAborted();
   const counts = new LogCounts();
-  const log = logger === silentLogger ? 'nothing' : logger instanceof ProblemLog ? 'problems' : 'all';
   const workerData: WorkerData = { configArguments, log, logCounts: counts.memory };
   // Node.js refuses to start a thread from a file under `--input-type`.
   const worker = new Worker(`import(${JSON.stringify(workerModule())})`, { eval: true, workerData });

@@ -1,8 +1,10 @@
 import { startQuorate } from 'quorate';
 import { getClient, version } from '../database.js';
+import { changeJob } from '../second-copy.js';
 
 const actions = {
   version: () => version,
+  changeJob,
   async visit() {
     const client = await getClient();
     await client.update('visits', (value = '0') => String(Number(value) + 1));
