@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Clock, type Logger, silentLogger } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { emitWarning, NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { BackupStore } from '../backup-store.ts';
@@ -74,8 +74,7 @@ const known: readonly string[] = [
 
 const warningLogger: Logger = {
   ...silentLogger,
-  warn: (message, fields) =>
-    process.emitWarning(`backup: ${message} ${JSON.stringify(fields ?? {})}`, 'QuorateWarning'),
+  warn: (message, fields) => emitWarning(`backup: ${message} ${JSON.stringify(fields ?? {})}`),
 };
 
 /**

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
-import { addressText, CodedError, type Logger } from '@quorate/base';
+import { addressText, CodedError, type Logger, reasonOf } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
@@ -100,7 +100,7 @@ async function bind(
   const siblings = urls.filter((other) => other.startsWith('http') && URL.canParse(other)).map(hostAndPort);
   const { port } = await bindServer(server, isUnix ? { path: address } : hostAndPort(url), siblings).catch(
     (cause: Error) => {
-      throw new CodedError('peer/listen', cause.message, { cause });
+      throw new CodedError('peer/listen', cause.message, { cause, reason: reasonOf(cause) });
     },
   );
   server.on('error', (error) => options.logger.warn('failed to accept a connection', { url, error: error.message }));

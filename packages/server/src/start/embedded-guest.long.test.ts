@@ -17,11 +17,12 @@ const runProgram = (code: string) =>
 
 for (const worker of [false, true]) {
   test(`a start waits for the directory and the port of its predecessor, with worker: ${worker}`, async () => {
-    const [dataDir, [port]] = [scratchDir('reload'), await freePorts(1)];
-    for (const options of [{ dataDir }, { dataDir, clientUrls: [`http://127.0.0.1:${port}`] }]) {
+    const urls = (await freePorts(1)).map((port) => `http://127.0.0.1:${port}`);
+    const cases = { 'datadir/locked': {}, EADDRINUSE: { clientUrls: urls }, 'peer/listen': { peerUrls: urls } };
+    for (const [code, more] of Object.entries(cases)) {
+      const options = { dataDir: scratchDir('reload'), ...more };
       const old = await startQuorate(options);
       const next = startQuorate({ ...options, worker, predecessorWaitMs: 60_000 });
-      const code = options.clientUrls ? 'EADDRINUSE' : 'datadir/locked';
       await assert.rejects(startQuorate({ ...options, worker, predecessorWaitMs: 600 }), { code });
       const { revision } = await old.client().put('a', '');
       await old.stop();

@@ -1,4 +1,4 @@
-import { CodedError, delay, silentLogger } from '@quorate/base';
+import { CodedError, delay, hasCode, reasonOf, silentLogger } from '@quorate/base';
 import { emitWarning, NodeClock } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
@@ -79,8 +79,8 @@ async function startWhenFree<Started>(
     try {
       return await start();
     } catch (error) {
-      const { code } = Object(error);
-      if (!['EADDRINUSE', 'datadir/locked'].includes(code) || clock.nowMs() >= endMs) throw error;
+      const isHeld = reasonOf(error) === 'EADDRINUSE' || hasCode(error, 'datadir/locked');
+      if (!isHeld || clock.nowMs() >= endMs) throw error;
     }
     await delay(clock, predecessorPollMs);
     signal?.throwIfAborted();
