@@ -160,6 +160,10 @@ const otherErrors = {
     GrpcStatus.ResourceExhausted,
     'etcdserver: the member has no memory for more keys or leases; compact the history, or raise the memory limit',
   ),
+  GrantHasNoEffect: row(
+    GrpcStatus.FailedPrecondition,
+    'etcdserver: the role would keep its other permission for these keys; revoke that permission first',
+  ),
   DiskFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the disk of the member is full'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),

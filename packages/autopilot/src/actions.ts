@@ -9,6 +9,7 @@ const actions = {
   remove: ['warn', 'removes the former self of a member'],
   add: ['info', 'adds a learner'],
   promote: ['info', 'promotes a learner'],
+  move: ['warn', 'updates the peer URLs of this member'],
   compact: ['info', 'compacts old history'],
   'compact-early': ['warn', 'compacts history that is less than an hour old'],
   shrink: ['info', 'has shrunk the database file'],

@@ -6,6 +6,7 @@ import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
 import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
 import type { AutopilotDeps, PilotedMember } from './contract.ts';
+import { AddressKeeper, type OwnAddress } from './members/address-keeper.ts';
 import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
 import { HashComparison } from './members/hash-comparison.ts';
@@ -25,6 +26,8 @@ export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly index: Usage;
   /** It is undefined if the operator has configured the retention. */
   readonly history: HistorySize | undefined;
+  /** It is undefined if the member has no fixed peer port. */
+  readonly address?: OwnAddress | undefined;
 }
 
 export interface RunningAutopilotOptions extends AdmissionsOptions {
@@ -41,6 +44,7 @@ export class Autopilot {
   };
   private readonly options: RunningAutopilotOptions;
   private readonly admissions: Admissions;
+  private readonly addresses: AddressKeeper | undefined;
   private readonly comparison: HashComparison;
   private readonly tasks: PeriodicTask[] = [];
   private hasLeader = true;
@@ -53,6 +57,7 @@ export class Autopilot {
     this.deps = { ...deps, client, log: new ActionLog(deps), isStopped: () => this.isStopped };
     this.options = options;
     this.comparison = new HashComparison(this.deps, options);
+    this.addresses = deps.address && new AddressKeeper({ ...this.deps, address: deps.address }, options);
     this.admissions = new Admissions(this.deps, options);
     deps.metrics.gauge('quorate_autopilot_enabled', '1 on a member that runs the autopilot.').set(1);
     deps.metrics
@@ -69,6 +74,8 @@ export class Autopilot {
       this.every(electionMs, () => history.sample());
       this.every(electionMs / 10, () => (space.mayCompact(history) ? space.compact(history) : undefined));
     }
+    const checkAddress = () => this.addresses?.check();
+    void Promise.resolve(this.guarded(checkAddress)).then(() => this.every(2 * electionMs, checkAddress));
     this.every(5 * electionMs, () => this.warnWithoutLeader());
     this.every(5 * electionMs, () => this.compareIfStuck());
     this.every(electionMs, () => space.shrink());
@@ -128,7 +135,8 @@ export class Autopilot {
   async handle(text: string): Promise<string> {
     const request = decodeRequest(text);
     if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
-    const { member, joinToken } = this.deps;
+    const { member, joinToken, address } = this.deps;
+    const reachesSought = request.sought === undefined ? undefined : await this.addresses?.reaches(request.sought);
     return encodeMessage({
       kind: 'member',
       id: member.memberId,
@@ -137,6 +145,8 @@ export class Autopilot {
       revision: member.store().currentRevision,
       clusterToken: this.options.clusterToken,
       refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
+      processId: address?.processId,
+      reachesSought,
       staysLearner: this.staysLearner,
       lacksWorkingVoters: member.raft.isLeader && missingVoters(member) !== undefined,
     });

@@ -33,6 +33,10 @@ export interface MemberStatus {
   readonly staysLearner?: boolean;
   /** The member leads, but no majority of the voters works. */
   readonly lacksWorkingVoters?: boolean;
+  /** A random number that the member draws at each start. */
+  readonly processId?: bigint | undefined;
+  /** The member that the request seeks responds at its listed URLs. */
+  readonly reachesSought?: boolean | undefined;
 }
 
 /** Asks the leader to add a learner, in place of the member `replaces` unless that is 0. */
@@ -65,6 +69,8 @@ export type ChangeResponse =
 
 interface StatusRequest {
   readonly kind: 'status';
+  /** The id of a member that the receiver tries to reach. */
+  readonly sought?: bigint | undefined;
 }
 
 type Message = StatusRequest | WaitingStatus | MemberStatus | ChangeRequest | ChangeResponse;
@@ -104,7 +110,10 @@ const countOf = (fields: Fields, key: string): number =>
 export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & { readonly signature: string } {
   const fields = parseFields(text);
   const { kind, peerUrls } = fields;
-  if (kind === 'status') return { kind, signature: typeof fields.signature === 'string' ? fields.signature : '' };
+  if (kind === 'status') {
+    const signature = typeof fields.signature === 'string' ? fields.signature : '';
+    return { kind, signature, ...(fields.sought !== undefined && { sought: idOf(fields, 'sought') }) };
+  }
   const common = {
     clusterId: idOf(fields, 'clusterId'),
     id: idOf(fields, 'id') || invalid('id'),
@@ -133,8 +142,8 @@ export class AutopilotClient {
     this.token = token;
   }
 
-  async status(url: string, timeoutMs: number): Promise<WaitingStatus | MemberStatus | undefined> {
-    const text = await this.client.autopilot?.(url, this.signed({ kind: 'status' }), timeoutMs);
+  async status(url: string, timeoutMs: number, sought?: bigint): Promise<WaitingStatus | MemberStatus | undefined> {
+    const text = await this.client.autopilot?.(url, this.signed({ kind: 'status', sought }), timeoutMs);
     if (text === undefined) return undefined;
     const fields = parseFields(text);
     const { kind } = fields;
@@ -152,6 +161,8 @@ export class AutopilotClient {
       refusesJoinToken: fields.refusesJoinToken === true,
       lacksWorkingVoters: fields.lacksWorkingVoters === true,
       staysLearner: fields.staysLearner === true,
+      ...(fields.processId !== undefined && { processId: idOf(fields, 'processId') }),
+      ...(typeof fields.reachesSought === 'boolean' && { reachesSought: fields.reachesSought }),
     };
   }
 

@@ -28,6 +28,8 @@ export interface VolumeSpace {
   readonly totalBytes: number;
   /** The bytes that a user without privileges can still write. */
   readonly availableBytes: number;
+  /** The volume has no room for another file. */
+  readonly lacksInodes?: boolean;
 }
 
 export interface OpenOptions {

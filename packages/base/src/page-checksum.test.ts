@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { flipBack, isCompiled, pageChecksum, pageChecksums, plainPageChecksum } from './page-checksum.ts';
+import { flipBack, isCompiled, pageChecksum, pageChecksums, plainPageChecksum, plainParity } from './page-checksum.ts';
 import { SeededRandom } from './random.ts';
 
 const random = new SeededRandom(1);
@@ -18,7 +18,12 @@ test('each of many pages gets its own checksum', () => {
   for (const size of [512, 1536, 4096, 65_536]) {
     const wanted = Array.from({ length: pages.length / size }, (_, i) => plainPageChecksum(pages, i * size, size));
     const found = new Uint32Array(wanted.length + 2);
-    pageChecksums(pages, size, found, 1);
+    const parities = new Uint8Array(wanted.length + 1);
+    pageChecksums(pages, size, found, 1, parities);
+    assert.deepEqual(
+      [...parities],
+      [0, ...wanted.map((_, i) => plainParity(pages.subarray(i * size, (i + 1) * size)))],
+    );
     assert.deepEqual([...found], [0, ...wanted, 0]);
   }
 });
@@ -55,7 +60,10 @@ test('the checksum finds a flipped bit at any place, and leaves a page with two 
   };
   for (let bit = 0; bit < 8 * 4096; bit += 151) {
     const [once, twice] = [flipped(bit), flipped(bit, bit ^ 1)];
-    assert.deepEqual([flipBack(once, checksum), flipBack(twice, checksum)], [true, false]);
+    assert.deepEqual(
+      [once, twice].map((page) => flipBack(page, checksum, plainParity(right))),
+      [true, false],
+    );
     assert.ok(Buffer.from(once).equals(right) && Buffer.from(twice).equals(flipped(bit, bit ^ 1)));
   }
 });

@@ -8,6 +8,8 @@ import { compileFunction, Op, ValueType, Vector, varint } from './wasm-function.
  * The page is a table of little-endian 32-bit words with 32 columns. Column `c` starts with the sum `c + 1`, and mixes
  * its words into that sum. The checksum starts with 0, and mixes in the sums of the columns. Each mix is reversible, so
  * a change within one word always changes the checksum.
+ *
+ * The checksum alone cannot tell some pairs of flipped bits from a single one. The parity of all bits tells them apart.
  */
 const columns = 32;
 const rowBytes = 4 * columns;
@@ -25,7 +27,7 @@ export function mixWord(sum: number, word: number): number {
 /** Returns `sum ^ word` for the result of {@link mixWord}. */
 const unmix = (mixed: number): number => Math.imul(mixed ^ (mixed >>> shift) ^ (mixed >>> (2 * shift)), inverseFactor);
 
-const Local = { position: 0, end: 1, wordFactor: 2, factor: 3, sums: 4 } as const;
+const Local = { position: 0, end: 1, wordFactor: 2, factor: 3, words: 4, xor: 5, sums: 6 } as const;
 const inputBytesMax = 64 * 1024;
 const vectors = columns / 4;
 
@@ -34,14 +36,16 @@ const vectorOf = (words: readonly number[]): number[] => [
   ...words.flatMap((word) => [0, 8, 16, 24].map((bits) => (word >>> bits) & 0xff)),
 ];
 
-/** Returns the code for the checksum from `position` to `end`. It stores the sums of the columns at address 0. */
+/** Returns the code for the checksum from `position` to `end`. It leaves the xor of all vectors at address 0. */
 function assemble(): number[] {
   const before = [...vectorOf([factor, factor, factor, factor]), Op.localSet, Local.factor];
   const [row, after]: [number[], number[]] = [[], []];
   for (let i = 0; i < vectors; i++) {
     const [sum, offset] = [Local.sums + i, varint(16 * i)];
     before.push(...vectorOf([1, 2, 3, 4].map((column) => 4 * i + column)), Op.localSet, sum);
-    row.push(Op.localGet, Local.position, ...Vector.load, ...offset, Op.localGet, sum, ...Vector.xor);
+    row.push(Op.localGet, Local.position, ...Vector.load, ...offset, Op.localTee, Local.words);
+    row.push(Op.localGet, Local.xor, ...Vector.xor, Op.localSet, Local.xor);
+    row.push(Op.localGet, Local.words, Op.localGet, sum, ...Vector.xor);
     row.push(Op.localGet, Local.factor, ...Vector.multiply, Op.localTee, sum);
     row.push(Op.localGet, sum, Op.constant, shift, ...Vector.shiftRight, ...Vector.xor, Op.localSet, sum);
     after.push(Op.constant, 0, Op.localGet, sum, ...Vector.store, ...offset);
@@ -53,6 +57,7 @@ function assemble(): number[] {
     after.push(Op.constant, 0, Op.load, 2, at, Op.xor, Op.localGet, Local.wordFactor, Op.multiply);
     after.push(Op.localTee, product, Op.localGet, product, Op.constant, shift, Op.shiftRight, Op.xor);
   }
+  after.push(Op.constant, 0, Op.localGet, Local.xor, ...Vector.store, 0);
   return [...before, Op.loop, ValueType.none, ...row, Op.end, ...after];
 }
 
@@ -70,19 +75,44 @@ export const plainPageChecksum: PageChecksum = (bytes, start, size) => {
   return checksum >>> 0;
 };
 
-const { run, memory } = compileFunction(1 + vectors, ValueType.vector, assemble()) ?? {};
+const { run, memory } = compileFunction(3 + vectors, ValueType.vector, assemble()) ?? {};
 const input = memory && new Uint8Array(memory.buffer, rowBytes, inputBytesMax);
 /** @internal Tells whether the checksums use WebAssembly. */
 export const isCompiled: boolean = run !== undefined;
+const xorWords = memory && new Int32Array(memory.buffer, 0, 4);
+
+/** The parity of the bits of a page. A checksum file of an earlier release has none. */
+export const Parity = { unknown: 0, even: 1, odd: 2 } as const;
+
+function parityOfWord(word: number): number {
+  let bits = word;
+  for (let width = 16; width > 0; width >>= 1) bits ^= bits >>> width;
+  return Parity.even + (bits & 1);
+}
+
+/** @internal Computes the parity without WebAssembly. */
+export const plainParity = (page: Uint8Array): number => parityOfWord(page.reduce((xor, byte) => xor ^ byte, 0));
+
 const oneChecksum = new Uint32Array(1);
 
-/** Stores the checksums of the pages in `bytes` from `target[first]` on. All pages are whole, and have this size. */
-export function pageChecksums(bytes: Uint8Array, size: number, target: Uint32Array, first: number): void {
+/** Stores the checksums of the pages in `bytes` from `target[first]` on. All pages are whole, and have this size.
+ * @param parities gets their parities at the same indexes */
+export function pageChecksums(
+  bytes: Uint8Array,
+  size: number,
+  target: Uint32Array,
+  first: number,
+  parities?: Uint8Array,
+): void {
   const pieceBytes = inputBytesMax - (inputBytesMax % size);
   for (let at = 0, page = first; at < bytes.length; at += size, page++) {
     const offset = at % pieceBytes;
     if (offset === 0) input?.set(bytes.length <= pieceBytes ? bytes : bytes.subarray(at, at + pieceBytes));
     target[page] = run?.(rowBytes + offset, rowBytes + offset + size, factor | 0) ?? plainPageChecksum(bytes, at, size);
+    if (parities === undefined) continue;
+    const xor =
+      xorWords && (xorWords[0] as number) ^ (xorWords[1] as number) ^ (xorWords[2] as number) ^ (xorWords[3] as number);
+    parities[page] = xor === undefined ? plainParity(bytes.subarray(at, at + size)) : parityOfWord(xor);
   }
 }
 
@@ -94,11 +124,11 @@ export const pageChecksum: PageChecksum = (bytes, start, size) => {
 
 /**
  * Flips the one bit with which a page has this checksum. The mixes are reversible, so the checksum determines each word
- * if all other words are right. Other damage looks like a flipped bit in one of 130,000 pages of 4 KiB.
- * @returns false if no bit or several bits fit
+ * if all other words are right. Two bits never look like one. Other damage does in one of 260,000 pages of 4 KiB.
+ * @returns false if the parity shows no flipped bit, or if no bit or several bits fit
  */
-export function flipBack(page: Uint8Array, checksum: number): boolean {
-  if (page.every((byte) => byte === 0)) return false;
+export function flipBack(page: Uint8Array, checksum: number, parity: number): boolean {
+  if (parity === Parity.unknown || parity === plainParity(page) || page.every((byte) => byte === 0)) return false;
   const wordsOf = (column: number) =>
     Array.from({ length: page.length / rowBytes }, (_, row) => readUint32LE(page, row * rowBytes + 4 * column));
   const table = Array.from({ length: columns }, (_, column) => wordsOf(column));

@@ -19,12 +19,18 @@ import type { Slice } from './slice.ts';
  *     0         4        8      112          128
  *     | CRC-32C | length | meta | txids of 2 | runs of added slots | u32 0 | runs of removed slots |
  *     | of 4-   | of all |      | kept ones  | id, count, checksums|       | id, count             |
+ *
+ * The parities of the added slots end the record. Each word has 2 bits for each of 16 slots, and a zero follows it. So
+ * it looks like an empty run of removed slots. The records of earlier releases have no parities.
  */
 const metaAt = 8;
 const keptAt = metaAt + metaBytes;
 const runsAt = keptAt + 16;
 /** The work on this many slots takes a few microseconds. */
 const stepSlots = 256;
+
+const parityByteOf = (slot: number): number => 8 * (slot >>> 4) + ((slot & 15) >>> 2);
+const parityShiftOf = (slot: number): number => 2 * (slot & 3);
 
 /** Returns the path of the checksum file of a database. */
 export const checksumPathOf = (databasePath: string): string => `${databasePath}.checksums`;
@@ -48,19 +54,22 @@ export interface CommitChange extends Pick<ChecksumRecord, 'meta' | 'keptTxids'>
 
 export async function encodeRecord(change: CommitChange, checksums: PageChecksums, slice: Slice): Promise<Uint8Array> {
   const { meta, keptTxids, added, removed } = change;
-  let words = added.length + 1 + removed.length;
-  for (let i = 1; i < added.length; i += 2) words += added[i] as number;
-  const bytes = new Uint8Array(runsAt + 4 * words);
+  let slots = 0;
+  for (let i = 1; i < added.length; i += 2) slots += added[i] as number;
+  const paritiesAt = runsAt + 4 * (added.length + slots + 1 + removed.length);
+  const bytes = new Uint8Array(paritiesAt + 8 * Math.ceil(slots / 16));
   writeUint32LE(bytes.length, bytes, 4);
   encodeMeta(meta, 0, bytes.subarray(metaAt, keptAt), 0);
   for (const [i, txid] of keptTxids.entries()) writeUint64LE(txid, bytes, keptAt + 8 * i);
   let at = runsAt;
-  for (let i = 0; i < added.length; i += 2) {
+  for (let i = 0, slot = 0; i < added.length; i += 2) {
     const first = added[i] as number;
     const count = added[i + 1] as number;
     at = writeWord(count, bytes, writeWord(first, bytes, at));
-    for (let id = first; id < first + count; id++) {
+    for (let id = first; id < first + count; id++, slot++) {
       at = writeWord(checksums.get(id), bytes, at);
+      const byte = paritiesAt + parityByteOf(slot);
+      bytes[byte] = (bytes[byte] as number) | (checksums.parity(id) << parityShiftOf(slot));
       if (id % stepSlots === 0 && slice.spent()) await slice.rest();
     }
   }
@@ -118,9 +127,20 @@ export async function readSavedIndex(disk: Disk, databasePath: string): Promise<
 
 /** Receives the slots of a record. A slot can be added and then removed in the same record. */
 export interface SlotVisitor {
-  added(id: number, checksum: number): void;
+  added(id: number, checksum: number, parity: number): void;
   removed(id: number): void;
 }
+
+function paritiesOf(runs: Uint8Array): Uint8Array {
+  let at = 0;
+  while (readUint32LE(runs, at) !== 0) at += 8 + 4 * readUint32LE(runs, at + 4);
+  for (at += 4; at < runs.length && readUint32LE(runs, at + 4) !== 0; ) at += 8;
+  return runs.subarray(at);
+}
+
+/** Tells whether an earlier release has written the record. */
+export const lacksParities = ({ runs }: ChecksumRecord): boolean =>
+  readUint32LE(runs, 0) !== 0 && paritiesOf(runs).length === 0;
 
 export async function visitSlots({ runs }: ChecksumRecord, visitor: SlotVisitor, slice: Slice): Promise<void> {
   let at = 0;
@@ -128,9 +148,10 @@ export async function visitSlots({ runs }: ChecksumRecord, visitor: SlotVisitor,
     at += 4;
     return readUint32LE(runs, at - 4);
   };
-  for (let id = read(); id !== 0; id = read()) {
-    for (const end = id + read(); id < end; id++) {
-      visitor.added(id, read());
+  const parities = paritiesOf(runs);
+  for (let id = read(), slot = 0; id !== 0; id = read()) {
+    for (const end = id + read(); id < end; id++, slot++) {
+      visitor.added(id, read(), ((parities[parityByteOf(slot)] ?? 0) >>> parityShiftOf(slot)) & 3);
       if (id % stepSlots === 0 && slice.spent()) await slice.rest();
     }
   }
@@ -142,8 +163,8 @@ export async function visitSlots({ runs }: ChecksumRecord, visitor: SlotVisitor,
 
 /** Returns a visitor that brings the checksums to the commit of each record. */
 export const updaterOf = (checksums: PageChecksums): SlotVisitor => ({
-  added: (id, checksum) => {
-    checksums.set(id, checksum);
+  added: (id, checksum, parity) => {
+    checksums.set(id, checksum, parity);
     checksums.use(id);
   },
   removed: (id) => checksums.release(id),

@@ -1,6 +1,13 @@
 import type { Disk, DiskFile } from '@quorate/base';
 import { checkPages } from './check.ts';
-import { findRecord, readChecksumRecords, type StampedMeta, updaterOf, visitSlots } from './checksum-records.ts';
+import {
+  findRecord,
+  lacksParities,
+  readChecksumRecords,
+  type StampedMeta,
+  updaterOf,
+  visitSlots,
+} from './checksum-records.ts';
 import { bboltError } from './errors.ts';
 import { readFreelist } from './freelist.ts';
 import type { KeptCommit } from './kept-commits.ts';
@@ -42,7 +49,9 @@ export async function loadChecksums(
     if (own.keptTxids.includes(record.meta.txid)) kept.push({ meta: record.meta, used: checksums.used.copy() });
   }
   if (checksums.digest !== own.meta.stamp.digest) return undefined;
-  const saved = { databasePath, firstEnd: first.end, end: own.end, newestMark: newest.meta.stamp.mark };
+  // The next commit rewrites a file without parities, when the start has read them from the pages.
+  const end = lacksParities(first) ? 0 : own.end;
+  const saved = { databasePath, firstEnd: first.end, end, newestMark: newest.meta.stamp.mark };
   return { checksums, meta: own.meta, kept, saved };
 }
 

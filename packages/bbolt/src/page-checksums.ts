@@ -1,4 +1,4 @@
-import { flipBack, mixWord, pageChecksum, pageChecksums } from '@quorate/base';
+import { flipBack, mixWord, Parity, pageChecksums } from '@quorate/base';
 import { corruptPage } from './page.ts';
 import { PageSet, withRoom } from './page-set.ts';
 import type { NewPage } from './write-pages.ts';
@@ -13,13 +13,16 @@ export class PageChecksums {
   /** The sum of a term for each used slot. The stamp of the commit has the same number. */
   digest = 0;
   private sums: Uint32Array;
+  private parities: Uint8Array;
   private found = new Uint32Array(0);
+  private foundParities = new Uint8Array(0);
   private readonly edgeSlot: Uint8Array;
 
   constructor(pageSize: number, highWaterMark: number) {
     this.pageSize = pageSize;
     this.used = new PageSet(highWaterMark);
     this.sums = new Uint32Array(highWaterMark);
+    this.parities = new Uint8Array(highWaterMark);
     this.edgeSlot = new Uint8Array(pageSize);
   }
 
@@ -27,15 +30,28 @@ export class PageChecksums {
     return this.sums[id] ?? 0;
   }
 
-  set(id: number, checksum: number): void {
-    this.sums = withRoom(this.sums, id);
+  parity(id: number): number {
+    return this.parities[id] ?? Parity.unknown;
+  }
+
+  set(id: number, checksum: number, parity: number = Parity.unknown): void {
+    this.makeRoom(id);
     this.sums[id] = checksum;
+    this.parities[id] = parity;
+  }
+
+  private makeRoom(id: number): void {
+    this.sums = withRoom(this.sums, id);
+    if (this.parities.length === this.sums.length) return;
+    const parities = new Uint8Array(this.sums.length);
+    parities.set(this.parities);
+    this.parities = parities;
   }
 
   /** Computes the checksums of whole slots. */
   compute(id: number, bytes: Uint8Array): void {
-    this.sums = withRoom(this.sums, id + bytes.length / this.pageSize - 1);
-    pageChecksums(bytes, this.pageSize, this.sums, id);
+    this.makeRoom(id + bytes.length / this.pageSize - 1);
+    pageChecksums(bytes, this.pageSize, this.sums, id, this.parities);
   }
 
   /** Computes the checksums of whole slots, which the commit uses. */
@@ -71,22 +87,27 @@ export class PageChecksums {
 
   /** Tells whether `bytes` has the content of the slot at `start`. */
   matches(id: number, bytes: Uint8Array, start = 0): boolean {
-    return start + this.pageSize <= bytes.length && pageChecksum(bytes, start, this.pageSize) === this.sums[id];
+    return start + this.pageSize <= bytes.length && this.matchesAll(id, bytes.subarray(start, start + this.pageSize));
   }
 
-  /** Tells whether `bytes` has the content of whole slots from `id` on. */
+  /** Tells whether `bytes` has the content of whole slots from `id` on. An intact slot reveals an unknown parity. */
   matchesAll(id: number, bytes: Uint8Array): boolean {
     if (bytes.length % this.pageSize !== 0) return false;
     const slots = bytes.length / this.pageSize;
-    if (slots > this.found.length) this.found = new Uint32Array(slots);
-    pageChecksums(bytes, this.pageSize, this.found, 0);
-    for (let slot = 0; slot < slots; slot++) if (this.found[slot] !== this.sums[id + slot]) return false;
+    if (slots > this.found.length) [this.found, this.foundParities] = [new Uint32Array(slots), new Uint8Array(slots)];
+    const { found, foundParities, sums, parities } = this;
+    pageChecksums(bytes, this.pageSize, found, 0, foundParities);
+    for (let slot = 0; slot < slots; slot++) {
+      if (found[slot] !== sums[id + slot]) return false;
+      parities[id + slot] ||= foundParities[slot] as number;
+      if (parities[id + slot] !== foundParities[slot]) return false;
+    }
     return true;
   }
 
   /** Restores a flipped bit in `slot`. @returns false if the slot has other damage */
   flipBack(id: number, slot: Uint8Array): boolean {
-    return slot.length === this.pageSize && flipBack(slot, this.get(id));
+    return slot.length === this.pageSize && flipBack(slot, this.get(id), this.parity(id));
   }
 
   /** Returns the error for the first slot in `bytes` that is damaged. */

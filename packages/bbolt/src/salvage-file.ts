@@ -1,4 +1,4 @@
-import { attempt, type DiskFile, flipBack, readUint16LE, readUint32LE, readUint64LE } from '@quorate/base';
+import { attempt, type DiskFile, readUint16LE, readUint32LE, readUint64LE } from '@quorate/base';
 import { type ChecksumRecord, findRecord, readChecksumRecords, updaterOf, visitSlots } from './checksum-records.ts';
 import type { DatabaseDeps } from './database-options.ts';
 import { FileWindow, windowBytes } from './file-window.ts';
@@ -9,7 +9,7 @@ import { PageSet } from './page-set.ts';
 import { Slice } from './slice.ts';
 
 const pageSizes = [4096, 16_384, 65_536, 8192, 32_768, 2048, 1024];
-/** The search for a flipped bit finds a wrong bit in one of 130,000 slots. */
+/** The search for a flipped bit finds a wrong bit in one of 260,000 slots. */
 const repairsMax = 64;
 /** A value with this many zeros in a slot has probably lost that slot. */
 const sectorBytes = 512;
@@ -202,7 +202,8 @@ export class DamagedFile {
       const place = this.misplaced.get(id);
       const isElsewhere = place !== undefined && this.actual.get(place) === checksum;
       const bytes = this.read(isElsewhere ? place : id, 1);
-      if (!isElsewhere && (isZero(bytes) || attempts++ >= repairsMax || !flipBack(bytes, checksum))) continue;
+      if (!isElsewhere && (isZero(bytes) || attempts++ >= repairsMax || expected?.flipBack(id, bytes) !== true))
+        continue;
       this.repaired.set(id, bytes);
       this.noteSlot(id, bytes);
       await slice.rest();

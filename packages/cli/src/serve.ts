@@ -60,9 +60,7 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
     void exit(logger, 1);
   };
   // After an unexpected exception the state of the member is unknown, so it must not continue.
-  // A member that has read a damaged page already ends, and a new one takes its place.
-  const onUncaught = (error: unknown) => void (hasCode(error, 'bbolt/corrupt') || onFatal(error));
-  process.on('uncaughtException', onUncaught).on('unhandledRejection', onUncaught);
+  process.on('uncaughtException', onFatal).on('unhandledRejection', onFatal);
   try {
     const { limitBytes, semiSpaceBytes } = memoryBudgetOf(withContainerLimit(config));
     // Without a limit, the start is faster with a young generation that grows freely.
@@ -107,7 +105,7 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
     await explainFailure(program, error);
     await logger.flush();
     program.exit?.(1);
-    process.off('uncaughtException', onUncaught).off('unhandledRejection', onUncaught);
+    process.off('uncaughtException', onFatal).off('unhandledRejection', onFatal);
     return 1;
   }
 }

@@ -88,6 +88,8 @@ export interface MetricsDetails {
   readonly isUnhealthy?: boolean;
   /** A change of a file has found no space, and the member waits for more. */
   readonly isDiskFull?: boolean;
+  /** A volume has no room for another file. */
+  readonly lacksInodes?: boolean;
   /** The volumes with less free space than the member wants. */
   readonly lowVolumes?: readonly LowVolume[];
   readonly memoryLimitBytes?: number | undefined;

@@ -1,6 +1,6 @@
 import { CodedError, type Damage, delay, nextUint64, type Random } from '@quorate/base';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { inspectDirectory, memberAt, planRepair, type RepairFindings, type Repairs, sizeOf } from '@quorate/recovery';
+import { inspectDirectory, memberAt, type Repairs } from '@quorate/recovery';
 import { readInstanceRecord } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
@@ -162,20 +162,11 @@ export class PlaceSearch {
   }
 
   /** The start has tried the repairs that need no other member, and `decideStart` has proven the history. */
-  private async planReplacement({ own, peers }: StartView, damage: Damage): Promise<ReturnType<typeof planRepair>> {
-    const { diagnosis, disk } = this.deps;
+  private async objectToReplacing({ own, peers }: StartView): Promise<string | undefined> {
     const running = membersOfOwnHistory(own, runningOf(peers));
-    let cluster: RepairFindings['cluster'] = 'intact';
-    if (!(await diagnosis.hasMajority(running)))
-      cluster = { reason: 'no member confirms that the cluster has a majority' };
-    else if (running.some(({ status }) => status?.lacksWorkingVoters === true))
-      cluster = { reason: 'the leader reports that no majority of the voters works' };
-    const databaseBytes = await sizeOf(disk, this.options.layout.database);
-    const healing = { reason: damage.text };
-    return planRepair(
-      { damage, databaseBytes, hasLog: true, hasOtherMembers: true, healing, cluster },
-      { replaces: true, losses: 'none' },
-    );
+    if (!(await this.deps.diagnosis.hasMajority(running))) return 'no member confirms that the cluster has a majority';
+    const isStuck = running.some(({ status }) => status?.lacksWorkingVoters === true);
+    return isStuck ? 'the leader reports that no majority of the voters works' : undefined;
   }
 
   /** Carries out the requests that a decision needs. */
@@ -192,8 +183,8 @@ export class PlaceSearch {
         reason: `this member has needed too many repairs, or their record is unreadable, so its disk may be failing; ${next}`,
       };
     }
-    const plan = damage && (await this.planReplacement(view, damage));
-    if (plan?.kind === 'give-up') return { kind: 'wait', reason: plan.reason };
+    const objection = damage && (await this.objectToReplacing(view));
+    if (objection !== undefined) return { kind: 'wait', reason: objection };
     // A request may remove the voter, which nothing undoes.
     const replacesVoter = decision.kind === 'ask' && decision.replaces > 0n;
     const obstacle = damage !== undefined || replacesVoter ? await files.findObstacle() : undefined;

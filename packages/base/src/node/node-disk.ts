@@ -170,8 +170,12 @@ export class NodeDisk implements Disk {
 
   async space(name: string): Promise<VolumeSpace | undefined> {
     try {
-      const { blocks, bavail, bsize } = await fsPromises.statfs(name);
-      return blocks === 0 ? undefined : { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
+      const stats = await fsPromises.statfs(name);
+      // The counts are in fragments. Their size differs from `bsize` on some mounts, and only a recent Node.js has it.
+      const { blocks, bavail, files, ffree, frsize: unit = stats.bsize } = stats as typeof stats & { frsize?: number };
+      return blocks === 0
+        ? undefined
+        : { totalBytes: blocks * unit, availableBytes: bavail * unit, lacksInodes: files > 0 && ffree === 0 };
     } catch {
       // Some file systems and runtimes lack this call.
       return undefined;

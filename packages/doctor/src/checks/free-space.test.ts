@@ -9,8 +9,8 @@ function spaceIn(...samples: readonly string[]) {
   const text = ['etcd_server_id{server_id="3"} 1', ...samples, ''].join('\n');
   const reading = readingOf({ problem: 'no status' }, { text });
   assert.ok(!isFailure(reading) && !isFailure(reading.metrics));
-  const { isDiskFull = false, lowVolumes = [] } = reading.metrics;
-  return { isDiskFull, lowVolumes };
+  const { isDiskFull = false, lacksInodes = false, lowVolumes = [] } = reading.metrics;
+  return { isDiskFull, lacksInodes, lowVolumes };
 }
 
 const logVolume = (availableBytes: number) => [
@@ -30,6 +30,21 @@ test('a volume with less free space than its member wants is a warning', () => {
 test('a full disk is not reported as one that hangs or is nearly full', () => {
   const diagnosis = examine(withThird({ ...spaceIn('quorate_disk_full 1', ...logVolume(0)), isUnhealthy: true }));
   assert.deepEqual(codes(diagnosis), ['warning disk-full 3', 'warning no-failure-tolerated 3']);
+});
+
+test('a lack of inodes is not reported as a lack of bytes', () => {
+  const text = textOf(
+    examine(withThird(spaceIn('quorate_disk_full 1', 'quorate_disk_lacks_inodes{directory="data"} 1'))),
+  );
+  assert.match(text, /no free inodes/);
+  assert.doesNotMatch(text, /Enlarge the volume/);
+});
+
+test('a full disk comes before the reads that fail, and the doctor advises no restart', () => {
+  const full = responder(1n, { isDiskFull: true, isUnhealthy: true, members: [listed(1n)] });
+  const diagnosis = examine([{ ...full, read: { problem: 'timeout' } }]);
+  assert.deepEqual(codes(diagnosis).slice(0, 2), ['critical disk-full 1', 'critical reads-fail 1']);
+  assert.match(textOf(diagnosis), /restart no member/);
 });
 
 test('the status shows a full disk without the metrics', () => {

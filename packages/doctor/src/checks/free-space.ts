@@ -12,7 +12,17 @@ const freeSpace = step('Enlarge the volume, or delete files of other programs. D
 /** Reports the members whose disks are full or nearly full. */
 export function checkFreeSpace({ view }: Context): Finding[] {
   const findings: Finding[] = [];
-  const full = idsOf(view.responders.filter(hasFullDisk));
+  const withoutInodes = view.responders.filter(({ now }) => metricsOf(now)?.lacksInodes === true);
+  for (const responder of withoutInodes) {
+    findings.push({
+      code: hasFullDisk(responder) ? 'disk-full' : 'disk-nearly-full',
+      severity: hasFullDisk(responder) && withoutInodes.length >= view.responders.length / 2 ? 'critical' : 'warning',
+      summary: `A volume of ${view.nameOf(responder.now.id)} has no free inodes, so the member cannot create a file.`,
+      members: [responder.now.id],
+      steps: [step('Delete small files of other programs. "df -i" shows the free inodes.')],
+    });
+  }
+  const full = idsOf(view.responders.filter((one) => hasFullDisk(one) && !withoutInodes.includes(one)));
   if (full.length > 0) {
     findings.push({
       code: 'disk-full',

@@ -3,6 +3,7 @@ import { type ClusterView, idsOf, isSameAddress, servesReads } from '../cluster-
 import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import type { Context } from './context.ts';
+import { hasFullDisk } from './free-space.ts';
 import { absence, joinFlag, learner } from './members.ts';
 import { recovery, startText } from './recovery.ts';
 
@@ -63,6 +64,9 @@ function outage(context: Context): Finding {
       ? `The cluster is down: a leader is known, but linearizable reads fail (${readProblems(view.responders)}).`
       : 'The cluster is down: no member that responds has a leader.',
   } as const;
+  // A start needs a new term in the log, so a member that still serves might not return.
+  if (view.responders.some(hasFullDisk))
+    return { ...finding, steps: [step('Free space on the full disks, and restart no member until then.')] };
   if (view.members.length === 0) {
     const { steps, ...source } = recovery(context);
     return { ...finding, steps: [step(startText), ...steps], ...source };
@@ -141,7 +145,11 @@ function voterCount({ view }: Context): Finding[] {
       severity: 'warning',
       summary: `Writes wait: the cluster needs ${majority} of ${counted(voters.length, 'voter')}, and fewer store entries.`,
       members: missing,
-      steps: [step('Start the voters that are down, or mend the disks that hang. Do not stop any member until then.')],
+      steps: [
+        step(
+          'Start the voters that are down, or mend the disks that hang or are full. Do not stop any member until then.',
+        ),
+      ],
     });
   } else if (isKnown && working.length <= majority) {
     findings.push({

@@ -12,7 +12,8 @@ import { unusedTime } from '../directory/set-aside.ts';
 import { withLock } from '../directory/with-lock.ts';
 import { type HealingDeps, healDirectory } from '../healing/heal-directory.ts';
 import type { DamagedPlace } from '../healing/plan-healing.ts';
-import { type Permissions, planRepair, type RepairFindings } from '../plan/plan-repair.ts';
+import { driveRepair } from '../plan/drive-repair.ts';
+import type { Permissions, RepairFindings, RepairPlan, SalvageTrial, Trial } from '../plan/plan-repair.ts';
 import { trySalvage } from '../plan/try-salvage.ts';
 import type { RepairConfig } from '../repair-config.ts';
 
@@ -75,32 +76,33 @@ export class StartRepair {
     const { deps, options } = this;
     // The error of an unreadable block does not name its file. The healing finds that out.
     const damage = isUnreadable(failure) ? ({ kind: 'unusable', place: 'log' } as const) : damageShownBy(failure);
-    let error = failure;
+    let [error, hasTriedSalvage] = [failure, this.done.hasSalvaged];
     if (damage === undefined) return { kind: 'failed', error };
-    let findings = await this.examine(damage);
-    for (;;) {
-      // A trial that succeeds has written the new database, so the repair continues with that file.
-      const step = planRepair(findings, options);
-      if (step.kind === 'try-healing') {
+    const plan = await driveRepair(await this.examine(damage), options, {
+      heal: async (place) => {
         const finding = findDamage(failure)?.text ?? messageOf(failure);
-        const reason = await this.heal(step.place, finding);
-        if (reason === undefined) return { kind: 'repaired' };
+        const reason = await this.heal(place, finding);
+        if (reason === undefined) return { healing: { space: { databaseBytes: 0, logBytes: 0 } } };
         deps.logger.warn('cannot heal the files', { reason });
         const text = `${finding}: ${reason}. ${recoverAdvice.repair}`;
         if (isUnreadable(failure)) error = new CodedError((failure as CodedError).code, text, { cause: failure });
-        findings = { ...(await this.examine(damage)), healing: { reason } };
-      } else if (step.kind === 'try-salvage') {
-        const salvage = () => this.withReserve(() => this.salvage(findings));
-        const reason = await withLock(deps, options.layout, salvage, 'change').catch(messageOf);
-        if (reason === undefined) return { kind: 'repaired' };
-        findings = { ...findings, salvage: { reason } };
-      } else {
-        assert(step.kind === 'give-up', 'only a trial leads to a repair');
-        if (options.losses !== 'none' || findings.salvage !== undefined)
-          deps.logger.warn('cannot continue after the damage', { reason: step.reason });
-        return { kind: 'failed', error };
-      }
-    }
+        return { ...(await this.examine(damage)), healing: { reason } };
+      },
+      salvage: async (judge) => {
+        hasTriedSalvage = true;
+        const salvage = () => this.withReserve(() => this.salvage(judge));
+        return {
+          salvage: await withLock(deps, options.layout, salvage, 'change').catch((cause) => ({
+            reason: messageOf(cause),
+          })),
+        };
+      },
+    });
+    if (plan.kind === 'heal' || plan.kind === 'salvage') return { kind: 'repaired' };
+    assert(plan.kind === 'give-up', 'a start has a step for each trial');
+    if (options.losses !== 'none' || hasTriedSalvage)
+      deps.logger.warn('cannot continue after the damage', { reason: plan.reason });
+    return { kind: 'failed', error };
   }
 
   private async examine(damage: RepairFindings['damage']): Promise<RepairFindings> {
@@ -147,8 +149,8 @@ export class StartRepair {
     return withLock(deps, layout, () => this.withReserve(heal).catch(reasonOf));
   }
 
-  /** @returns the reason if the member must not continue */
-  private async salvage(findings: RepairFindings): Promise<string | undefined> {
+  /** Tries a salvage, and installs it if the plan accepts it. */
+  private async salvage(judge: (trial: SalvageTrial) => RepairPlan | Trial): Promise<SalvageTrial> {
     const { deps, options } = this;
     const { disk, clock } = deps;
     const { layout, config } = options;
@@ -160,16 +162,15 @@ export class StartRepair {
     if (options.losses !== 'none') await purge();
     try {
       const salvage = await trySalvage(deps, config, layout, stagingIn(layout.member, timeMs));
-      const plan = planRepair({ ...findings, salvage }, options);
-      assert(plan.kind === 'salvage' || plan.kind === 'give-up', 'a salvage settles the plan');
-      if (plan.kind === 'give-up') return plan.reason;
+      const plan = judge(salvage);
+      if (plan.kind !== 'salvage') return salvage;
       const { work, losses, space } = plan;
       await purge();
       await checkSpace(disk, layout, space, salvage.result.databaseBytes);
       await (await disk.open(automaticMarkPath(layout, timeMs), { write: true, create: true })).close();
       await this.install({ work, losses, keep: flag, timeMs, isSetAside: false });
       this.done = { healings: 0, hasSalvaged: true };
-      return undefined;
+      return salvage;
     } finally {
       if ((await new RecoveryFile(disk, layout).load())?.kind !== 'working') await removeStagings(disk, layout.member);
     }

@@ -9,34 +9,48 @@ const { AuthRoleAddRequest, AuthUserAddRequest, AuthUserGrantRoleRequest } = etc
 
 export interface InitialAuthDeps {
   readonly logger: Logger;
-  readonly auth: Pick<AuthStore, 'isEnabled' | 'records'>;
+  readonly auth: Pick<AuthStore, 'isEnabled' | 'records' | 'revision'>;
   readonly cluster: Pick<Cluster, 'members'>;
   readonly proposals: Proposals;
   readonly passwords: Pick<Passwords, 'hash' | 'isTooLong'>;
   /** Resolves when the member has applied all committed entries, or with an error. */
   readonly catchUp: () => Promise<ErrorSymbol | undefined>;
-  /** Tells whether the data comes from a snapshot or another cluster, or has been written. */
-  readonly hasHistory: () => boolean;
+  readonly memberId: bigint;
+  /** The flags of the members have given this member its id. So it was not added later. */
+  readonly isFounder: boolean;
+  /** Tells whether the data comes from a snapshot or another cluster. */
+  readonly isRestored: () => boolean;
+  readonly hasKeys: () => boolean;
   readonly rootPassword: () => Promise<string>;
 }
 
 /**
  * Enables authentication in a new cluster, with the entries of the usual commands (docs/spec/semantics.md).
  *
- * A member serves clients only after it has published its client URLs, and calls this function before it does. So a
- * cluster without client URLs has never served anyone. Each step follows from the replicated state. Therefore all
- * members can take the steps at once, and a restart continues them.
+ * A member serves clients only after it has published its client URLs, and calls this function before it does. Each
+ * step follows from the replicated state. Therefore all members can take the steps at once, and a restart continues
+ * them.
  * @returns an error if the caller must try again
  * @throws CodedError config/start
  */
 export async function enableInitialAuth(deps: InitialAuthDeps, form: EntryForm): Promise<ErrorSymbol | undefined> {
   const { logger, auth, cluster, proposals } = deps;
-  const isNew = () => !deps.hasHistory() && cluster.members.every(({ clientUrls }) => clientUrls.length === 0);
+  const isNew = () => {
+    const served = cluster.members.filter(({ clientUrls }) => clientUrls.length > 0).map(({ id }) => id);
+    if (deps.isRestored()) return false;
+    return served.length === 0 ? !deps.hasKeys() : deps.isFounder && !served.includes(deps.memberId);
+  };
   for (let lastField = 0, failure: ErrorSymbol | undefined; !auth.isEnabled && isNew(); ) {
     // A member that joins an old cluster first applies the entries from the time when that cluster was new.
     const error = await deps.catchUp();
     if (error !== undefined) return error;
     if (auth.isEnabled || !isNew()) break;
+    // Another founder lacks the flag, and its clients would be locked out.
+    if (deps.hasKeys() || auth.revision > 1 + finishedSteps(auth))
+      throw new CodedError(
+        'config/start',
+        'the other members have served clients without authentication, so this member cannot apply --initial-auth. Run `quorate ctl user add root` and `quorate ctl auth enable` at one of them, or remove the flag',
+      );
     const [field, request] = await nextRequest(deps, form);
     // A step also fails if another member has taken it first.
     if (field === lastField && failure !== undefined) return failure;
@@ -45,11 +59,16 @@ export async function enableInitialAuth(deps: InitialAuthDeps, form: EntryForm):
   if (!auth.isEnabled && (await deps.catchUp()) === undefined && !auth.isEnabled) {
     logger.warn('authentication is off, because --initial-auth changes no cluster that has served before', {
       'started-members': cluster.members.flatMap(({ name, clientUrls }) => (clientUrls.length > 0 ? name : [])),
-      advice:
-        'Run `quorate ctl user add root` and `quorate ctl auth enable`. A new cluster needs the flag on all members.',
+      advice: 'Run `quorate ctl user add root` and `quorate ctl auth enable`.',
     });
   }
   return undefined;
+}
+
+/** Each step raises the revision of users and roles by one. */
+function finishedSteps({ records }: InitialAuthDeps['auth']): number {
+  const user = records.user(rootName);
+  return [user, records.role(rootName), user?.roles.includes(rootName)].filter(Boolean).length;
 }
 
 async function nextRequest(deps: InitialAuthDeps, form: EntryForm): Promise<[field: number, request: Uint8Array]> {

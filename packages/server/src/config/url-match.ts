@@ -31,9 +31,9 @@ export class UrlMatcher {
   private readonly deps: UrlMatcherDeps;
   private readonly deadlineMs: number;
 
-  constructor(deps: UrlMatcherDeps) {
+  constructor(deps: UrlMatcherDeps, timeoutMs = resolveTimeoutMs) {
     this.deps = deps;
-    this.deadlineMs = deps.clock.nowMs() + resolveTimeoutMs;
+    this.deadlineMs = deps.clock.nowMs() + timeoutMs;
   }
 
   async match(a: readonly string[], b: readonly string[]): Promise<UrlMatch> {

@@ -1,4 +1,5 @@
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
+import { nextUint64 } from '@quorate/base';
 import { readBarrier } from '@quorate/replica/core';
 import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
 import { isSecure } from '@quorate/text-formats';
@@ -10,6 +11,7 @@ import type { MemberReplica } from '../replica/member-replica.ts';
 import { proposeCompaction } from '../replica/proposals.ts';
 import type { MemberDeps } from './member-deps.ts';
 import type { PartContext } from './part-context.ts';
+import { fixedPeerUrls } from './warn-if-moved.ts';
 
 interface AutopilotParts {
   readonly replica: MemberReplica;
@@ -47,7 +49,14 @@ export function makeAutopilot(
     learnersMax: config.learnersMax,
     clusterToken: clusterTokenDigest(deps, config),
   };
-  return new Autopilot({ ...deps, member, quota, index, history }, options);
+  const advertisedUrls = fixedPeerUrls(config);
+  const publish = async () => {
+    const result = await changes.update(memberId, advertisedUrls, () => {});
+    return result.kind === 'failed' ? result.symbol : undefined;
+  };
+  const address =
+    advertisedUrls.length > 0 ? { processId: nextUint64(deps.random), advertisedUrls, publish } : undefined;
+  return new Autopilot({ ...deps, member, quota, index, history, address }, options);
 }
 
 /** Members compare their tokens without showing them, because discovery uses a token as a secret. */

@@ -1,4 +1,5 @@
 import { readBarrier } from '@quorate/replica/core';
+import { makeMemberId } from '@quorate/state-machine';
 import { enableInitialAuth, type InitialAuthDeps } from '../auth/initial-auth.ts';
 import type { PublisherDeps } from '../membership/publisher.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
@@ -6,11 +7,12 @@ import type { PartContext } from './part-context.ts';
 
 /** Returns the step that enables authentication in a new cluster, if the member is configured for that. */
 export function makeInitialAuth(
-  { deps, state, instance }: PartContext,
+  { deps, config, storage, state, instance }: PartContext,
   replica: MemberReplica,
 ): PublisherDeps['prepare'] {
   const { logger, passwords, initialRootPassword: rootPassword } = deps;
   if (rootPassword === undefined) return undefined;
+  const ownUrls = config.initialCluster.get(config.name) ?? [];
   const authDeps: InitialAuthDeps = {
     logger,
     passwords,
@@ -19,7 +21,10 @@ export function makeInitialAuth(
     cluster: state.cluster,
     proposals: replica,
     catchUp: () => readBarrier(replica),
-    hasHistory: () => state.store.currentRevision > 1 || ['restored', 'forced'].includes(instance.current.origin),
+    memberId: storage.memberId,
+    isFounder: storage.memberId === makeMemberId(deps.sha1, ownUrls, config.initialClusterToken),
+    isRestored: () => ['restored', 'forced'].includes(instance.current.origin),
+    hasKeys: () => state.store.currentRevision > 1,
   };
   return (form) => enableInitialAuth(authDeps, form);
 }

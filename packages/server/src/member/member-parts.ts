@@ -22,7 +22,6 @@ import { InvalidTextEntries } from '../membership/versions/invalid-text-entries.
 import { MemberReleases } from '../membership/versions/member-releases.ts';
 import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
 import { OldEntries } from '../membership/versions/old-entries.ts';
-import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { finishJoin } from '../recovery/finish-join.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
@@ -89,7 +88,7 @@ export function makeParts(context: PartContext): MemberParts {
   const replicaParts = makeReplica(context, applyQuota, slow);
   const { node, machine, policy, snapshotter, replica } = replicaParts;
   const appliedIndex = () => machine.appliedIndex;
-  const storageVersion = () => storageVersionOf(state.backend);
+  const storageVersion = (): string | undefined => versions.storageVersion;
   const header = new HeaderBytes(clusterId, memberId, () => machine.appliedTerm);
   const hub = makeHub(context, header);
   const limits = config.writeLimits && new WriteLimits({ ...deps, auth: state.auth, store }, config.writeLimits);
@@ -236,7 +235,13 @@ export function makeParts(context: PartContext): MemberParts {
     writeAdmission,
     ...optional,
   ];
-  const spaceChecks: MemberPart = { start: () => space.start(() => state.backend.sizeInUse()) };
+  const spaceChecks: MemberPart = {
+    start: () =>
+      space.start({
+        databaseBytes: () => state.backend.sizeInUse(),
+        allocateLog: (bytes) => storage.wal.allocate(bytes),
+      }),
+  };
   return {
     all: [
       monitor,

@@ -15,7 +15,6 @@ import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { openMemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
 import { openInstance } from '../membership/instance/open-instance.ts';
-import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
 import type { Proposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
@@ -35,6 +34,7 @@ import { registerServices } from './member-services.ts';
 import { MemberState } from './member-state.ts';
 import type { PeerRequestHandler } from './peer-request-handler.ts';
 import { ServingState } from './serving-state.ts';
+import { warnIfMoved } from './warn-if-moved.ts';
 
 /**
  * A member of a cluster: its storage, its state machine and its Raft node, without sockets. {@link MemberDeps} contains
@@ -63,6 +63,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private readonly instance: ClusterInstance;
   private readonly parts: MemberParts;
   private readonly space: DiskSpace;
+  private readonly resolver: MemberDeps['resolver'];
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
 
@@ -89,6 +90,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.state = state;
     this.instance = instance;
     this.space = deps.space;
+    this.resolver = deps.resolver;
     const notify: Notify = (event) => {
       const { all, machine, replica } = this.parts;
       for (const part of all) event(part, machine, replica);
@@ -220,6 +222,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
     this.warnIfAlone();
+    const own = this.cluster.member(this.memberId);
+    // The autopilot updates the URLs itself.
+    if (own !== undefined && this.parts.autopilot === undefined)
+      void warnIfMoved({ clock: this.clock, logger: this.logger, resolver: this.resolver }, this.config, own);
   }
 
   /** Members that were each restored or forced alone are as many clusters, and each of them looks healthy. */
@@ -399,7 +405,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 
   storageVersion(): string | undefined {
-    return storageVersionOf(this.state.backend);
+    return this.parts.versions.storageVersion;
   }
 
   /** Returns raft's status as JSON. */

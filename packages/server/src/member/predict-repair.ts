@@ -1,8 +1,8 @@
 import { messageOf } from '@quorate/base';
 import {
   checkSpace,
+  driveRepair,
   isNoSpace,
-  planRepair,
   type RepairFindings,
   type RepairPlan,
   removeStagings,
@@ -34,28 +34,27 @@ export async function predictRepair(
   const firstSegment = async () => (await disk.list(layout.wal)).find((name) => name.endsWith('.wal'));
   const [first, staged] = [await firstSegment(), stagingIn(layout.member, clock.wallMs())];
   await removeStagings(disk, layout.member);
-  let findings = await examine(context);
+  const findings = await examine(context);
   // No later commit may reuse a page while a trial reads the file.
   const view = await Promise.race([context.state.backend.openView(), stopped.then(() => undefined)]);
   try {
-    for (;;) {
-      const step = planRepair(findings, permissionsOf(config));
-      if (step.kind === 'try-healing') {
-        const request = { layout, place: step.place, makesRoom: true };
-        findings = { ...findings, healing: await tryHealing(trial(), repairConfig, request, staged) };
-      } else if (step.kind === 'try-salvage') {
-        const salvage = trySalvage(trial(), repairConfig, layout, staged).finally(() => disk.removeAll(staged.root));
-        findings = { ...findings, salvage: await salvage };
-      } else if (step.kind === 'ask-members') {
+    const plan = await driveRepair(findings, permissionsOf(config), {
+      heal: async (place) => ({
+        healing: await tryHealing(trial(), repairConfig, { layout, place, makesRoom: true }, staged),
+      }),
+      salvage: async () => ({
+        salvage: await trySalvage(trial(), repairConfig, layout, staged).finally(() => disk.removeAll(staged.root)),
+      }),
+      askMembers: async () => {
         const isIntact = await Promise.race([hasIntactMajority(), stopped]);
-        findings = { ...findings, cluster: isIntact === true ? 'intact' : { reason: 'no majority is intact' } };
-      } else {
-        if (step.kind === 'give-up') logger.warn('cannot repair the database', { reason: step.reason });
-        else await checkSpace(disk, layout, step.space);
-        // The member may have purged a segment that a trial has read.
-        return step.kind === 'replace' || (await firstSegment()) === first ? step.kind : 'give-up';
-      }
-    }
+        return { cluster: isIntact === true ? 'intact' : { reason: 'no majority is intact' } };
+      },
+    });
+    if (plan.kind === 'give-up') logger.warn('cannot repair the database', { reason: plan.reason });
+    if (!('space' in plan)) return 'give-up';
+    await checkSpace(disk, layout, plan.space);
+    // The member may have purged a segment that a trial has read.
+    return plan.kind === 'replace' || (await firstSegment()) === first ? plan.kind : 'give-up';
   } catch (error) {
     if (!isNoSpace(error)) throw error;
     logger.warn('the disk has no room to repair the database', { error: messageOf(error) });

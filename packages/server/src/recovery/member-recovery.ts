@@ -8,6 +8,8 @@ import {
   carryOut,
   checkDatabaseVersion,
   checkSpace,
+  type DamagedPlace,
+  driveRepair,
   type Findings,
   findCopy,
   findFormerFiles,
@@ -22,7 +24,6 @@ import {
   namesIn,
   type Plan,
   planRecovery,
-  planRepair,
   RecoveryFile,
   type RecoverySteps,
   raiseRevision,
@@ -310,20 +311,26 @@ export class MemberRecovery {
     const { state, contents } = own;
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
     if (!mayHeal || this.wantsSalvage || contents.damage === undefined) return own;
-    const step = planRepair({ ...repairFindingsOf(own), healing: undefined }, { replaces: true, losses: 'any' });
-    if (step.kind !== 'try-healing') return own;
-    const request = { layout, place: step.place, makesRoom: false };
-    const healed = await tryHealing(deps, repairConfigOf(config), request, await this.makeStaging()).catch(
-      (error: unknown) => {
-        if (!isNoSpace(error)) throw error;
-        // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
-        if (this.options.keep !== undefined || this.options.replaces === true) return { reason: messageOf(error) };
-        const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
-        throw new CodedError('disk/no-space', text, { cause: error });
-      },
-    );
-    if ('reason' in healed) return own;
-    return { ...own, contents: healed.contents, healable: { ...contents.damage, space: healed.space } };
+    const { damage } = contents;
+    let result = own;
+    const heal = async (place: DamagedPlace) => {
+      const request = { layout, place, makesRoom: false };
+      const healing = await tryHealing(deps, repairConfigOf(config), request, await this.makeStaging()).catch(
+        (error: unknown) => {
+          if (!isNoSpace(error)) throw error;
+          // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
+          if (this.options.keep !== undefined || this.options.replaces === true) return { reason: messageOf(error) };
+          const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
+          throw new CodedError('disk/no-space', text, { cause: error });
+        },
+      );
+      if ('contents' in healing)
+        result = { ...own, contents: healing.contents, healable: { ...damage, space: healing.space } };
+      return { healing };
+    };
+    // The later steps depend on the other members and on the operator's choice.
+    await driveRepair({ ...repairFindingsOf(own), healing: undefined }, { replaces: true, losses: 'any' }, { heal });
+    return result;
   }
 
   private async lock(): Promise<void> {

@@ -87,7 +87,9 @@ export class ProposalGate {
   pass(proposal: Proposal, propose: () => void, repeat: () => void): void {
     const { call, identity, isUpToDate } = proposal;
     const request = requestOf(proposal);
-    const error = this.checks.check(request, identity);
+    const error =
+      this.checks.check(request, identity) ??
+      (this.deps.auth.isIneffectiveGrant(request) ? 'GrantHasNoEffect' : undefined);
     const isUnknownName = !namesIn(request).every((name) => isUtf8Text(name) || this.isStoredName(name));
     if (!isUpToDate && (error !== undefined || isUnknownName || this.dependsOnRecentEntries(request, identity))) {
       this.catchUp(call, repeat);
@@ -148,6 +150,7 @@ export class ProposalGate {
    */
   private dependsOnRecentEntries(request: InternalRaftRequest, identity: Identity): boolean {
     const { auth } = this.deps;
+    if (request.authRoleGrantPermission !== undefined) return true;
     // A member that lags would accept a revoked token, with which the caller could create another administrator.
     if (!this.admitsOldReleases) return auth.isEnabled && changesAuth(request);
     if (changesAuth(request) || (this.hasAlarm() && this.admits('two-alarms'))) return true;

@@ -64,7 +64,7 @@ async function watch(volume = new Volume(), unsafeNoFsync = false) {
     }
   };
   const create = (name: string) => space.disk.open(`/data/member/snap/${name}`, { write: true, create: true });
-  space.start(() => 0);
+  space.start({ databaseBytes: () => 0, allocateLog() {} });
   await pass(0);
   return { volume, space, lines, pass, create };
 }

@@ -30,6 +30,13 @@ export interface DiskSpaceDeps {
   readonly checkWanted?: () => void;
 }
 
+/** The files of a running member. */
+export interface MemberFiles {
+  databaseBytes(): number;
+  /** Takes the blocks for the next bytes of the log, in the background. */
+  allocateLog(bytes: number): void;
+}
+
 export type DiskSpaceOptions = Pick<MemberConfig, 'dataDir' | 'walDir' | 'unsafeNoFsync'>;
 
 const mebibyte = 1024 * 1024;
@@ -45,6 +52,8 @@ const refillMs = { first: 1_000, max: 30_000 };
 const snapshotWait = { growthBytes: mebibyte, pauseMs: 1_000, retryMs: 30_000, forgetMs: 60_000 };
 /** A member that lives shorter, as in a test, writes no reserve, unless the volume has less than this free space. */
 const lateReserve = { afterMs: 60_000, availableBytesMin: 1024 * mebibyte };
+/** The log keeps this share of the reserve's size ahead of its end. No other program can take that space. */
+const logShare = 1 / 4;
 /** The space is low without room for a copy of the database and this much log, but not above this share. */
 const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
 
@@ -52,7 +61,7 @@ const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
 interface Volume {
   readonly directory: string;
   readonly reserve: Reserve;
-  readonly gauges: Readonly<Record<'available' | 'wanted' | 'reserve', Gauge>>;
+  readonly gauges: Readonly<Record<'available' | 'wanted' | 'reserve' | 'inodes', Gauge>>;
   isLow: boolean;
 }
 
@@ -74,7 +83,7 @@ export class DiskSpace {
   private readonly failures: Counter;
   private state:
     | { readonly kind: 'opening' | 'stopped' }
-    | { readonly kind: 'running'; readonly sinceMs: number; readonly databaseBytes: () => number } = {
+    | { readonly kind: 'running'; readonly sinceMs: number; readonly files: MemberFiles } = {
     kind: 'opening',
   };
   private waitingChanges = 0;
@@ -107,15 +116,16 @@ export class DiskSpace {
     const gauges = {
       available: gauge('quorate_disk_available_bytes', 'The free space on the volume of the directory.'),
       wanted: gauge('quorate_disk_wanted_bytes', 'The free space below which the member warns; 0 if it is unknown.'),
+      inodes: gauge('quorate_disk_lacks_inodes', 'Whether the volume has no room for another file.'),
       reserve: gauge('quorate_disk_reserve_bytes', 'The size of the file that the member gives up on a full disk.'),
     };
     return { directory, gauges, reserve: new Reserve(this.disk, path), isLow: false };
   }
 
   /** Begins the regular checks. */
-  start(databaseBytes: () => number): void {
+  start(files: MemberFiles): void {
     if (this.state.kind !== 'opening') return;
-    this.state = { kind: 'running', sinceMs: this.deps.clock.nowMs(), databaseBytes };
+    this.state = { kind: 'running', sinceMs: this.deps.clock.nowMs(), files };
     void this.check();
   }
 
@@ -169,8 +179,11 @@ export class DiskSpace {
     this.waitingChanges++;
     this.becomeFull({ path, error: messageOf(error) });
     try {
-      for (const { reserve } of this.volumes)
+      for (const volume of this.volumes) {
+        const { directory, reserve } = volume;
         await reserve.release().catch((failure: unknown) => this.warn(reserve.path, failure));
+        this.reportInodes(volume, await this.disk.space(directory));
+      }
       for (let failures = 1; ; failures++) {
         try {
           return await repeat();
@@ -200,7 +213,8 @@ export class DiskSpace {
     if (this.isFull) return;
     this.isFull = true;
     this.fullGauge.set(1);
-    const hint = 'free space or enlarge the volume; the member continues by itself as soon as 36 MiB are free';
+    const hint =
+      'free space or inodes, or enlarge the volume; the member continues by itself as soon as 36 MiB are free';
     this.deps.logger.error('the disk is full', { ...fields, hint });
     if (this.timer !== undefined) this.scheduleCheck();
   }
@@ -246,8 +260,12 @@ export class DiskSpace {
     await reserve.load();
     const { state } = this;
     if (state.kind !== 'running') return false;
-    this.report(volume, space, state.databaseBytes());
+    this.report(volume, space, state.files.databaseBytes());
     const bytes = this.keepsReserve ? reserveBytesFor(space.totalBytes) : 0;
+    const isYoung = clock.nowMs() - state.sinceMs < lateReserve.afterMs;
+    const mayWait = isYoung && !this.isFull && space.availableBytes >= lateReserve.availableBytesMin;
+    if (volume === this.volumes.at(-1) && !mayWait && !this.isFull && space.availableBytes >= 2 * bytes)
+      state.files.allocateLog(bytes * logShare);
     const missingBytes = bytes - (reserve.bytes ?? 0);
     if (missingBytes <= 0) return true;
     // The member resumes with some free space besides the reserve, so that the state does not alternate.
@@ -255,8 +273,7 @@ export class DiskSpace {
       if (reserve.bytes === 0) this.becomeFull({ path: directory });
       return false;
     }
-    const isYoung = clock.nowMs() - state.sinceMs < lateReserve.afterMs;
-    if (isYoung && !this.isFull && space.availableBytes >= lateReserve.availableBytesMin) return true;
+    if (mayWait) return true;
     if (this.waitingChanges > 0 || clock.nowMs() < this.refill.atMs) return false;
     try {
       const isComplete = await reserve.fill(bytes);
@@ -269,7 +286,15 @@ export class DiskSpace {
     }
   }
 
-  private report(volume: Volume, { totalBytes, availableBytes }: VolumeSpace, databaseBytes: number): void {
+  private reportInodes({ directory, gauges }: Volume, space: VolumeSpace | undefined): void {
+    gauges.inodes.set(space?.lacksInodes === true ? 1 : 0);
+    const fields = { path: directory, advice: 'Delete small files of other programs.' };
+    if (space?.lacksInodes === true) this.warnings.warn(directory, 'the volume has no free inodes', fields);
+  }
+
+  private report(volume: Volume, space: VolumeSpace, databaseBytes: number): void {
+    const { totalBytes, availableBytes } = space;
+    this.reportInodes(volume, space);
     const wantedBytes = Math.floor(Math.min(databaseBytes + low.logBytes, totalBytes * low.volumeShareMax));
     volume.gauges.available.set(availableBytes);
     volume.gauges.wanted.set(wantedBytes);

@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
+import { compare, op } from '@quorate/client';
 import { scratchDir } from '@quorate/harness';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { openAuditFile } from './audit-file.ts';
+import { startQuorate } from './start-quorate.ts';
 
-test('while authentication is enabled, the audit log has each call with the name of its user, and cuts long texts', async (t) => {
+test('the audit log has each call with the name of its user, and cuts long texts', async (t) => {
   const path = join(scratchDir('audit'), 'audit.jsonl');
   const { member, client } = await startWithClient(t, { flags: { 'bcrypt-cost': '4', 'audit-log': path } });
   const { Auth, KV } = services;
@@ -26,12 +28,47 @@ test('while authentication is enabled, the audit log has each call with the name
   const lines = text
     .trimEnd()
     .split('\n')
-    .slice(0, 3)
+    .slice(3, 6)
     .map((line) => JSON.parse(line))
     .map(({ user, method, code }) => `${user} ${method.split('/')[2]} ${code}`);
   assert.deepEqual(lines, ['root Authenticate OK', 'root Put OK', ' Put InvalidArgument']);
   assert.ok(text.includes(`"user":"${'é'.repeat(1023)}…"`) && text.includes(`"key":"k${'é'.repeat(511)}…"`));
   assert.ok(!text.includes('secret') && !text.includes('hidden'));
+});
+
+test('without users, the audit log says who became root, which lease was revoked, and whether a transaction wrote', async () => {
+  const path = join(scratchDir('audit'), 'audit.jsonl');
+  const member = await startQuorate({ inMemory: true, flags: { 'bcrypt-cost': 4, 'audit-log': path } });
+  const client = member.client();
+  await client.auth.addUser('ann', 'secret');
+  await client.auth.grantRole('ann', 'root');
+  await client.auth.changePassword('ann', 'secret');
+  const lease = await client.leases.grantOnce(60);
+  await client.leases.revoke(lease);
+  for (const value of ['secret', 'secret'.repeat(100_000)]) {
+    const txn = client.transaction().if(compare.missing(`k${value.length}`));
+    for (const _attempt of [1, 2])
+      await txn
+        .do(op.put(`k${value.length}`, value), op.get(`k${value.length}`))
+        .else(op.get(`k${value.length}`))
+        .commit();
+  }
+  await member.stop();
+  const text = readFileSync(path, 'utf8');
+  const lines = text
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const of = (method: string) => lines.filter((line) => line.method.endsWith(`/${method}`));
+  assert.deepEqual(
+    ['UserGrantRole', 'UserChangePassword', 'LeaseRevoke'].map((method) => of(method)[0].request),
+    [{ user: 'ann', role: 'root' }, { name: 'ann' }, { ID: lease.toString(16) }],
+  );
+  assert.deepEqual(
+    of('Txn').map(({ writes }) => writes),
+    [true, false, true, false],
+  );
+  assert.ok(lines.every(({ address }) => address.startsWith('127.0.0.1')) && !text.includes('secret'));
 });
 
 test('the audit log drops lines when too many wait for the disk, and an error reports their number', async () => {

@@ -1,6 +1,5 @@
 import { type MemberUrl, parseMemberUrl } from '@quorate/text-formats';
-
-export const hasAnyPort = ({ scheme, port }: MemberUrl): boolean => port === 0 && scheme.startsWith('http');
+import { hasAnyPort } from '../config/any-port.ts';
 
 /** Replaces port 0 in advertised URLs with the port of the listener for that scheme, preferably on the same host. */
 export function withBoundPorts(advertised: readonly MemberUrl[], boundUrls: readonly string[]): MemberUrl[] {

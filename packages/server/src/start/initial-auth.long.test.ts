@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { freePorts, scratchDir } from '@quorate/harness';
+import { Authority } from '@quorate/tls/testing';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -60,14 +61,31 @@ test('a majority of a new cluster serves only users, and can add one before the 
   assert.match(await last.post('auth/authenticate', { name: 'ann', password: 'x' }), /^\w+\.\d+$/);
 });
 
-test('a cluster that has served stays open, even without keys and if the flag is on a member that starts late', async (t) => {
-  const { start, warnings } = await setUp(t, 3);
-  await Promise.all([start(0), start(1)]);
-  const late = await start(2, { 'initial-root-password-file': '/missing' });
-  assert.deepEqual(
-    [await late.get(), await late.post('auth/user/get', { name: 'root' })],
-    ['ok', 'etcdserver: user name not found'],
-  );
+test('a founder closes the cluster that the other founders have left open', async (t) => {
+  const { start, passwordFile } = await setUp(t, 3);
+  const [open] = await Promise.all([start(0), start(1)]);
+  const late = await start(2, passwordFile('secret'));
+  assert.deepEqual([await late.get(), await open.post('kv/range', { key: 'YQ==' })], [anonymous, anonymous]);
+  assert.equal(await late.get(await late.logIn('secret')), 'ok');
+});
+
+for (const [path, body] of [
+  ['kv/put', { key: 'YQ==' }],
+  ['auth/user/add', { name: 'ann', password: 'x' }],
+] as const)
+  test(`a founder does not start after an anonymous ${path}, and locks no client out`, async (t) => {
+    const { start, passwordFile } = await setUp(t, 3);
+    const [open] = await Promise.all([start(0), start(1)]);
+    await open.post(path, body);
+    for (const _attempt of [1, 2])
+      await assert.rejects(start(2, passwordFile('secret')), /cannot apply --initial-auth/);
+    assert.equal(await open.get(), 'ok');
+  });
+
+test('a member that has served stays open with the flag, and warns', async (t) => {
+  const { start, warnings } = await setUp(t, 1);
+  await (await start(0)).stop();
+  assert.equal(await (await start(0, { 'initial-root-password-file': '/missing' })).get(), 'ok');
   assert.ok(warnings.some((text) => text.startsWith('authentication is off')));
 });
 
@@ -92,13 +110,22 @@ test('a start that fails leaves the cluster new, and a restart does not undo `au
 
 test('a start fails if root could not log in, and the corrected start still finds a new cluster', async (t) => {
   const { start, passwordFile } = await setUp(t, 1);
-  await assert.rejects(start(0, { 'initial-auth': true }), /root could not log in/);
+  for (const certificates of [false, true])
+    await assert.rejects(start(0, { 'initial-auth': true, 'client-cert-auth': certificates }), /root could not log in/);
   const member = await start(0, passwordFile('secret'));
   assert.deepEqual([await member.get(), await member.get(await member.logIn('secret'))], [anonymous, 'ok']);
 });
 
 test('without a password file, root cannot log in with an empty password', async (t) => {
   const { start } = await setUp(t, 1);
-  const member = await start(0, { 'initial-auth': true, 'client-cert-auth': true });
+  const [authority, folder] = [new Authority('clients'), scratchDir('authority')];
+  writeFileSync(join(folder, 'ca.pem'), authority.certificate);
+  const member = await start(0, {
+    'initial-auth': true,
+    'client-cert-auth': true,
+    'auto-tls': true,
+    'trusted-ca-file': join(folder, 'ca.pem'),
+    'listen-client-urls': 'http://127.0.0.1:0,https://127.0.0.1:0',
+  });
   assert.match(await member.logIn(''), /authentication failed/);
 });

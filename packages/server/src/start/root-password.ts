@@ -7,7 +7,7 @@ export async function readRootPassword(path: string, acceptsCertificates: boolea
   if (path === '' && !acceptsCertificates)
     throw new CodedError(
       'config/start',
-      'root could not log in; add --initial-root-password-file or --client-cert-auth',
+      'root could not log in; add --initial-root-password-file or --client-cert-auth with --trusted-ca-file and an https URL',
     );
   if (path === '') return randomBytes(32).toString('hex');
   // `ctl --password-file` also reads the first line.

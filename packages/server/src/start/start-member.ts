@@ -4,12 +4,13 @@ import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { LineQueue } from '@quorate/telemetry/node';
-import { formatDuration, type MemberUrl } from '@quorate/text-formats';
+import { formatDuration, isSecure, type MemberUrl } from '@quorate/text-formats';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
 import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
 import { makeTokenProvider } from '../auth/node/make-token-provider.ts';
 import { Passwords } from '../auth/passwords.ts';
+import { hasAnyPort } from '../config/any-port.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
@@ -20,7 +21,7 @@ import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
 import { openAuditFile } from './audit-file.ts';
-import { hasAnyPort, withBoundPorts } from './bound-ports.ts';
+import { withBoundPorts } from './bound-ports.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { CertificateMonitor } from './certificate-monitor.ts';
 import { ClientListeners } from './client-listeners.ts';
@@ -243,7 +244,9 @@ async function openMember(
   hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
-  const { initialAuth } = config;
+  const { initialAuth, clientTls, listenClientUrls } = config;
+  const acceptsCertificates =
+    clientTls.clientCertAuth && clientTls.trustedCaFile !== '' && listenClientUrls.some(isSecure);
   return openPilotedMember(
     {
       ...platform,
@@ -251,8 +254,7 @@ async function openMember(
       random,
       tokens: makeTokenProvider({ ...platform, random }, config.authToken, config.authTokenTtlSeconds),
       passwords: new Passwords(makeBcryptHashing(config.bcryptCost, platform.logger)),
-      initialRootPassword:
-        initialAuth && (() => readRootPassword(initialAuth.passwordFile, config.clientTls.clientCertAuth)),
+      initialRootPassword: initialAuth && (() => readRootPassword(initialAuth.passwordFile, acceptsCertificates)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
       resolver: hostResolver,
@@ -323,8 +325,7 @@ function makeAuditLog({ clock, metrics }: Platform, member: Member, file: LineQu
   return new AuditLog({
     clock,
     txnOpsMax: member.config.txnOpsMax,
-    isAuthEnabled: () => member.access.isAuthEnabled,
-    userOf: (call) => member.access.userOf(call),
+    userOf: (call) => (member.access.isAuthEnabled ? member.access.userOf(call) : ''),
     write: (line) => file.write(line),
   });
 }

@@ -78,7 +78,7 @@ export const autopilotModel = [
     why: 'A damaged member moves its files aside while the cluster has no majority. A recovery may need these files.',
     detectedAt: 14,
     edits: [
-      edit('start/place-search.js', '!(await diagnosis.hasMajority(running))', 'false'),
+      edit('start/place-search.js', '!(await this.deps.diagnosis.hasMajority(running))', 'false'),
       edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),
     ],
   },

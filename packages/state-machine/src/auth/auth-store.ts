@@ -5,6 +5,7 @@ import { type AuthBackend, AuthRecords } from './auth-records.ts';
 import { applyAuthRequest, authDifferenceOf, checkAuthRequest } from './auth-requests.ts';
 import { type Identity, rootName } from './identity.ts';
 import { type LeaseKeys, Permissions } from './permissions.ts';
+import { leavesWiderPermission } from './role-requests.ts';
 
 export interface AuthStoreDeps {
   readonly backend: AuthBackend;
@@ -66,6 +67,12 @@ export class AuthStore {
   /** Returns the error with which {@link apply} would refuse the user or an invalid request. */
   check(request: etcdserverpb.InternalRaftRequest, identity: Identity): ErrorSymbol | undefined {
     return checkAuthRequest(this, request, identity);
+  }
+
+  /** Tells whether a grant would succeed, and leave the role with more than the granted permission. */
+  isIneffectiveGrant({ authRoleGrantPermission: grant }: etcdserverpb.InternalRaftRequest): boolean {
+    const role = grant && this.records.role(grant.name);
+    return role !== undefined && grant?.perm !== undefined && leavesWiderPermission(role.keyPermission, grant.perm);
   }
 
   /** Returns the difference between releases of etcd that decides the effect of an administrator's request, if any. */

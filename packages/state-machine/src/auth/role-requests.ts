@@ -52,6 +52,14 @@ export function dependsOnOrder(permissions: readonly Permission[], granted: Perm
   );
 }
 
+/** etcd replaces only the first permission with the key. So a grant may leave an earlier, wider one for its range. */
+export function leavesWiderPermission(permissions: readonly Permission[], granted: Permission): boolean {
+  if (granted.permType === authpb.PermissionType.READWRITE) return false;
+  return withPermission(permissions, granted).some(
+    (one) => isSameRange(one, granted) && one.permType !== granted.permType,
+  );
+}
+
 export const roleHandlers: AuthHandlers = {
   authRoleAdd({ records, logger }, { name }) {
     if (name === '') return 'ErrGRPCRoleEmpty';

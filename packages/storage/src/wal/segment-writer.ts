@@ -92,6 +92,10 @@ export class SegmentWriter {
     this.writtenEnd = this.end();
   }
 
+  allocate(bytes: number): void {
+    this.filler?.fillUpTo(this.position, this.position + bytes);
+  }
+
   private async writeSegments(slab: Slab): Promise<void> {
     const { cuts } = slab;
     await this.writeRecords(slabChunks(slab, 0, (cuts[0] as SegmentCut).at), false);

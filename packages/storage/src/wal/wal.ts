@@ -415,6 +415,11 @@ export class Wal {
     if (this.failure !== undefined) throw this.failure;
   }
 
+  /** Takes the blocks for the next bytes of the current segment, in the background. */
+  allocate(bytes: number): void {
+    if (this.failure === undefined) this.writer.allocate(bytes);
+  }
+
   /** Ends the current segment, although it is not full. */
   beginSegment(): void {
     this.cut();

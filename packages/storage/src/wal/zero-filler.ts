@@ -20,6 +20,11 @@ export class ZeroFiller {
   /** The filler has written zeros up to `filled`, and the log has written records up to `reserved`. */
   private filled = 0;
   private reserved = 0;
+  private wanted = 0;
+  private lastPosition: number | undefined;
+  /** The bytes before this position may have no blocks yet. */
+  private gapEnd = 0;
+  private isFull = false;
   private writes = 0;
   private averageBytes = 0;
   private isStopped = false;
@@ -50,9 +55,31 @@ export class ZeroFiller {
   /** Writes the next piece if the log will soon need it. */
   fillAhead(): void {
     if (this.writes < recentWrites || this.averageBytes > shortWriteBytes) return;
-    if (this.filled - this.reserved > pieceBytes / 2 || this.piece !== undefined || this.isStopped) return;
-    // The gap lets the next write of the log begin without waiting.
-    const from = Math.max(this.filled, Math.ceil((this.reserved + shortWriteBytes) / pageBytes) * pageBytes);
+    if (this.filled - this.reserved <= pieceBytes / 2) this.fillPiece();
+  }
+
+  /**
+   * Writes pieces up to `end`, so that the log can continue on a disk that others fill.
+   * @param position the end of the log
+   */
+  fillUpTo(position: number, end: number): void {
+    // A busy log would use up the blocks within seconds, and would write each byte twice.
+    const isBusy = position - (this.lastPosition ?? position) > (end - position) / 2;
+    this.lastPosition = position;
+    this.reserved = Math.max(this.reserved, position);
+    this.isFull = false;
+    if (isBusy) return;
+    this.wanted = end;
+    if (this.reserved < this.gapEnd) [this.filled, this.gapEnd] = [0, 0];
+    if (Math.max(this.filled, this.reserved) < end) this.fillPiece();
+  }
+
+  private fillPiece(): void {
+    if (this.piece !== undefined || this.isStopped || this.isFull) return;
+    // The gap lets the next write of the log begin without waiting. A full disk needs the blocks in it too.
+    const gapBytes = this.wanted > this.reserved ? 0 : shortWriteBytes;
+    const from = Math.max(this.filled, Math.ceil((this.reserved + gapBytes) / pageBytes) * pageBytes);
+    if (gapBytes > 0 && from > this.filled) this.gapEnd = from;
     this.filled = Math.min(from + pieceBytes, this.size);
     if (from < this.filled) this.piece = { from, written: this.write(from, this.filled) };
   }
@@ -65,12 +92,16 @@ export class ZeroFiller {
 
   private write(from: number, end: number): Promise<void> {
     const failed = (error: unknown) => {
+      this.filled = from;
+      this.isFull = lacksSpace(error);
+      if (this.isFull) return;
       this.isStopped = true;
-      if (!lacksSpace(error)) this.onFailure(error);
+      this.onFailure(error);
     };
     const written = this.file.writeAndDatasync([zeros.subarray(0, end - from)], from);
     return written.catch(failed).then(() => {
       this.piece = undefined;
+      if (this.filled < this.wanted) this.fillPiece();
     });
   }
 }

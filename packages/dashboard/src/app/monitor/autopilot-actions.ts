@@ -18,6 +18,7 @@ const texts: Readonly<Record<string, string>> = {
   'compact-early': 'Compacted younger history, because the quota or the memory limit was near',
   shrink: 'Shrank the database file',
   disarm: 'Cleared the alarm NOSPACE',
+  move: 'Updated its peer URLs',
   'disarm-corrupt': 'Cleared the alarm CORRUPT of a removed member',
   transfer: 'Transferred the leadership to a better member',
 };

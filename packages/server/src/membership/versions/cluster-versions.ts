@@ -51,6 +51,10 @@ export class ClusterVersions implements MemberPart {
     return this.publisher.published;
   }
 
+  get storageVersion(): string | undefined {
+    return this.storage.version;
+  }
+
   whenPublished(): Promise<void> {
     return this.publisher.whenPublished();
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Deferred } from '@quorate/base';
 import { StorageVersion, storageVersionOf } from './storage-version.ts';
 import { VersionSetup } from './testing/version-setup.ts';
 
@@ -57,6 +58,20 @@ test('the storage version follows a lower cluster version once a snapshot covers
   assert.equal(setup.storedVersion(), undefined);
   storage.stop();
   assert.equal(setup.clock.timerCount, 0);
+});
+
+test('a lower storage version shows only when the file has it', async (t) => {
+  const { setup, disk, storage, setVersion } = start();
+  setVersion('3.7.0');
+  const commit = new Deferred();
+  t.mock.method(setup.backend, 'commit', () => commit.promise);
+  disk.snapshotIndex = 10;
+  setVersion('3.6.0');
+  assert.equal(storage.version, '3.7.0');
+  commit.resolve();
+  await commit.promise;
+  assert.equal(storage.version, '3.6.0');
+  storage.stop();
 });
 
 test('after a restart during a downgrade, the snapshot must cover the entries in the database', async () => {

@@ -4,7 +4,7 @@ import { type Backend, BucketId, MetaKey } from '@quorate/storage';
 import { etcdVersion } from '../../version.ts';
 import { placeholderVersion } from './cluster-version.ts';
 
-type MetaBackend = Pick<Backend, 'get' | 'put' | 'delete' | 'consistentIndex' | 'consistentTerm'>;
+type MetaBackend = Pick<Backend, 'get' | 'put' | 'delete' | 'commit' | 'consistentIndex' | 'consistentTerm'>;
 
 const firstWithKey = '3.6.0';
 /** The oldest version that later releases recognize in a database: it stores a term beside the consistent index. */
@@ -45,10 +45,17 @@ export class StorageVersion {
   private readonly task: PeriodicTask;
   /** A downgrade waits for a snapshot of at least this index. */
   private downgradeIndex: number | undefined;
+  /** The file still has this version, which an older release would refuse. */
+  private higherVersion: string | undefined;
 
   constructor(deps: StorageVersionDeps) {
     this.deps = deps;
     this.task = new PeriodicTask(deps.clock, updateIntervalMs, () => this.update(), 'approximate');
+  }
+
+  /** An operator may replace the member by an older release as soon as this version is low enough. */
+  get version(): string | undefined {
+    return this.higherVersion ?? storageVersionOf(this.deps.backend());
   }
 
   start(): void {
@@ -87,12 +94,26 @@ export class StorageVersion {
   }
 
   private set(target: string): void {
-    const { cluster, logger } = this.deps;
     const backend = this.deps.backend();
     const current = storageVersionOf(backend);
     if (compareVersions(target, firstWithKey) >= 0) backend.put(BucketId.meta, key(), utf8ToBytes(target));
     else if (backend.get(BucketId.meta, key()) !== undefined) backend.delete(BucketId.meta, key());
     else return;
+    if (compareVersions(target, current ?? oldestVersion) >= 0) {
+      this.report(target, current);
+      return;
+    }
+    this.higherVersion = current;
+    const committed = () => {
+      this.higherVersion = undefined;
+      this.report(target, current);
+    };
+    // A failed commit stops the member.
+    backend.commit().then(committed, () => {});
+  }
+
+  private report(target: string, current: string | undefined): void {
+    const { cluster, logger } = this.deps;
     logger.info('cluster version differs from storage version.', {
       'cluster-version': target,
       'storage-version': current ?? oldestVersion,

@@ -26,12 +26,11 @@ interface Line {
   readonly error?: string;
 }
 
-function setUp(isAuthEnabled = true): { server: GrpcServer; lines: Line[] } {
+function setUp(): { server: GrpcServer; lines: Line[] } {
   const clock = new NodeClock();
   const lines: Line[] = [];
   const wrapper = new AuditLog({
     clock,
-    isAuthEnabled: () => isAuthEnabled,
     userOf: (call) => call.metadata.get('token') ?? '',
     write: (line) => {
       assert.ok(line.endsWith('\n'), 'a whole line');
@@ -119,11 +118,8 @@ test('a call that its client cancels is logged', async () => {
   assert.equal(lines[0]?.code, 'Canceled');
 });
 
-test('malformed requests are logged without keys, and nothing is logged while authentication is disabled', async () => {
+test('malformed requests are logged without keys', async () => {
   const { server, lines } = setUp();
   await server.local.unary(putPath, Uint8Array.of(0xff), asAlice);
   assert.equal(lines[0]?.keys, undefined);
-  const disabled = setUp(false);
-  await disabled.server.local.unary(putPath, Uint8Array.of(), asAlice);
-  assert.deepEqual(disabled.lines, []);
 });

@@ -13,18 +13,19 @@ import {
 } from '@quorate/transport';
 import { addressOf } from '../call-address.ts';
 import { keysOf, type ShownRange, shownLengthMax, shownRangesMax, tryDecode } from './request-keys.ts';
+import { subjectOf } from './request-subject.ts';
+import { hasSucceeded, hasWrites } from './txn-outcome.ts';
 
 export interface AuditDeps {
   readonly txnOpsMax?: number;
   readonly clock: Clock;
-  /** Returns whether authentication is enabled. While it is disabled, nothing is logged. */
-  readonly isAuthEnabled: () => boolean;
   /** Returns the caller's user name, or an empty string when it is not known. */
   readonly userOf: (call: Call) => string;
   /** Writes a line, which includes its line feed. */
   readonly write: (line: string) => void;
 }
 
+const txnPath = services.KV.methods.Txn.path;
 const authenticatePath = services.Auth.methods.Authenticate.path;
 
 /** The data that is collected about a call until it ends. */
@@ -34,12 +35,12 @@ interface Entry {
   user: string;
   requestBytes: number;
   readonly keys: ShownRange[];
+  details?: object;
 }
 
 /**
- * Logs each call as one line of JSON when it ends, while authentication is enabled: time, user, address, method, keys,
- * request and response size, duration in milliseconds, status. A line never contains values or passwords. For an
- * Authenticate call the user is the requested name.
+ * Logs each call as one line of JSON when it ends (docs/spec/semantics.md#the-audit-log). A line never contains values
+ * or passwords.
  */
 export class AuditLog implements HandlerWrapper {
   private readonly deps: AuditDeps;
@@ -50,24 +51,26 @@ export class AuditLog implements HandlerWrapper {
 
   unary(handler: UnaryHandler): UnaryHandler {
     return (call, message) => {
-      if (!this.deps.isAuthEnabled()) {
-        handler(call, message);
-        return;
-      }
       const entry = this.begin(call);
       this.received(entry, message);
       if (call.path === authenticatePath)
         entry.user = shown(tryDecode(etcdserverpb.AuthenticateRequest, message)?.name ?? '');
-      handler(new ObservedUnaryCall(call, (end) => this.write(entry, end)), message);
+      else entry.details = { request: subjectOf(call.path, message) };
+      const observed = new ObservedUnaryCall(call, (end) => this.write(entry, end));
+      const txn = call.path === txnPath ? tryDecode(etcdserverpb.TxnRequest, message, this.deps.txnOpsMax) : undefined;
+      if (txn !== undefined) {
+        const [ifTrue, ifFalse] = [hasWrites(txn.success), hasWrites(txn.failure)];
+        observed.onResponse = (head) => {
+          const succeeded = hasSucceeded(head);
+          entry.details = { succeeded, writes: succeeded ? ifTrue : ifFalse };
+        };
+      }
+      handler(observed, message);
     };
   }
 
   stream(handler: StreamHandler): StreamHandler {
     return (call) => {
-      if (!this.deps.isAuthEnabled()) {
-        handler(call);
-        return;
-      }
       const entry = this.begin(call);
       const onReceived = (message: Uint8Array) => this.received(entry, message);
       handler(new ObservedStreamCall(call, onReceived, (end) => this.write(entry, end)));
@@ -85,15 +88,21 @@ export class AuditLog implements HandlerWrapper {
     if (room > 0) entry.keys.push(...keysOf(entry.call.path, message, this.deps.txnOpsMax).slice(0, room));
   }
 
-  private write({ call, startedMs, user, requestBytes, keys }: Entry, { code, message, bytes }: CallEnd): void {
+  private write(
+    { call, startedMs, user, requestBytes, keys, details }: Entry,
+    { code, message, bytes }: CallEnd,
+  ): void {
     const { clock, userOf, write } = this.deps;
+    const { certificate } = call.peer;
     const line = {
       ts: formatTime(clock.wallMs()),
       // While the call was waiting, the entry of its token may have been applied.
       user: user === '' ? shown(userOf(call)) : user,
+      ...(certificate?.verified === true && { certificate: shown(certificate.commonName) }),
       address: addressOf(call),
       method: call.path,
       ...(keys.length === 0 ? {} : { keys }),
+      ...details,
       request_bytes: requestBytes,
       response_bytes: bytes,
       took_ms: Math.round((clock.nowMs() - startedMs) * 1000) / 1000,

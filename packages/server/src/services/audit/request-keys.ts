@@ -71,7 +71,7 @@ function shown({ key, rangeEnd }: Range): ShownRange {
   return { key: textOf(key), range_end: textOf(rangeEnd) };
 }
 
-function textOf(bytes: Uint8Array): string {
+export function textOf(bytes: Uint8Array): string {
   if (bytes.length > shownLengthMax) {
     // The cut must not split a character of UTF-8, which has up to three continuation bytes.
     let end = shownLengthMax;

@@ -124,7 +124,8 @@ export class Prober {
     const result = await this.callOnce(
       endpoint,
       Range,
-      Range.request.create({ key: Buffer.from('health'), countOnly: true }),
+      // A member fails a read of the single key `health` whenever a write would fail.
+      Range.request.create({ key: Buffer.from('health'), rangeEnd: Buffer.from('health\0'), countOnly: true }),
     );
     return !isFailure(result) || rejectionsAfterRead.includes(result.symbol ?? '') ? 'served' : result;
   }

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { flipBack, Parity, pageChecksum, plainParity } from './page-checksum.ts';
+import { nextBelow, SeededRandom } from './random.ts';
+
+const random = new SeededRandom(1);
+const page = Uint8Array.from({ length: 4096 }, () => random.nextUint32());
+const [checksum, parity] = [pageChecksum(page, 0, 4096), plainParity(page)];
+const randomPairs = Number(process.env.QUORATE_ROUNDS ?? 20_000);
+
+function flip(bit: number): void {
+  page[bit >>> 3] = (page[bit >>> 3] as number) ^ (1 << (bit & 7));
+}
+
+function assertRefused(first: number, second: number, known = parity): void {
+  flip(first);
+  flip(second);
+  if (pageChecksum(page, 0, 4096) === checksum || flipBack(page, checksum, known))
+    assert.fail(`the bits ${first} and ${second} give a wrong page`);
+  flip(first);
+  flip(second);
+}
+
+/** Returns the position of a bit of the first column. */
+const inColumn = (index: number): number => 1024 * (index >>> 5) + (index & 31);
+
+test('two flipped bits are detected, and never repaired', () => {
+  const step = randomPairs >= 1_000_000 ? 1 : 31;
+  for (let first = 0; first < 1024; first += step)
+    for (let second = first + 1; second < 1024; second++) assertRefused(inColumn(first), inColumn(second));
+  for (let i = 0; i < randomPairs; i++) {
+    const first = nextBelow(random, 32_768);
+    assertRefused(first, (first + 1 + nextBelow(random, 32_767)) % 32_768);
+  }
+});
+
+test('without a parity no bit is repaired', () => assertRefused(31, 1024 + 31, Parity.unknown));
