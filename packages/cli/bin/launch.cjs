@@ -34,7 +34,7 @@ exports.launch = (name) => {
 function hasSmallMemoryLimit(args) {
   if (process.env.ETCD_MEMORY_LIMIT || args.some((arg) => arg.includes('-memory-limit'))) return true;
   const hidden = /^hierarchical_memory_limit (\d+)/m.exec(readOrEmpty('/sys/fs/cgroup/memory/memory.stat'))?.[1];
-  const limits = [process.constrainedMemory?.(), hidden];
+  const limits = [hidden];
   for (const [, v1, group] of readOrEmpty('/proc/self/cgroup').matchAll(/^\d+:(memory)?:(.*)$/gm)) {
     for (const names = group.split('/'); names.length > 0; names.pop())
       limits.push(readOrEmpty(join('/sys/fs/cgroup', v1 ?? '', ...names, v1 ? 'memory.limit_in_bytes' : 'memory.max')));

@@ -1,4 +1,4 @@
-import { type Clock, nextBelow, type Random } from '@quorate/base';
+import { type Clock, nextBelow, type Random, RecencyMap } from '@quorate/base';
 import type { Identity } from '@quorate/state-machine';
 import type { AuthenticatedUser, IssueResult, TokenProvider } from './token-provider.ts';
 
@@ -20,7 +20,7 @@ export class SimpleTokens implements TokenProvider {
   private readonly deps: { readonly clock: Clock; readonly random: Random };
   private readonly ttlMs: number;
   /** The tokens are in the order of expiry: each use moves a token to the end. */
-  private readonly tokens = new Map<string, TokenRecord>();
+  private readonly tokens = new RecencyMap<string, TokenRecord>();
 
   constructor(deps: { readonly clock: Clock; readonly random: Random }, ttlMs: number) {
     this.deps = deps;
@@ -47,8 +47,10 @@ export class SimpleTokens implements TokenProvider {
   identify(token: string, authRevision: number): Identity | undefined {
     const found = this.tokens.get(token);
     if (found === undefined) return undefined;
-    this.tokens.delete(token);
-    if (found.expiryMs <= this.deps.clock.nowMs()) return undefined;
+    if (found.expiryMs <= this.deps.clock.nowMs()) {
+      this.tokens.delete(token);
+      return undefined;
+    }
     this.store(found.username, token);
     return { username: found.username, authRevision };
   }

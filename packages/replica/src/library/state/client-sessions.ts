@@ -1,3 +1,4 @@
+import { RecencyMap } from '@quorate/base';
 import { errorResult, resultBytes, type StoredResult } from '../format/values.ts';
 
 export interface ClientSession {
@@ -27,7 +28,7 @@ export const droppedResult = errorResult(
  */
 export class ClientSessions {
   /** The oldest one is the first. */
-  private readonly sessions = new Map<string, ClientSession>();
+  private readonly sessions = new RecencyMap<string, ClientSession>();
   private bytes = 0;
 
   get size(): number {
@@ -35,7 +36,7 @@ export class ClientSessions {
   }
 
   list(): ClientSession[] {
-    return [...this.sessions.values()];
+    return Array.from(this.sessions, ([, session]) => session);
   }
 
   /** Calls `apply` unless the command may have been applied before. */
@@ -69,18 +70,18 @@ export class ClientSessions {
   }
 
   private expireOldest(): void {
-    for (const session of this.sessions.values()) {
+    for (const [, session] of this.sessions) {
       if (this.sessions.size <= clientsMax) return;
       this.remove(session);
     }
   }
 
   private dropOldestResults(): void {
-    for (const session of this.sessions.values()) {
+    for (const [, session] of this.sessions) {
       if (this.bytes <= resultBytesMax / 2) return;
       const freed = resultBytes(session.result) - resultBytes(droppedResult);
       if (freed <= 0) continue;
-      this.sessions.set(session.clientId, { ...session, result: droppedResult });
+      this.sessions.replace(session.clientId, { ...session, result: droppedResult });
       this.bytes -= freed;
     }
   }
