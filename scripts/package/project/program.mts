@@ -36,10 +36,12 @@ const result = await users
 export const outcome: string | number = result.succeeded
   ? (result.results[1]?.value.name ?? '')
   : result.results[0].deleted;
-declare const price: StandardSchema<{ readonly euros: number }, { readonly cents: number }>;
+declare const price: StandardSchema<{ readonly euros: number }, { readonly cents: number; readonly tax?: 'low' | 'full' }>;
 const prices = client.namespace('prices/', json(price));
 await prices.put('tea', { cents: 150 });
 await prices.updateStored('tea', (stored = { cents: 0 }) => ({ cents: stored.cents + 1 }));
+await prices.updateStored('tea', (stored = { cents: 0 }) => ({ ...stored, tax: 'low' }));
+await prices.transaction().do(op.put('tea', { cents: 1 })).commit();
 // @ts-expect-error: the stored form has no euros.
 await prices.updateStored('tea', () => ({ euros: 1 }));
 await users.updateStored('ann', (user) => ({ name: user?.name ?? '' }));

@@ -32,7 +32,7 @@ for (const schema of [undefined, anything]) {
   test(`an update ${schema ? 'with' : 'without'} a schema keeps the text of each number that it does not change`, () => {
     const codec = codecWithWarnings({ ...json<Any>(schema) }, new Warnings());
     const update = (stored: string, change: (value: Any) => unknown) =>
-      text.decode(((one) => one.encode(change(one.given)))(beginUpdate(codec, text.encode(stored), 0)));
+      text.decode(((one) => one.encode(change(one.given)))(beginUpdate(codec, text.encode(stored))));
     const stored = `{"n":1.0,"a":${first},"ids":[${second},${first}],"f":[1.0,-0,1e3,0.12345678901234567890],"s":"\\"1.0"}`;
     assert.equal(
       update(stored, (value) => ({ ...value, n: 2 })),

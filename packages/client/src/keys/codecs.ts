@@ -3,7 +3,7 @@ import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/bas
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
 import type { Warnings } from '../warnings.ts';
-import { NearTimes } from './near-times.ts';
+import type { ReadBack } from './read-back.ts';
 import { SchemaUpdate } from './schema-update.ts';
 import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
 
@@ -104,13 +104,16 @@ export function json<Value = unknown, Input = unknown>(
     encode: (value) => utf8ToBytes(check(stringify(value))),
     decode: (source) => read(text.decode(source)),
   };
-  const update = (source: string | undefined, wallMs: number, isStoredForm: boolean): Update<unknown> => {
+  const update = (source: string | undefined, isStoredForm: boolean): Update<unknown> => {
     const write = (changed: string) => utf8ToBytes(source === undefined ? changed : keepNumbers(source, changed));
     if (schema !== undefined && !isStoredForm) {
-      const merger = new SchemaUpdate({ parse, stringify, times: new NearTimes(wallMs) }, source);
-      return { given: merger.given, encode: (value) => write(merger.apply(value)) };
+      const merger = new SchemaUpdate({ parse, stringify }, source);
+      return { given: merger.given, encode: (value) => write(merger.apply(value)), readBack: merger.readBack };
     }
-    return { given: source && JSON.parse(source), encode: (value) => write(check(stringify(value))) };
+    return {
+      given: source === undefined ? undefined : json().decode(utf8ToBytes(source)),
+      encode: (value) => write(check(stringify(value))),
+    };
   };
   Object.assign(codec.decode, { [internals]: { ...codec, read, update } });
   return codec;
@@ -121,11 +124,12 @@ interface Update<Value> {
   /** The program's function gets this value. */
   readonly given: Value | undefined;
   encode(value: Value): Uint8Array;
+  readonly readBack?: Pick<ReadBack, 'checkAgain'>;
 }
 
 interface JsonInternals extends ValueCodec<unknown> {
   readonly read: (source: string) => unknown;
-  readonly update: (source: string | undefined, wallMs: number, isStoredForm: boolean) => Update<unknown>;
+  readonly update: (source: string | undefined, isStoredForm: boolean) => Update<unknown>;
 }
 
 /** All copies of this package find the internals of `json` under this symbol of the function `decode`. */
@@ -141,13 +145,12 @@ function internalsOf({ encode, decode }: ValueCodec<unknown>): JsonInternals | u
 export function beginUpdate<Value>(
   codec: ValueCodec<Value>,
   stored: Uint8Array | undefined,
-  wallMs: number,
   isStoredForm = false,
 ): Update<Value> {
-  const given = stored && codec.decode(stored);
-  const update = internalsOf(codec)?.update(stored && text.decode(stored), wallMs, isStoredForm) as
-    | Update<Value>
-    | undefined;
+  const own = internalsOf(codec);
+  // The stored form of an invalid value can be repaired.
+  const given = stored && !(own && isStoredForm) ? codec.decode(stored) : undefined;
+  const update = own?.update(stored && text.decode(stored), isStoredForm) as Update<Value> | undefined;
   return update ?? { given, encode: (value) => codec.encode(value) };
 }
 

@@ -15,6 +15,9 @@ export function hasFields(value: unknown): value is Fields {
 export const fieldOf = (fields: Fields, name: string): unknown =>
   Object.hasOwn(fields, name) ? fields[name] : undefined;
 
+export const partAt = (value: unknown, path: Path): unknown =>
+  path.reduce((part, name) => fieldOf(Object(part), name), value);
+
 /**
  * Returns a text that is equal for values with equal content, whatever the order of their fields. Unlike JSON, the text
  * also covers the sets, maps and bigints that a schema may return.

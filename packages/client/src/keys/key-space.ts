@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { backoffMs, copyBytes, emptyBytes, nextBelow } from '@quorate/base';
+import { backoffMs, copyBytes, delay, emptyBytes, nextBelow } from '@quorate/base';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -51,9 +51,12 @@ export interface PutOptions extends CallOptions, PutSettings {
 const noOptions: PutOptions = {};
 /** The longest pause of `update` after a conflict. */
 const conflictPauseMsMax = 100;
+/** After this time, `Date.now()` has changed. */
+const clockTickMs = 2;
 
 /** The input of a schema, or else the type of the values. */
-type StoredForm<Value, Stored> = [Stored] extends [never] ? Value : Stored;
+type StoredForm<Space> =
+  Space extends KeySpace<infer Value, infer Stored> ? ([Stored] extends [never] ? Value : Stored) : never;
 
 /**
  * Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. With
@@ -164,14 +167,12 @@ export class KeySpace<Value = string, Stored = never> {
 
   /**
    * Works like `update`, but `change` gets and returns the value as it is stored, with its unknown fields. The schema
-   * of `json` only checks both values.
+   * of `json` only checks the result.
    */
-  async updateStored<Input = Stored>(
-    this: KeySpace<Value, Input>,
+  async updateStored<Space>(
+    this: Space & KeySpace<Value, unknown>,
     key: Key,
-    change: (
-      value: StoredForm<Value, Input> | undefined,
-    ) => StoredForm<Value, Input> | PromiseLike<StoredForm<Value, Input>>,
+    change: (value: StoredForm<Space> | undefined) => StoredForm<Space> | PromiseLike<StoredForm<Space>>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value>> {
     const { revision, previous } = await this.updateInTurn('updateStored', key, change as () => never, options);
@@ -206,9 +207,11 @@ export class KeySpace<Value = string, Stored = never> {
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.withValues(bytes).get(key, call);
-      const update = beginUpdate(codec, current?.value, clock.wallMs(), isStoredForm);
+      const update = beginUpdate(codec, current?.value, isStoredForm);
       const value = await change(update.given);
       const encoded = copyBytes(update.encode(value));
+      const checkAgain = update.readBack?.checkAgain;
+      if (checkAgain !== undefined) await delay(clock, clockTickMs).then(checkAgain);
       const writer = this.withValues({ encode: () => encoded, decode: (stored) => codec.decode(stored) });
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {
@@ -217,7 +220,7 @@ export class KeySpace<Value = string, Stored = never> {
         if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
       }
       const pauseMs = nextBelow(random, backoffMs(2, conflicts, conflictPauseMsMax));
-      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+      await delay(clock, pauseMs);
     }
   }
 
@@ -252,7 +255,7 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   /** Begins a transaction: `client.transaction().if(…).do(…).else(…).commit()`. */
-  transaction(): Transaction<Value> {
+  transaction(): Transaction<Value, readonly [], readonly [], Stored> {
     return new Transaction(this.parts, this.reader, [], [], []);
   }
 

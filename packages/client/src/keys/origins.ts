@@ -8,92 +8,128 @@ export interface Origin {
   /** An unchanged copy of the part. */
   readonly before: unknown;
   /** The origins of the fields or items. It is undefined if they cannot be traced. */
-  parts?: Map<string, Origin>;
-  /** The stored form has data that the output lacks, and that belongs to none of `parts`. */
-  hidesData: boolean;
+  readonly parts: ReadonlyMap<string, Origin> | undefined;
+  /** The part has unknown fields or converted values. Those of a traced object within it do not count. */
+  readonly hidesData: boolean;
 }
 
-const isObject = (value: unknown): value is Fields => typeof value === 'object' && value !== null;
+export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
+export const isInstance = (value: object): boolean =>
+  !Array.isArray(value) && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) !== null;
 const sorted = (values: readonly unknown[]): string[] => values.map(fingerprint).sort();
+const namesOf = (value: unknown): string[] =>
+  Object.keys(Object(value)).filter((name) => Object(value)[name] !== undefined);
 
-export const isPlain = ({ hidesData, parts }: Origin): boolean =>
-  !hidesData && [...(parts?.values() ?? [])].every(isPlain);
-
-/** Tells whether the schema has at most added and removed fields. */
-function agrees(stored: unknown, read: unknown): boolean {
-  if (Array.isArray(stored) && Array.isArray(read))
-    return stored.length === read.length && stored.every((item, index) => agrees(item, read[index]));
+/**
+ * Tells whether the schema has at most added and removed fields.
+ * @param known the fields that the schema returns for other items of the list, and thus would not remove
+ */
+function agrees(stored: unknown, read: unknown, known?: ReadonlySet<string>): boolean {
+  if (Array.isArray(stored) && Array.isArray(read)) {
+    const names = new Set(read.filter(hasFields).flatMap(namesOf));
+    return stored.length === read.length && stored.every((item, index) => agrees(item, read[index], names));
+  }
   if (!hasFields(stored) || !hasFields(read)) return isSame(stored, read);
-  return Object.keys(stored).every((name) => fieldOf(read, name) === undefined || agrees(stored[name], read[name]));
+  return Object.keys(stored).every((name) =>
+    fieldOf(read, name) === undefined ? !known?.has(name) : agrees(stored[name], read[name]),
+  );
 }
 
 /**
  * A schema may sort a list. If it converts the items, only an unconverted field with unique values proves the order.
  */
 function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boolean {
-  if (stored.length !== read.length) return false;
-  if (stored.length === 1 || agrees(stored, read)) return true;
-  if (!stored.every(hasFields) || !read.every(hasFields)) return false;
-  const columns = Object.keys(read[0] ?? {}).map((name) =>
+  if (agrees(stored, read)) return true;
+  if (stored.length !== read.length || !stored.every(hasFields) || !read.every(hasFields)) return false;
+  const columns = namesOf(read[0]).map((name) =>
     [stored, read].map((items) => items.map((item) => fieldOf(item, name))),
   );
   return (
-    columns.some(([old = [], now]) => isSame(old, now) && new Set(sorted(old)).size === old.length) &&
-    columns.every(([old = [], now = []]) => isSame(old, now) || !isSame(sorted(old), sorted(now)))
+    stored.length === 1 ||
+    (columns.some(([old = [], now]) => isSame(old, now) && new Set(sorted(old)).size === old.length) &&
+      columns.every(([old = [], now = []]) => isSame(old, now) || !isSame(sorted(old), sorted(now))))
   );
 }
 
-/** Tells whether a part that cannot be traced would lose data if its output replaced it. */
-function isLossy(stored: unknown, read: unknown): boolean {
-  if (!Array.isArray(stored) || !Array.isArray(read)) return isObject(stored) && !isSame(stored, read);
+/** Tells whether the output lacks anything of a stored part, apart from the order and the duplicates of a list. */
+function isConverted(stored: unknown, read: unknown): boolean {
+  if (!Array.isArray(stored) || !Array.isArray(read)) return stored !== undefined && !isSame(stored, read);
   const prints = new Set(sorted(read));
-  const isConverted = stored.length === read.length && !stored.some(isObject);
-  return !isConverted && !sorted(stored).every((print) => prints.has(print));
+  return !sorted(stored).every((print) => prints.has(print));
 }
 
-/** Gives each object of the output its own symbol, which an edit keeps and a spread copies. JSON ignores symbols. */
+/**
+ * Links the objects of an output to their stored forms. An object that hides data gets its own symbol, which a spread
+ * copies and JSON ignores. So do objects with like fields, because a copy of one must not count as a rebuilt object.
+ */
 export class Origins {
+  readonly root: Origin;
+  /** The program gets this copy of the output. */
+  readonly given: unknown;
   readonly hiding: Origin[] = [];
-  private readonly origins = new Map<symbol, Origin>();
-  private readonly marked = new Set<object>();
+  private readonly origins = new Map<unknown, Origin>();
+  private readonly visited = new Set<object>();
 
-  /** Returns a marked copy of `given`, which equals `before`. */
-  mark(given: unknown, before: unknown, stored: unknown, path: Path = []): [unknown, Origin] {
-    const origin: Origin = { path, stored, before, hidesData: false };
-    if (hasFields(stored) && hasFields(before)) {
-      origin.parts = new Map();
-      origin.hidesData = Object.keys(stored).some((name) => fieldOf(before, name) === undefined);
-    } else if (Array.isArray(stored) && Array.isArray(before) && keepsOrder(stored, before)) origin.parts = new Map();
-    else origin.hidesData = isLossy(stored, before);
-    if (origin.hidesData) this.hiding.push(origin);
-    if (!(hasFields(given) || Array.isArray(given)) || (origin.hidesData && !origin.parts)) return [given, origin];
-    // A schema may freeze its output, or return a constant. But a copy of an instance would lack its private fields.
-    const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(given) ?? Object.prototype) !== null;
-    const copy = Array.isArray(given) ? [...given] : isInstance ? given : { ...given };
-    for (const [name, value] of Object.entries(given)) {
-      if (value === undefined) continue;
-      const kept = origin.parts && fieldOf(stored as Fields, name);
-      const [part, from] = this.mark(value, fieldOf(Object(before), name), kept, [...path, name]);
-      origin.parts?.set(name, from);
-      Reflect.set(copy, name, part);
-    }
-    const symbol = Symbol('origin');
-    if (!Array.isArray(copy) && Reflect.set(copy, symbol, true)) {
-      this.origins.set(symbol, origin);
-      this.marked.add(copy);
-    }
-    return [copy, origin];
+  /** @param before a second output for `stored` */
+  constructor(output: unknown, before: unknown, stored: unknown) {
+    this.root = this.trace(stored, before, []);
+    this.given = this.mark(output, this.root, new Set(this.hiding.flatMap((origin) => namesOf(origin.before))));
   }
 
-  /** Returns the origins of the objects that the program has spread into `value`. */
+  private trace(stored: unknown, before: unknown, path: Path): Origin {
+    const isTraced = Array.isArray(stored)
+      ? Array.isArray(before) && keepsOrder(stored, before)
+      : hasFields(stored) && hasFields(before);
+    if (!isTraced) return { path, stored, before, parts: undefined, hidesData: isConverted(stored, before) };
+    const [old, read] = [stored as Fields, before as Fields];
+    const parts = new Map(
+      namesOf(read).map((name) => [name, this.trace(fieldOf(old, name), read[name], [...path, name])]),
+    );
+    const hidesData = Object.keys(old).some((name) => {
+      const part = parts.get(name);
+      return part === undefined || (part.hidesData && part.parts === undefined);
+    });
+    const origin = { path, stored, before, parts, hidesData };
+    if (hidesData) this.hiding.push(origin);
+    return origin;
+  }
+
+  private mark(value: unknown, origin: Origin, names: ReadonlySet<string>): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    // A schema may freeze its output, or return a constant. But a copy of an instance would lack its private fields.
+    const copy = isInstance(value) ? value : Array.isArray(value) ? [...value] : { ...value };
+    this.origins.set(copy, origin);
+    if (!isContainer(value)) return copy;
+    for (const [name, part] of Object.entries(value)) {
+      const supplied = {
+        ...origin,
+        stored: undefined,
+        before: fieldOf(Object(origin.before), name),
+        hidesData: origin.hidesData,
+      };
+      Reflect.set(copy, name, this.mark(part, origin.parts?.get(name) ?? { ...supplied, parts: undefined }, names));
+    }
+    const [symbol, hides] = [Symbol('origin'), origin.hidesData && origin.parts !== undefined];
+    if (
+      hasFields(copy) &&
+      (hides || namesOf(copy).some((name) => names.has(name))) &&
+      Reflect.set(copy, symbol, true)
+    ) {
+      this.origins.set(symbol, origin);
+      this.visited.add(copy);
+    }
+    return copy;
+  }
+
+  /** Returns the origin of an object, and those of the objects that the program has spread into it. */
   of(value: object): Origin[] {
-    this.marked.add(value);
-    return Object.getOwnPropertySymbols(value).flatMap((symbol) => this.origins.get(symbol) ?? []);
+    this.visited.add(value);
+    return [...new Set([value, ...Object.getOwnPropertySymbols(value)].flatMap((one) => this.origins.get(one) ?? []))];
   }
 
   /** Removes the symbols, because the program may keep the objects. */
   close(): void {
-    for (const value of this.marked)
+    for (const value of this.visited)
       for (const symbol of Object.getOwnPropertySymbols(value))
         if (this.origins.has(symbol)) Reflect.deleteProperty(value, symbol);
   }

@@ -22,7 +22,7 @@ function schemaOf(convert: Convert): StandardSchema<Any> {
 function update(convert: Convert, stored: unknown, change: Convert): unknown {
   const codec = json(schemaOf(convert));
   const bytes = stored === undefined ? undefined : utf8ToBytes(JSON.stringify(stored));
-  const { given, encode } = beginUpdate(codec, bytes, Date.UTC(2030, 0));
+  const { given, encode } = beginUpdate(codec, bytes);
   return JSON.parse(utf8FromBytes(encode(change(given))));
 }
 
@@ -148,7 +148,7 @@ test('an update rejects a value that contains itself', () => {
 
 test('an update uses the method encode of a codec that extends the JSON codec', () => {
   const codec = { ...json(schemaOf(service)), encode: () => Uint8Array.of(1) };
-  assert.deepEqual(beginUpdate(codec, utf8ToBytes(JSON.stringify(a)), 0).encode(a), Uint8Array.of(1));
+  assert.deepEqual(beginUpdate(codec, utf8ToBytes(JSON.stringify(a))).encode(a), Uint8Array.of(1));
 });
 
 test('a moved object takes its unknown fields along', () => {
@@ -190,6 +190,50 @@ test('an object that moves to another schema never shows its unknown fields ther
     x: { name: 'a', timeout: 0, retries: 3 },
     history: [{ name: 'a', timeout: 0, retries: 3 }],
   });
+});
+
+test('a converted value stays with its object, and reaches no other', () => {
+  const user = ({ name, role }: Any) => ({ name, role: role === 'editor' ? role : 'viewer' });
+  const ann = { name: 'ann', role: 'superadmin' };
+  const team = ({ owner, count, until }: Any) => ({ owner: user(owner), count, until: new Date(until) });
+  const stored = { owner: ann, count: 1, until: 1_900_000_000_000 };
+  assert.deepEqual(update(team, stored, setting({ count: 2 })), { ...stored, count: 2 });
+  assert.throws(() => update(team, stored, setting({ owner: { name: 'eve', role: 'viewer' } })), refused('owner'));
+  const roles = (list: Any[]) => list.map((role) => user({ role }).role);
+  assert.throws(() => update(roles, ['superadmin'], (list) => [...list, 'editor']), refused('the value'));
+});
+
+test('a value without hidden data has no symbols, and a spread stores no default', () => {
+  const peers = (list: Any[]) => list.map(({ host, port = 1 }) => ({ host, port }));
+  const change = (list: Any[]) => {
+    assert.deepEqual(list, [{ host: 'a', port: 1 }]);
+    return list.map(setting({ host: 'b' }));
+  };
+  assert.deepEqual(update(peers, [{ host: 'a' }], change), [{ host: 'b' }]);
+});
+
+test('an update may remove an object with unknown fields, and add one of another kind', () => {
+  const convert = ({ jobs, log }: Any) => ({ jobs: services(jobs), log });
+  const change = (value: Any) => ({ jobs: value.jobs.slice(1), log: [{ text: 'done' }] });
+  assert.deepEqual(update(convert, { jobs: [a, b], log: [] }, change), { jobs: [b], log: [{ text: 'done' }] });
+});
+
+test('an update refuses a change that only the stored form shows', () => {
+  const keys = (list: Any[]) => list.map(({ id, api_key }) => ({ id, apiKey: api_key }));
+  const stored = [
+    { id: 1, api_key: null },
+    { id: 2, api_key: 'secret' },
+  ];
+  assert.throws(() => update(keys, stored, (list) => list.map(setting({ apiKey: undefined }))), refused('0.apiKey'));
+  const locale = ({ tag }: Any) => ({ tag: new Intl.Locale(tag) });
+  assert.throws(() => update(locale, { tag: 'en' }, setting({ tag: new Intl.Locale('de') })), refused('tag'));
+  const primaryFirst = (list: Any[]) =>
+    list.map(({ host, primary }) => ({ host, primary })).sort((x) => (x.primary ? -1 : 0));
+  const servers = [
+    { host: 'h', password: 'A' },
+    { host: 'h', primary: true, password: 'B' },
+  ];
+  assert.throws(() => update(primaryFirst, servers, (list) => list.slice(0, 1)), refused('the value'));
 });
 
 test('a promise or an error never replaces an object', () => {

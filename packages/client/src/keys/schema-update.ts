@@ -1,30 +1,35 @@
+import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { type Fields, fieldOf, fingerprint, hasFields, isSame } from './fingerprint.ts';
-import { isPlain, type Origin, Origins } from './origins.ts';
-import { type JsonSchema, refusal, writeChecked } from './write-checked.ts';
+import { type Fields, fieldOf, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
+import { isContainer, isInstance, type Origin, Origins } from './origins.ts';
+import { hasTime, type JsonSchema, ReadBack, refusal } from './read-back.ts';
 
 /**
  * One `update` of a value with a schema. The program changes the output of the schema, but the cluster stores its
- * input. So this class applies the changes to the stored forms of the marked objects.
+ * input. So this class applies the changes to the stored forms of the objects.
  */
 export class SchemaUpdate {
-  /** The program gets this value. */
-  readonly given: unknown;
+  readonly readBack: ReadBack;
   private readonly schema: JsonSchema;
-  private readonly origins = new Origins();
-  private readonly root: Origin | undefined;
-  /** The objects of the result that hide data, by their origins. */
-  private readonly heirs = new Map<Origin, unknown>();
-  private readonly probes = new Map<string, boolean>();
-  private hasNewObject = false;
+  private readonly origins: Origins;
+  /** The objects that hide data, and that the result still has. */
+  private readonly kept = new Set<Origin>();
+  /** The objects of the result that the program has built. */
+  private built: Fields[] = [];
+  private readonly inputs = new Map<string, boolean>();
   private storesDefaults = false;
 
   constructor(schema: JsonSchema, source: string | undefined) {
     this.schema = schema;
-    if (source === undefined) return;
-    const [given, stored] = [schema.parse(source), JSON.parse(source)];
-    if (isSame(given, stored)) this.given = given;
-    else [this.given, this.root] = this.origins.mark(given, schema.parse(source), stored);
+    const [output, before, stored] = [schema.parse, schema.parse, JSON.parse].map((parse) => source && parse(source));
+    this.origins = new Origins(output, before, stored);
+    this.readBack = new ReadBack(schema);
+    for (const { stored, parts } of this.origins.hiding) this.readBack.setKnown(stored, (name) => parts?.has(name));
+  }
+
+  /** The program gets this value. */
+  get given(): unknown {
+    return this.origins.given;
   }
 
   /** Returns the JSON text to store. @throws InvalidValueError */
@@ -32,112 +37,105 @@ export class SchemaUpdate {
     try {
       return this.attempt(wanted);
     } catch (error) {
-      try {
-        // A moved object may have other defaults, and a migrated value may be valid as the program has returned it.
-        this.storesDefaults = true;
-        return this.attempt(wanted);
-      } catch {
-        if (!(error instanceof RangeError)) throw error;
-        throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', {
-          cause: error,
-        });
-      }
+      // An object may have other defaults in its new place.
+      this.storesDefaults = true;
+      const source = attempt(() => this.attempt(wanted));
+      if (source !== undefined) return source;
+      if (!(error instanceof RangeError)) throw error;
+      throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', {
+        cause: error,
+      });
     } finally {
       this.origins.close();
     }
   }
 
   private attempt(wanted: unknown): string {
-    const merged = this.merge(wanted, this.root);
-    const lost = this.hasNewObject && this.origins.hiding.find((origin) => !this.heirs.has(origin));
-    if (lost)
-      throw refusal(lost.path, 'a new object may replace it, and lacks its unknown fields; spread the old object');
-    return writeChecked(this.schema, merged, wanted);
+    const { root, hiding } = this.origins;
+    this.kept.clear();
+    this.built = [];
+    if (root.parts === undefined && root.hidesData) this.checkConverted(wanted, root);
+    const merged = this.merge(wanted, root);
+    const builtNames = new Set(this.built.flatMap(Object.keys));
+    for (const { path, parts } of this.built.length === 0 ? [] : hiding.filter((origin) => !this.kept.has(origin))) {
+      const names = [...(parts?.keys() ?? [])];
+      if (2 * names.filter((name) => builtNames.has(name)).length >= names.length)
+        throw refusal(path, 'a new object may replace it, and lacks its stored data; spread the old object');
+    }
+    return this.readBack.write(merged, wanted);
   }
 
   /** @param place the origin of the part that was in this place */
   private merge(after: unknown, place: Origin | undefined): unknown {
-    if (place !== undefined && place.parts === undefined) {
-      const isUnchanged = isSame(place.before, after);
-      if (place.hidesData && !isUnchanged) throw refusal(place.path, 'the schema hides a part of it');
-      if (place.hidesData) this.heirs.set(place, after);
-      if (place.hidesData || (isUnchanged && !this.storesDefaults && !this.hasMovedData(after))) return place.stored;
+    if (place !== undefined && place.parts === undefined && this.isUnchanged(after, place))
+      if (place.stored !== undefined || !this.storesDefaults) return place.stored;
+    if (Array.isArray(after)) {
+      const own = this.origins.of(after)[0];
+      if (own?.hidesData) throw refusal(own.path, 'the schema converts or hides a part of it');
+      return Array.from(after, (item, i) => this.merge(item, place?.parts?.get(`${i}`)));
     }
-    if (Array.isArray(after))
-      return Array.from(after, (item, i) => this.merge(item, hasFields(item) ? undefined : place?.parts?.get(`${i}`)));
     if (!hasFields(after)) return after;
     const origins = this.origins.of(after);
-    // A record that `Object.fromEntries` has filtered is no copy of one of its items.
-    const isRecord = place?.hidesData === false && Object.values(after).every(hasFields);
-    this.hasNewObject ||= origins.length === 0 && !isRecord;
     const hiding = origins.find(({ hidesData }) => hidesData);
-    if (hiding && (origins.length > 1 || (this.heirs.get(hiding) ?? after) !== after))
-      throw refusal(hiding.path, 'its unknown fields would reach another object');
-    if (hiding) this.heirs.set(hiding, after);
-    const origin = origins[0] ?? (place && isPlain(place) ? place : undefined);
+    if (hiding && (origins.length > 1 || this.kept.has(hiding) || hiding.parts === undefined))
+      throw refusal(hiding.path, 'its stored data would reach another object');
+    if (hiding) this.kept.add(hiding);
+    if (origins.length === 0) this.built.push(after);
+    // A place without hidden data only tells which defaults need not be stored.
+    const origin = origins[0] ?? (place?.hidesData ? undefined : place);
     if (origin?.parts && hasFields(origin.stored)) return this.mergeFields(after, origin, origin.stored);
     return Object.fromEntries(Object.entries(after).map(([name, value]) => [name, this.merge(value, undefined)]));
   }
 
+  private isUnchanged(after: unknown, place: Origin): boolean {
+    if (!isSame(place.before, after)) return false;
+    if (typeof after !== 'object' || after === null) return true;
+    const isOpaque = isInstance(after) && Object.keys(after).length === 0 && !/Date|URL|Set|Map/.test(typeOf(after));
+    if (isOpaque && !this.origins.of(after).includes(place)) throw refusal(place.path, 'its content is private');
+    return !this.hasMovedData(after);
+  }
+
   private hasMovedData(value: unknown): boolean {
-    if (!hasFields(value) && !Array.isArray(value)) return false;
-    return !this.origins.of(value).every(isPlain) || Object.values(value).some((part) => this.hasMovedData(part));
+    if (!isContainer(value)) return false;
+    const isHiding = this.origins.of(value).some(({ hidesData, parts }) => hidesData && parts !== undefined);
+    return isHiding || Object.values(value).some((part) => this.hasMovedData(part));
+  }
+
+  /** A program may overwrite a converted number or text, but cannot edit a converted list or object. */
+  private checkConverted(after: unknown, place: Origin): void {
+    if (isContainer(place.stored) && !this.isUnchanged(after, place))
+      throw refusal(place.path, 'the schema converts or hides a part of it');
   }
 
   private mergeFields(after: Fields, origin: Origin, stored: Fields): Fields {
-    const names = new Set([...Object.keys(stored), ...Object.keys(after), ...(origin.parts?.keys() ?? [])]);
+    const names = new Set([...Object.keys(stored), ...Object.keys(after)]);
     const entries = [...names].map((name) => {
       const [place, value] = [origin.parts?.get(name), fieldOf(after, name)];
       if (place === undefined)
         return [name, value === undefined ? fieldOf(stored, name) : this.merge(value, undefined)];
+      if (place.hidesData && place.parts === undefined) this.checkConverted(value, place);
       const merged = this.merge(value, place);
-      const isSupplied = place.stored === undefined;
-      if ((value === undefined || (isSupplied && merged !== undefined)) && this.isRenamed(origin, stored, name))
+      if (place.stored !== undefined) return [name, merged];
+      const { root } = this.origins;
+      if (isContainer(merged) && origin.hidesData && this.readBack.comesFromUnknown(root.stored, place.path))
         throw refusal(place.path, 'the schema computes it from other fields');
       // A default such as the current time would be different at the next read.
-      const isTime = isSupplied && merged === undefined && this.schema.times.areIn(value);
-      return [name, isTime && this.isInput(origin, stored, name, value) ? value : merged];
+      return [name, merged ?? (hasTime(value) && this.isInput(origin, place.path, value) ? value : merged)];
     });
-    return Object.fromEntries(entries);
+    const result = Object.fromEntries(entries);
+    if (origin.hidesData) this.readBack.setKnown(result, (name) => origin.parts?.has(name) || name in after);
+    return result;
   }
 
-  /** Tells whether the schema fills a missing field from the fields that it hides. */
-  private isRenamed(origin: Origin, stored: Fields, name: string): boolean {
-    if (!origin.hidesData) return false;
-    return this.probe('renamed', origin, name, (read) => {
-      const visible = Object.fromEntries(Object.entries(stored).filter(([one]) => origin.parts?.has(one)));
-      const [first, bare, again] = [stored, visible, stored].map((fields) => read({ ...fields, [name]: undefined }));
-      return first === again ? first !== bare : !this.isInput(origin, stored, name, origin.parts?.get(name)?.before);
-    });
-  }
-
-  /** Tells whether the schema accepts a stored field of this name, and does not ignore it. */
-  private isInput(origin: Origin, stored: Fields, name: string, value: unknown): boolean {
-    return this.probe('input', origin, name, (read) => {
-      const [valid, invalid] = [value, [[]]].map((one) => read({ ...stored, [name]: one }));
-      return valid === fingerprint(value) && invalid !== valid;
-    });
-  }
-
-  /** Lets `test` see how the schema would read a field of another stored object. It runs once for each shape. */
-  private probe(
-    kind: string,
-    { stored, parts, path }: Origin,
-    name: string,
-    test: (read: (fields: Fields) => string) => boolean,
-  ): boolean {
-    const read = (fields: Fields) => {
-      try {
-        const root = this.schema.parse(
-          JSON.stringify(this.root?.stored, (_, part) => (part === stored ? fields : part)),
-        );
-        return fingerprint([...path, name].reduce((part, step) => fieldOf(Object(part), step), root));
-      } catch {
-        return 'invalid';
-      }
+  /** Tells whether the schema accepts a stored field at this path, and does not ignore it. */
+  private isInput({ stored, parts }: Origin, path: Path, value: unknown): boolean {
+    const name = path.at(-1) as string;
+    const read = (field: unknown) => {
+      const replace = (_: string, part: unknown) => (part === stored ? { ...(stored as Fields), [name]: field } : part);
+      return attempt(() => partAt(this.schema.parse(JSON.stringify(this.origins.root.stored, replace)), path));
     };
-    const shape = JSON.stringify([kind, name, Object.keys(stored as Fields), [...(parts?.keys() ?? [])]]);
-    if (!this.probes.has(shape)) this.probes.set(shape, test(read));
-    return this.probes.get(shape) === true;
+    const shape = JSON.stringify([name, ...(parts?.keys() ?? [])]);
+    if (!this.inputs.has(shape)) this.inputs.set(shape, isSame(read(value), value) && !isSame(read([[]]), value));
+    return this.inputs.get(shape) === true;
   }
 }

@@ -109,8 +109,9 @@ export interface CommitOptions extends RepeatableCallOptions {
  */
 export class Transaction<
   Value,
-  Then extends readonly Operation<Value>[] = readonly [],
-  Else extends readonly Operation<Value>[] = readonly [],
+  Then extends readonly Operation<Value | Stored>[] = readonly [],
+  Else extends readonly Operation<Value | Stored>[] = readonly [],
+  Stored = never,
 > {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Value>;
@@ -134,16 +135,16 @@ export class Transaction<
   }
 
   /** Adds conditions. */
-  if(...conditions: readonly Condition<Value>[]): Transaction<Value, Then, Else> {
+  if(...conditions: readonly Condition<Value>[]): Transaction<Value, Then, Else, Stored> {
     const all = [...this.conditions, ...conditions];
     this.isExtended = true;
     return new Transaction(this.parts, this.reader, all, this.thenOperations, this.elseOperations);
   }
 
   /** Adds operations that run if all conditions are true. */
-  do<const Operations extends readonly Operation<Value>[]>(
+  do<const Operations extends readonly Operation<Value | Stored>[]>(
     ...operations: Operations
-  ): Transaction<Value, readonly [...Then, ...Operations], Else> {
+  ): Transaction<Value, readonly [...Then, ...Operations], Else, Stored> {
     this.isExtended = true;
     return new Transaction(
       this.parts,
@@ -155,9 +156,9 @@ export class Transaction<
   }
 
   /** Adds operations that run if any condition is false. */
-  else<const Operations extends readonly Operation<Value>[]>(
+  else<const Operations extends readonly Operation<Value | Stored>[]>(
     ...operations: Operations
-  ): Transaction<Value, Then, readonly [...Else, ...Operations]> {
+  ): Transaction<Value, Then, readonly [...Else, ...Operations], Stored> {
     this.isExtended = true;
     return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, [
       ...this.elseOperations,
@@ -166,11 +167,13 @@ export class Transaction<
   }
 
   /** Encodes now, because the program may change an object before the commit. Only `commit` reports an error. */
-  private withEncodedValues<Operations extends readonly Operation<Value>[]>(operations: Operations): Operations {
+  private withEncodedValues<Operations extends readonly Operation<Value | Stored>[]>(
+    operations: Operations,
+  ): Operations {
     return operations.map((operation) => {
       if (operation?.kind !== 'put' || typeof operation.value !== 'object') return operation;
       try {
-        return { ...operation, codec: codecForValue(this.reader.codec, operation.value) };
+        return { ...operation, codec: codecForValue(this.reader.codec, operation.value as Value) };
       } catch (error) {
         const reject = () => {
           throw error;
@@ -205,14 +208,14 @@ export class Transaction<
     const response = await this.parts.caller.call(Txn, request, policy, options);
     const { succeeded, responses } = response;
     const revision = revisionOf(response);
-    const operations: readonly Operation<Value>[] = succeeded ? this.thenOperations : this.elseOperations;
+    const operations: readonly Operation<Value | Stored>[] = succeeded ? this.thenOperations : this.elseOperations;
     const results = operations.map((operation, i) => this.decode(operation, partOf(responses[i]), revision));
     return { succeeded, revision, results } as unknown as TransactionResult<Value, Then, Else>;
   }
 
   /** Puts with the same time to live share a lease. */
   private async grantLeases(
-    operations: readonly Operation<Value>[],
+    operations: readonly Operation<Value | Stored>[],
     { success, failure }: etcdserverpb.TxnRequest,
     { timeoutMs, signal }: CommitOptions,
   ): Promise<void> {
@@ -230,7 +233,9 @@ export class Transaction<
     }
   }
 
-  private encode(operation: Operation<Value> & { readonly codec?: ValueCodec<Value> }): etcdserverpb.RequestOp {
+  private encode(
+    operation: Operation<Value | Stored> & { readonly codec?: ValueCodec<Value> },
+  ): etcdserverpb.RequestOp {
     const { namespace } = this.reader;
     const { warnings } = this.parts;
     switch (operation?.kind) {
@@ -247,7 +252,7 @@ export class Transaction<
           requestPut: putRequest(
             { namespace, codec: operation.codec ?? this.reader.codec },
             operation.key,
-            operation.value,
+            operation.value as Value,
             operation.settings,
           ),
         });
@@ -264,7 +269,7 @@ export class Transaction<
     }
   }
 
-  private decode(operation: Operation<Value>, response: etcdserverpb.ResponseOp, revision: number): unknown {
+  private decode(operation: Operation<unknown>, response: etcdserverpb.ResponseOp, revision: number): unknown {
     const { reader } = this;
     switch (operation.kind) {
       case 'get':

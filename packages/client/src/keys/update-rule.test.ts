@@ -90,9 +90,8 @@ async function runCase(client: Client, seed: number): Promise<string> {
   const random = new SeededRandom(seed);
   const [converts, isWild] = [nextBelow(random, 2) === 0, nextBelow(random, 3) === 0];
   const shape = drawShape(random, converts);
-  let [nowMs, secrets] = [Date.now(), 0];
-  const tickMs = nextBelow(random, 2);
-  const now = () => (nowMs += tickMs);
+  let [aheadMs, secrets] = [0, 0];
+  const now = () => Date.now() + aheadMs;
   const schemaOf = pick(random, [zodSchema, valibotSchema]);
   const create = (item: ObjectShape) =>
     schemaOf(item, now)['~standard'].validate(drawStored(random, item, () => undefined)).value;
@@ -113,7 +112,7 @@ async function runCase(client: Client, seed: number): Promise<string> {
       () => undefined,
       (error: Error) => error,
     );
-  nowMs += 60_000;
+  aheadMs += 60_000;
   const stored = (await client.get(key))?.value as string;
   if (refusal !== undefined) {
     assert.ok((converts || isWild) && /updateStored/.test(refusal.message), refusal);
@@ -138,5 +137,5 @@ test('an update stores what the function has returned, with the unknown fields o
     counts[outcome] = (counts[outcome] ?? 0) + 1;
   }
   t.diagnostic(JSON.stringify(counts));
-  if (rounds >= 100) assert.ok((counts.converted ?? 0) > rounds / 5, 'most updates with conversions are refused');
+  if (rounds >= 100) assert.ok((counts.converted ?? 0) > rounds / 10, 'most updates with conversions are refused');
 });

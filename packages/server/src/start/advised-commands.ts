@@ -24,11 +24,15 @@ export class AdvisedCommands {
     this.endpoint = config.advertiseClientUrls[0]?.href.replace(/^http.*:0$/, '') || 'CLIENT-URL';
   }
 
+  /** A command for another member stays as it is. */
   readonly complete = (text: string): string =>
-    text.replace(/(?<=[`"])quorate (ctl|recover)\b([^`"]*[`"])( with its usual flags)?/g, (_, command, rest) => {
-      const flags = command === 'ctl' ? this.clientFlags() : this.memberFlags();
-      return `npx --no -- quorate ${command}${textOf(flags)}${rest}`;
-    });
+    text.replace(
+      /(?<!that member, and run `)(?<=[`"])quorate (ctl|recover)\b([^`"]*[`"])( with its usual flags)?/g,
+      (_, command, rest) => {
+        const flags = command === 'ctl' ? this.clientFlags() : this.memberFlags();
+        return `npx --no -- quorate ${command}${textOf(flags)}${rest}`;
+      },
+    );
 
   readonly completeError = (error: unknown): unknown => {
     if (!(error instanceof Error) || this.complete(error.message) === error.message) return error;

@@ -53,8 +53,9 @@ export interface QuorateOptions {
   /** Without a logger, the member then prints no problems. */
   readonly quiet?: boolean;
   /**
-   * The member calls this function when the member has failed, for example after a failed write. By default the error
-   * is an uncaught exception.
+   * The member calls this function when the member has failed, for example after a failed write. By default the
+   * program's handler of `uncaughtException` gets the error. Without such a handler, the member prints the error, and
+   * the program continues.
    */
   readonly onFatal?: (error: unknown) => void;
   /**

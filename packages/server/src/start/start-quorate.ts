@@ -1,4 +1,4 @@
-import { CodedError, delay, hasCode, reasonOf, silentLogger } from '@quorate/base';
+import { CodedError, delay, hasCode, messageOf, reasonOf, silentLogger } from '@quorate/base';
 import { emitWarning, NodeClock } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
@@ -51,8 +51,11 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
   }
   const commands = new AdvisedCommands(config);
   const onFatal = (error: unknown) => {
-    if (checked.onFatal === undefined) throw commands.completeError(error);
-    checked.onFatal(commands.completeError(error));
+    commands.completeError(error);
+    if (checked.onFatal !== undefined) checked.onFatal(error);
+    else if (process.listenerCount('uncaughtException') > 0) throw error;
+    else if (logger === silentLogger) emitWarning(`the member has stopped: ${messageOf(error)}`);
+    else start.logger.error('the member has stopped', { error: messageOf(error) });
   };
   const log = logger === silentLogger ? 'nothing' : logger instanceof ProblemLog ? 'problems' : 'all';
   const start = {
