@@ -77,7 +77,7 @@ export async function tryPackages(tarballs, hasRunners) {
   await step('npx quorate --version', npx('quorate', '--version'));
   const dist = join(folder, 'node_modules', 'quorate', 'dist');
   await step('the AWS SDK', tryAwsSdk(folder, [process.execPath, join(dist, 'bin', 'quorate.cjs')]));
-  if (!readFileSync(join(dist, 'third-party-licenses.txt'), 'utf8').includes('@aws-sdk/credential-provider-node'))
+  if (!readFileSync(join(dist, 'third-party-licenses.txt'), 'utf8').includes('@aws-sdk/credential-provider-ini'))
     throw new Error('the list of licences lacks the AWS SDK');
   await step('import', node('member.mjs'));
   await step('require', node('member.cjs'));

@@ -4,7 +4,9 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
+import nodeTls from 'node:tls';
 import { inspect } from 'node:util';
+import { Authority } from '@quorate/tls/testing';
 import { fileWith, issueCertificate, temporaryDirectory } from './testing/fixtures.ts';
 import { startProxy } from './testing/mock-network.ts';
 import { startRoles } from './testing/mock-roles.ts';
@@ -17,6 +19,8 @@ const identity = (t: TestContext) => ({
   AWS_WEB_IDENTITY_TOKEN_FILE: fileWith(t, 'first\n'),
   AWS_ROLE_ARN: 'arn:role',
 });
+const needsDefaultCas = { skip: !('setDefaultCACertificates' in nodeTls) && 'Node.js cannot set the default CAs' };
+const needsEnvProxy = { skip: !process.allowedNodeEnvironmentFlags.has('--use-env-proxy') && 'Node.js uses no proxy' };
 const keys = 'aws_access_key_id = profile\naws_secret_access_key = secret';
 const refusal = (code: string) => [400, tag('Error', tag('Code', code), tag('Message', 'bad first'))] as const;
 
@@ -48,6 +52,14 @@ test('STS is reached through the tunnel of a proxy', async (t) => {
   assert.equal(proxy.requests[0]?.method, 'CONNECT');
 });
 
+test('AWS_CA_BUNDLE applies to the web identity of a source profile', async (t) => {
+  const { tls, AWS_CA_BUNDLE } = issueCertificate(t);
+  const { signerWith } = await startRoles(t, tls);
+  const source = `[profile web]\nrole_arn = arn:web\nweb_identity_token_file = ${fileWith(t, 'first')}`;
+  const env = profile(t, 'role_arn = arn:role', 'source_profile = web', source);
+  assert.equal(await signerWith({ ...env, AWS_CA_BUNDLE }), 'AssumeRole-2');
+});
+
 test('a profile with SSO needs a login, and then uses its token', async (t) => {
   const { url, requests, open } = await startRoles(t);
   const HOME = temporaryDirectory(t);
@@ -71,27 +83,54 @@ test('a credential_process runs with the variables of the store', async (t) => {
   assert.equal(await signerWith({ ...env, KEYS }), 'program');
 });
 
-test('the role of a container comes after the keys of a profile, with the newest token and without a proxy', async (t) => {
-  const { tls, AWS_CA_BUNDLE } = issueCertificate(t);
-  const [{ url, requests, faults, open, signerWith, expire }, proxy] = [await startRoles(t, tls), await startProxy(t)];
+test('the role of a container comes after the keys of a profile, with the newest token', async (t) => {
+  const { url, requests, faults, open, signerWith, expire } = await startRoles(t);
   const file = fileWith(t, 'first\n');
-  const env = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file, AWS_CA_BUNDLE };
+  const env = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file };
   assert.equal(await signerWith({ ...env, ...profile(t, keys) }), 'profile');
-  const { signer } = await open({ ...env, HTTPS_PROXY: proxy.url });
+  const { signer } = await open(env);
   faults.push([200, '{"AccessKeyId":']);
   assert.equal(await signer(), 'container-2');
   fs.writeFileSync(file, 'second');
   expire();
   assert.equal(await signer(), 'container-3');
   const tokens = requests.map(({ headers }) => headers.authorization);
-  assert.deepEqual([tokens, proxy.requests], [['first', 'first', 'second'], []]);
+  assert.deepEqual(tokens, ['first', 'first', 'second']);
+});
+
+test('AWS_CA_BUNDLE applies to the agent of a container', needsDefaultCas, async (t) => {
+  const { tls, AWS_CA_BUNDLE } = issueCertificate(t);
+  const { url, signerWith } = await startRoles(t, tls);
+  const other = fileWith(t, new Authority('other').certificate);
+  const both = fileWith(t, [other, AWS_CA_BUNDLE].map((file) => fs.readFileSync(file)).join('\n'));
+  const env = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url };
+  assert.equal(await signerWith({ ...env, AWS_CA_BUNDLE: both }), 'container-1');
+  await assert.rejects(signerWith({ ...env, AWS_CA_BUNDLE: other }, { attemptsMax: 1 }), /certificate/);
+});
+
+test('the role of an instance uses no proxy under NODE_USE_ENV_PROXY', needsEnvProxy, async (t) => {
+  const [{ signerWith }, proxy] = [await startRoles(t), await startProxy(t)];
+  const env = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: proxy.url };
+  await signerWith(env);
+  await signerWith({ ...env, ...profile(t, 'role_arn = arn:role', 'credential_source = Ec2InstanceMetadata') });
+  assert.equal(proxy.requests.length, 0);
+});
+
+test('no later source replaces a web identity or the role of a container that fails', async (t) => {
+  const { url, requests, faults, signerWith } = await startRoles(t);
+  const container = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url };
+  const missing = { ...identity(t), AWS_WEB_IDENTITY_TOKEN_FILE: path.join(temporaryDirectory(t), 'missing') };
+  await assert.rejects(signerWith({ ...missing, ...profile(t, keys), ...container }), /role arn:role: ENOENT/);
+  faults.push([403, '']);
+  await assert.rejects(signerWith(container), /the container: HTTP status 403$/);
+  assert.equal(requests.length, 1);
 });
 
 test('a failure of the agent of a container is reported with its reason, but without secrets', async (t) => {
   const { url, faults, open } = await startRoles(t);
   const env = { AWS_CONTAINER_CREDENTIALS_FULL_URI: url, AWS_CONTAINER_AUTHORIZATION_TOKEN: 'hunter3' };
   const { signer } = await open(env, { attemptsMax: 1 });
-  faults.push([200, 'hunter2'], [403, 'no role for hunter3'], [403, 'no role for hunter3']);
+  faults.push([200, 'hunter2'], [403, 'no role for hunter3']);
   assert.doesNotMatch(await signer().then(() => 'hunter2', inspect), /hunter2/);
   await assert.rejects(signer(), { code: 'backup/target', message: /the container: .*403: no role for \*\*\*$/ });
 });
@@ -99,7 +138,8 @@ test('a failure of the agent of a container is reported with its reason, but wit
 test('the agent of a container may write the expiration with an offset', async (t) => {
   const { url, faults, signerWith } = await startRoles(t);
   for (const Expiration of ['2099-01-01T00:00:00+00:00', '2099-01-01T00:00:00.123456-08:00']) {
-    faults.push([200, JSON.stringify({ AccessKeyId: 'offset', SecretAccessKey: 's', Token: 't', Expiration })]);
+    const body = JSON.stringify({ AccessKeyId: 'offset', SecretAccessKey: 's', Token: 't', Expiration });
+    faults.push([200, body], [200, body]);
     assert.equal(await signerWith({ AWS_CONTAINER_CREDENTIALS_FULL_URI: url }, { attemptsMax: 1 }), 'offset');
   }
 });

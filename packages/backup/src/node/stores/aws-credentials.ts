@@ -43,10 +43,11 @@ export async function chooseCredentials(signal: AbortSignal, options: Credential
     return () => ask('fromIni', `the credentials of the AWS profile "${profile.name}"`, more);
   }
   if (variable(env, 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', 'AWS_CONTAINER_CREDENTIALS_FULL_URI') !== undefined)
-    return async () => ask('remoteProvider', 'the role of the container', await containerToken(env));
+    return async () => ask('fromHttp', 'the role of the container', await containerToken(env));
 
   if (metadata === undefined) throw noCredentialsError(profile);
-  const askInstance = (timeoutMs?: number) => ask('remoteProvider', 'the role of an EC2 instance', metadata, timeoutMs);
+  const askInstance = (timeoutMs?: number) =>
+    ask('fromInstanceMetadata', 'the role of an EC2 instance', metadata, timeoutMs);
   // No variable shows that a machine is an instance of EC2, so this asks the metadata service at once.
   await askInstance(limits.probeTimeoutMs)
     .catch(() => askInstance(limits.probeTimeoutMs))
@@ -54,7 +55,7 @@ export async function chooseCredentials(signal: AbortSignal, options: Credential
   return askInstance;
 }
 
-/** Returns the SDK's variables for a web identity. They hide the profile, whose keys the SDK would prefer. */
+/** Returns the SDK's variables for a web identity. They hide the profile, which could change the endpoint. */
 function webIdentity(options: CredentialsOptions): Env | undefined {
   const [tokenFile, roleArn] = [settingOf(options, 'WEB_IDENTITY_TOKEN_FILE'), settingOf(options, 'ROLE_ARN')];
   if (tokenFile === undefined) return undefined;
@@ -83,7 +84,6 @@ function metadataVariables(options: CredentialsOptions): Env | undefined {
   if (isOff(options.env) || (endpoint === undefined && isOff(process.env))) return undefined;
   const isIpv6 = settingOf(options, 'EC2_METADATA_SERVICE_ENDPOINT_MODE')?.toLowerCase() === 'ipv6';
   return {
-    AWS_EC2_METADATA_DISABLED: undefined,
     AWS_EC2_METADATA_SERVICE_ENDPOINT: endpoint,
     AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE: isIpv6 ? 'IPv6' : 'IPv4',
   };

@@ -8,8 +8,7 @@ import { type StoreError, storeError } from '../store-error.ts';
 import { workerScript } from './worker-script.ts';
 
 export interface SdkTask {
-  /** The SDK's name for the provider in its chain that must give the credentials. */
-  readonly provider: 'fromIni' | 'fromTokenFile' | 'remoteProvider';
+  readonly provider: 'fromIni' | 'fromTokenFile' | 'fromHttp' | 'fromInstanceMetadata';
   readonly env: Env;
   readonly ca: string | undefined;
   /** Limits each silence of a server. */
@@ -28,7 +27,9 @@ export type SdkResult =
  */
 export async function askSdk({ env, ...task }: SdkTask, signal: AbortSignal): Promise<IssuedCredentials> {
   signal.throwIfAborted();
-  const worker = new Worker(workerScript(), { eval: true, env: sdkVariables(env), workerData: task });
+  // Under NODE_USE_ENV_PROXY, Node.js would send the requests for the role of this machine to a proxy.
+  const execArgv = process.allowedNodeEnvironmentFlags.has('--use-env-proxy') ? ['--no-use-env-proxy'] : undefined;
+  const worker = new Worker(workerScript(), { eval: true, env: sdkVariables(env), execArgv, workerData: task });
   const onTimeout = () => worker.emit('error', storeError(`there is no result after ${task.totalMs / 1000} s`));
   const timer = nodeClock.setTimer(task.totalMs, onTimeout);
   // A failure after the result must not end the process.

@@ -1,75 +1,53 @@
-// The thread of ask-sdk.ts. It has its own `process.env` and its own modules, so its changes affect no other code.
+// The thread of ask-sdk.ts. It calls one provider of the SDK, because a chain would go on to another identity.
 import { subscribe } from 'node:diagnostics_channel';
-import http from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import tls from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
-import { defaultProvider } from '@aws-sdk/credential-provider-node';
-import { CodedError, messageOf } from '@quorate/base';
+import { fromHttp } from '@aws-sdk/credential-provider-http';
+import { fromIni } from '@aws-sdk/credential-provider-ini';
+import { fromTokenFile } from '@aws-sdk/credential-provider-web-identity';
+import { CodedError, messageOf, silentLogger } from '@quorate/base';
+import { fromContainerMetadata, fromInstanceMetadata } from '@smithy/credential-provider-imds';
 import { HttpClient } from '../http-client.ts';
-import { safeText } from '../response-error.ts';
+import { safeText, serverTimeMs } from '../response-error.ts';
 import { type StoreError, targetError, transientError } from '../store-error.ts';
 import type { SdkResult, SdkTask } from './ask-sdk.ts';
 import { requestHandler } from './request-handler.ts';
 
 const { provider, ca, timeoutMs } = workerData as Omit<SdkTask, 'env'>;
-/** The SDK names only in its log why a provider has failed. */
-let reason: string | undefined;
-let hasBegun = false;
-/** The status of the last response, which the SDK's chain does not pass on. */
-let status = 200;
-/** The time of the last server. The clock of this machine may be wrong. */
-let serverMs = Number.NaN;
-/** The start of the last refusal, which the chain does not pass on either. */
-let refusal = '';
+const { AWS_REGION = '', AWS_CONTAINER_CREDENTIALS_FULL_URI, AWS_CONTAINER_AUTHORIZATION_TOKEN } = process.env;
+// The providers pass on neither the status of a response, nor the server's time, nor the text of a refusal.
+let last = { status: 200, timeMs: 0, refusal: '' };
 subscribe('http.client.response.finish', (event) => {
-  const { response } = event as { response: http.IncomingMessage };
-  status = response.statusCode ?? status;
-  serverMs = Date.parse(response.headers.date ?? '');
-  if (status < 400) return;
-  // A listener would take the body from the SDK.
-  const push = response.push.bind(response);
-  response.push = (chunk: Buffer | null) => {
-    refusal = chunk?.toString() ?? refusal;
-    response.push = push;
-    return push(chunk);
-  };
+  const { response } = event as { response: IncomingMessage };
+  last = { status: response.statusCode ?? 0, timeMs: serverTimeMs(response), refusal: '' };
+  if (provider === 'fromHttp' && last.status >= 400) response.on('data', (chunk) => (last.refusal ||= String(chunk)));
 });
 
-/** Some agents of containers write the time with an offset, as RFC 3339 allows. The SDK accepts only `Z`. */
-function acceptTimeOffsets(): void {
-  const { parse } = JSON;
-  const inUtc = (key: string, value: unknown) =>
-    (key === 'Expiration' && typeof value === 'string' && new Date(value).toJSON()) || value;
-  JSON.parse = (text, reviver = inUtc) => parse(text, reviver);
-}
-
-/** Ends the SDK's chain after the chosen provider, because the next provider would give another identity. */
-function followChain(line: unknown): void {
-  const [, next] = /defaultProvider::(\w+)$/.exec(String(line)) ?? [];
-  if (hasBegun && next !== undefined) throw new Error(reason ?? 'the source has given no credentials');
-  hasBegun ||= next === provider;
-  if (hasBegun) reason ??= /^@smithy\/property-provider -> (?!AWS_EC2_METADATA_V1)(.*)/s.exec(String(line))?.[1];
-}
-
 async function resolveCredentials(): Promise<SdkResult> {
-  // Under NODE_USE_ENV_PROXY, the default agent would send the requests for the role of this machine to a proxy.
-  http.globalAgent = new http.Agent();
-  acceptTimeOffsets();
-  if (ca !== undefined) {
-    // The provider for containers has no option for AWS_CA_BUNDLE.
-    const { createSecureContext } = tls;
-    tls.createSecureContext = (options) => createSecureContext({ ...options, ca });
-  }
-  const handler = requestHandler(new HttpClient({ ca, env: process.env }), timeoutMs);
+  // `fromHttp` has no option for CAs. Node.js 22.19 and later can set those of one thread.
+  const { setDefaultCACertificates } = tls as { setDefaultCACertificates?: (certificates: string[]) => void };
+  if (ca !== undefined && AWS_CONTAINER_CREDENTIALS_FULL_URI?.startsWith('https:')) setDefaultCACertificates?.([ca]);
+  const client = { requestHandler: requestHandler(new HttpClient({ ca, env: process.env }), timeoutMs) };
   // The store retries.
-  const { accessKeyId, secretAccessKey, sessionToken, expiration } = await defaultProvider({
-    logger: { debug: followChain, info() {}, warn() {}, error() {} },
-    clientConfig: { requestHandler: handler, maxAttempts: 1 },
-    maxRetries: 0,
-    timeout: timeoutMs,
-    ec2MetadataV1Disabled: true,
-  })();
-  const lifetimeMs = (expiration?.getTime() ?? Infinity) - (serverMs || Date.now());
+  const limits = { timeout: timeoutMs, maxRetries: 0, clientConfig: { ...client, maxAttempts: 1 } };
+  const options = { ...limits, logger: silentLogger, ec2MetadataV1Disabled: true };
+  const providers = {
+    // A source profile with a web identity ignores `clientConfig`.
+    fromIni: () => fromIni(options)({ callerClientConfig: { ...client, region: async () => AWS_REGION } }),
+    fromTokenFile: () => fromTokenFile(options)(),
+    // `fromHttp` throws a TypeError for an expiration with an offset. The older provider for the same URL accepts it.
+    fromHttp: () =>
+      fromHttp(options)().catch((error: unknown) => {
+        if (!(error instanceof TypeError)) throw error;
+        return fromContainerMetadata(options)().catch(() => Promise.reject(error));
+      }),
+    // The provider postpones an expiration that has passed by this machine's clock, which may be wrong.
+    fromInstanceMetadata: () =>
+      fromInstanceMetadata(options)().then((all) => ({ ...all, expiration: all.originalExpiration ?? all.expiration })),
+  };
+  const { accessKeyId, secretAccessKey, sessionToken, expiration } = await providers[provider]();
+  const lifetimeMs = (expiration?.getTime() ?? Infinity) - (last.timeMs || Date.now());
   return { credentials: { accessKeyId, secretAccessKey, sessionToken }, lifetimeMs };
 }
 
@@ -77,11 +55,14 @@ function failureOf(error: unknown): StoreError {
   if (error instanceof CodedError) return error as StoreError;
   // The message of the JSON parser would quote the secrets.
   if (error instanceof SyntaxError) return transientError('the response holds no credentials');
-  const isBusy = status >= 500 || status === 429;
-  if (provider !== 'remoteProvider') return (isBusy ? transientError : targetError)(safeText(messageOf(error), []));
-  const text = safeText(refusal, [process.env.AWS_CONTAINER_AUTHORIZATION_TOKEN]);
-  if (status !== 200) return (isBusy ? transientError : targetError)(`HTTP status ${status}${text && `: ${text}`}`);
-  return transientError(safeText(reason ?? 'the service does not respond with credentials', []));
+  const safe = (text: string) => safeText(text, [AWS_CONTAINER_AUTHORIZATION_TOKEN]);
+  // Without a token of IMDSv2, the SDK reports only that version 1 is turned off.
+  const hasNoToken = (error as Error).name === 'InstanceMetadataV1FallbackError';
+  const reason = hasNoToken ? 'the service does not respond with credentials' : safe(messageOf(error));
+  const { status, refusal } = last;
+  const errorOf = status >= 500 || status === 429 ? transientError : targetError;
+  if (provider === 'fromIni' || provider === 'fromTokenFile') return errorOf(reason);
+  return status === 200 ? transientError(reason) : errorOf(`HTTP status ${status}${refusal && `: ${safe(refusal)}`}`);
 }
 
 void resolveCredentials()
