@@ -1,4 +1,4 @@
-import { type Fields, fieldOf, fingerprint, hasFields, isSame, type Path } from './fingerprint.ts';
+import { type Fields, fieldOf, fingerprint, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
 
 /** The stored form of a part of the schema's output. */
 export interface Origin {
@@ -18,21 +18,25 @@ export const isInstance = (value: object): boolean =>
   !Array.isArray(value) && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) !== null;
 const sorted = (values: readonly unknown[]): string[] => values.map(fingerprint).sort();
 const namesOf = (value: unknown): string[] =>
-  Object.keys(Object(value)).filter((name) => Object(value)[name] !== undefined);
+  isContainer(value) ? Object.keys(value).filter((name) => value[name] !== undefined) : [];
 
-/**
- * Tells whether the schema has at most added and removed fields.
- * @param known the fields that the schema returns for other items of the list, and thus would not remove
- */
-function agrees(stored: unknown, read: unknown, known?: ReadonlySet<string>): boolean {
+/** Returns the fields of each item that its counterpart lacks, with their values. */
+const onlyIn = (items: readonly unknown[], others: readonly unknown[]): string[] =>
+  items.flatMap((item, i) =>
+    namesOf(item).flatMap((name) =>
+      partAt(others[i], [name]) === undefined ? fingerprint([name, partAt(item, [name])]) : [],
+    ),
+  );
+
+/** Tells whether the schema has at most added and removed fields, and no field has gone from one item to another. */
+function agrees(stored: unknown, read: unknown): boolean {
   if (Array.isArray(stored) && Array.isArray(read)) {
-    const names = new Set(read.filter(hasFields).flatMap(namesOf));
-    return stored.length === read.length && stored.every((item, index) => agrees(item, read[index], names));
+    if (stored.length !== read.length || !stored.every((item, index) => agrees(item, read[index]))) return false;
+    const added = new Set(onlyIn(read, stored));
+    return !onlyIn(stored, read).some((field) => added.has(field));
   }
   if (!hasFields(stored) || !hasFields(read)) return isSame(stored, read);
-  return Object.keys(stored).every((name) =>
-    fieldOf(read, name) === undefined ? !known?.has(name) : agrees(stored[name], read[name]),
-  );
+  return Object.keys(stored).every((name) => fieldOf(read, name) === undefined || agrees(stored[name], read[name]));
 }
 
 /**
@@ -105,7 +109,7 @@ export class Origins {
         ...origin,
         stored: undefined,
         before: fieldOf(Object(origin.before), name),
-        hidesData: origin.hidesData,
+        hidesData: origin.hidesData && origin.stored !== null,
       };
       Reflect.set(copy, name, this.mark(part, origin.parts?.get(name) ?? { ...supplied, parts: undefined }, names));
     }

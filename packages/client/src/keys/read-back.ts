@@ -22,6 +22,8 @@ export function refusal(path: Path, reason: string): InvalidValueError {
 
 const distorted = 'the schema would read it as another value';
 const normalize = (text: string): string => text.normalize().trim().toLowerCase();
+export const isNormalized = (a: unknown, b: unknown): boolean =>
+  typeof a === 'string' && typeof b === 'string' && normalize(a) === normalize(b);
 
 /** Checks that the schema reads the result of an update as the program has returned it. */
 export class ReadBack {
@@ -85,7 +87,7 @@ export class ReadBack {
       if (!this.known.has(partAt(root, path.slice(0, -1))) || !this.comesFromUnknown(root, path)) return;
       throw refusal(path, 'the schema computes it from other fields');
     }
-    if (typeof wanted === 'string' && typeof read === 'string' && normalize(wanted) === normalize(read)) return;
+    if (isNormalized(wanted, read)) return;
     const areLists = Array.isArray(stored) && Array.isArray(wanted) && Array.isArray(read);
     if (areLists && this.sort(stored, wanted, read)) return;
     if (areLists ? wanted.length !== read.length : !(hasFields(wanted) && hasFields(read)))

@@ -236,6 +236,37 @@ test('an update refuses a change that only the stored form shows', () => {
   assert.throws(() => update(primaryFirst, servers, (list) => list.slice(0, 1)), refused('the value'));
 });
 
+test('an update refuses a new spelling of a renamed field, and a list in the place of a hidden one', () => {
+  const renamed = ({ display_name }: Any) => ({ name: display_name });
+  assert.throws(() => update(renamed, { display_name: 'ann' }, setting({ name: 'Ann' })), refused('name'));
+  const caught = ({ hooks }: Any) => ({ hooks: hooks.includes('new') ? undefined : hooks });
+  assert.throws(() => update(caught, { hooks: ['new'] }, setting({ hooks: ['old'] })), refused('hooks'));
+});
+
+test('an object that takes the fields of two others gets no unknown field, and loses none', () => {
+  const pick =
+    (...names: string[]) =>
+    (one: Any) =>
+      one && Object.fromEntries(names.map((name) => [name, one[name]]));
+  const account = ({ user, invite }: Any) => ({ user: pick('name', 'team')(user), invite: pick('team')(invite) });
+  const stored = { user: { name: 'eve' }, invite: { team: 'x', admin: true } };
+  const accept = ({ user, invite }: Any) => ({ user: { ...user, ...invite } });
+  assert.throws(() => update(account, stored, accept), refused('invite'));
+  const jobs = ({ base, job }: Any) => ({ base, job: pick('id', 'tries')(job) });
+  const rebuild = (value: Any) => ({ ...value, job: { ...value.base, id: value.job.id } });
+  assert.throws(() => update(jobs, { base: { tries: 1 }, job: { id: 1, key: 'A' } }, rebuild), refused('job'));
+});
+
+test('an update can fill a list that is stored as null, and keeps the order of a record', () => {
+  const convert = ({ list, record }: Any) => ({ list: list ?? [], record });
+  const change = (value: Any) => {
+    value.list.push(1);
+    return { ...value, record: { b: 2, a: 1 } };
+  };
+  const result = update(convert, { list: null, record: { a: 1, b: 2 } }, change);
+  assert.equal(JSON.stringify(result), '{"list":[1],"record":{"b":2,"a":1}}');
+});
+
 test('a promise or an error never replaces an object', () => {
   for (const x of [Promise.resolve(), new Error()]) {
     for (const old of [a, {}, []]) assert.throws(() => update(setting({}), { x: old }, setting({ x })), /has the type/);

@@ -2,7 +2,7 @@ import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
 import { isContainer, isInstance, type Origin, Origins } from './origins.ts';
-import { hasTime, type JsonSchema, ReadBack, refusal } from './read-back.ts';
+import { hasTime, isNormalized, type JsonSchema, ReadBack, refusal } from './read-back.ts';
 
 /**
  * One `update` of a value with a schema. The program changes the output of the schema, but the cluster stores its
@@ -12,7 +12,7 @@ export class SchemaUpdate {
   readonly readBack: ReadBack;
   private readonly schema: JsonSchema;
   private readonly origins: Origins;
-  /** The objects that hide data, and that the result still has. */
+  /** The objects that the result still has. */
   private readonly kept = new Set<Origin>();
   /** The objects of the result that the program has built. */
   private built: Fields[] = [];
@@ -57,11 +57,9 @@ export class SchemaUpdate {
     if (root.parts === undefined && root.hidesData) this.checkConverted(wanted, root);
     const merged = this.merge(wanted, root);
     const builtNames = new Set(this.built.flatMap(Object.keys));
-    for (const { path, parts } of this.built.length === 0 ? [] : hiding.filter((origin) => !this.kept.has(origin))) {
-      const names = [...(parts?.keys() ?? [])];
-      if (2 * names.filter((name) => builtNames.has(name)).length >= names.length)
+    for (const { path, parts = new Map() } of hiding.filter((origin) => !this.kept.has(origin)))
+      if (parts.size === 0 ? this.built.length > 0 : [...parts.keys()].some((name) => builtNames.has(name)))
         throw refusal(path, 'a new object may replace it, and lacks its stored data; spread the old object');
-    }
     return this.readBack.write(merged, wanted);
   }
 
@@ -71,16 +69,20 @@ export class SchemaUpdate {
       if (place.stored !== undefined || !this.storesDefaults) return place.stored;
     if (Array.isArray(after)) {
       const own = this.origins.of(after)[0];
-      if (own?.hidesData) throw refusal(own.path, 'the schema converts or hides a part of it');
+      if (own?.hidesData && own.stored !== null) throw refusal(own.path, 'the schema converts or hides a part of it');
       return Array.from(after, (item, i) => this.merge(item, place?.parts?.get(`${i}`)));
     }
     if (!hasFields(after)) return after;
     const origins = this.origins.of(after);
-    const hiding = origins.find(({ hidesData }) => hidesData);
-    if (hiding && (origins.length > 1 || this.kept.has(hiding) || hiding.parts === undefined))
+    const hiding = origins.find(({ hidesData, stored }) => hidesData && stored !== null);
+    const isCopy = origins.some((origin) => this.kept.has(origin));
+    // The object in this place has no symbol if its fields are unlike those of the hiding one.
+    const placeNames = [...(place?.parts?.keys() ?? [])];
+    const isMixed = placeNames.some((name) => name in after) && !placeNames.some((name) => hiding?.parts?.has(name));
+    if (hiding && (origins.length > 1 || isCopy || hiding.parts === undefined || (isMixed && place !== hiding)))
       throw refusal(hiding.path, 'its stored data would reach another object');
-    if (hiding) this.kept.add(hiding);
-    if (origins.length === 0) this.built.push(after);
+    if (origins.length === 0 || isCopy) this.built.push(after);
+    for (const origin of origins) this.kept.add(origin);
     // A place without hidden data only tells which defaults need not be stored.
     const origin = origins[0] ?? (place?.hidesData ? undefined : place);
     if (origin?.parts && hasFields(origin.stored)) return this.mergeFields(after, origin, origin.stored);
@@ -90,15 +92,18 @@ export class SchemaUpdate {
   private isUnchanged(after: unknown, place: Origin): boolean {
     if (!isSame(place.before, after)) return false;
     if (typeof after !== 'object' || after === null) return true;
-    const isOpaque = isInstance(after) && Object.keys(after).length === 0 && !/Date|URL|Set|Map/.test(typeOf(after));
+    const isOpaque = isInstance(after) && !/Date|URL|Set|Map/.test(typeOf(after));
     if (isOpaque && !this.origins.of(after).includes(place)) throw refusal(place.path, 'its content is private');
-    return !this.hasMovedData(after);
+    return this.isInPlace(after, place.before, place.hidesData);
   }
 
-  private hasMovedData(value: unknown): boolean {
-    if (!isContainer(value)) return false;
-    const isHiding = this.origins.of(value).some(({ hidesData, parts }) => hidesData && parts !== undefined);
-    return isHiding || Object.values(value).some((part) => this.hasMovedData(part));
+  /** Objects that look equal may hide different data. @param hidesData a new object would lack that data */
+  private isInPlace(value: unknown, before: unknown, hidesData: boolean): boolean {
+    if (!isContainer(value)) return true;
+    const origins = this.origins.of(value);
+    if (origins.some((origin) => origin.hidesData && origin.before !== before)) return false;
+    if (hidesData && origins.length === 0 && hasFields(value)) return false;
+    return Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name]), hidesData));
   }
 
   /** A program may overwrite a converted number or text, but cannot edit a converted list or object. */
@@ -108,16 +113,22 @@ export class SchemaUpdate {
   }
 
   private mergeFields(after: Fields, origin: Origin, stored: Fields): Fields {
-    const names = new Set([...Object.keys(stored), ...Object.keys(after)]);
+    const order = (fields: Iterable<string>) =>
+      String([...fields].filter((name) => name in after && origin.parts?.has(name)));
+    const isReordered = order(Object.keys(after)) !== order(origin.parts?.keys() ?? []);
+    const names = new Set((isReordered ? [after, stored] : [stored, after]).flatMap(Object.keys));
     const entries = [...names].map((name) => {
       const [place, value] = [origin.parts?.get(name), fieldOf(after, name)];
+      if (place === undefined && value !== undefined && isContainer(fieldOf(stored, name)))
+        throw refusal([...origin.path, name], 'the schema hides what is stored there');
       if (place === undefined)
         return [name, value === undefined ? fieldOf(stored, name) : this.merge(value, undefined)];
       if (place.hidesData && place.parts === undefined) this.checkConverted(value, place);
       const merged = this.merge(value, place);
       if (place.stored !== undefined) return [name, merged];
       const { root } = this.origins;
-      if (isContainer(merged) && origin.hidesData && this.readBack.comesFromUnknown(root.stored, place.path))
+      const mayGoUnnoticed = isContainer(merged) || isNormalized(merged, place.before);
+      if (mayGoUnnoticed && origin.hidesData && this.readBack.comesFromUnknown(root.stored, place.path))
         throw refusal(place.path, 'the schema computes it from other fields');
       // A default such as the current time would be different at the next read.
       return [name, merged ?? (hasTime(value) && this.isInput(origin, place.path, value) ? value : merged)];
@@ -128,13 +139,13 @@ export class SchemaUpdate {
   }
 
   /** Tells whether the schema accepts a stored field at this path, and does not ignore it. */
-  private isInput({ stored, parts }: Origin, path: Path, value: unknown): boolean {
+  private isInput({ stored }: Origin, path: Path, value: unknown): boolean {
     const name = path.at(-1) as string;
     const read = (field: unknown) => {
       const replace = (_: string, part: unknown) => (part === stored ? { ...(stored as Fields), [name]: field } : part);
       return attempt(() => partAt(this.schema.parse(JSON.stringify(this.origins.root.stored, replace)), path));
     };
-    const shape = JSON.stringify([name, ...(parts?.keys() ?? [])]);
+    const shape = `${path.length} ${name}`;
     if (!this.inputs.has(shape)) this.inputs.set(shape, isSame(read(value), value) && !isSame(read([[]]), value));
     return this.inputs.get(shape) === true;
   }

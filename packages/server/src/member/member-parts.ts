@@ -50,6 +50,9 @@ import type { PartContext } from './part-context.ts';
 import { PeerRequestHandler } from './peer-request-handler.ts';
 import { StallMonitor } from './stall-monitor.ts';
 
+/** On a full disk, this much of the allocated log stays for deletions and the expiry of leases. */
+const sparedLogBytes = 1024 * 1024;
+
 /** The parts of a member that `Member` uses by name. */
 export interface MemberParts {
   /** All parts, in the order in which they start, receive events and stop. */
@@ -111,8 +114,11 @@ export function makeParts(context: PartContext): MemberParts {
   // While another member leads, the entries reach this member in any case. An election must fail no request.
   const mayOtherLead = () =>
     replica.isLeader ? replica.successorsAmong().length > 0 : replica.leader === 0n || replica.canLead(replica.leader);
+  // The database can wait for space while the log has the write.
+  const fitsIntoLog = ({ length }: Uint8Array) =>
+    storage.wal.allocatedBytes >= length + sparedLogBytes && state.backend.isFull !== true;
   const lacksSpaceFor = (field: number, request: Uint8Array) =>
-    space.isFull && !mayOtherLead() && addsData(field, request);
+    space.isFull && !mayOtherLead() && addsData(field, request) && !fitsIntoLog(request);
   const access = openAccess(deps, config, state.auth, replica, {
     gate,
     writeAdmission,

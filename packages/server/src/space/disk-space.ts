@@ -53,7 +53,7 @@ const snapshotWait = { growthBytes: mebibyte, pauseMs: 1_000, retryMs: 30_000, f
 /** A member that lives shorter, as in a test, writes no reserve, unless the volume has less than this free space. */
 const lateReserve = { afterMs: 60_000, availableBytesMin: 1024 * mebibyte };
 /** The log keeps this share of the reserve's size ahead of its end. No other program can take that space. */
-const logShare = 1 / 4;
+const logShare = 1 / 2;
 /** The space is low without room for a copy of the database and this much log, but not above this share. */
 const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
 

@@ -92,6 +92,10 @@ export class SegmentWriter {
     this.writtenEnd = this.end();
   }
 
+  get allocatedBytes(): number {
+    return this.filler?.allocatedBytes ?? 0;
+  }
+
   allocate(bytes: number): void {
     this.filler?.fillUpTo(this.position, this.position + bytes);
   }

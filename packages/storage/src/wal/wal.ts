@@ -415,6 +415,11 @@ export class Wal {
     if (this.failure !== undefined) throw this.failure;
   }
 
+  /** The log can grow by this size on a full disk. */
+  get allocatedBytes(): number {
+    return this.writer.allocatedBytes;
+  }
+
   /** Takes the blocks for the next bytes of the current segment, in the background. */
   allocate(bytes: number): void {
     if (this.failure === undefined) this.writer.allocate(bytes);

@@ -33,6 +33,23 @@ function reserveWrites(filler: ZeroFiller, start: number, count: number, bytes: 
   return start + count * bytes;
 }
 
+test('a quiet log gets its next blocks without a gap, and a busy one gets none', async () => {
+  const file = await new MemoryDisk().open('/segment', create);
+  const filler = new ZeroFiller(file, 100 * pieceBytes, assert.ifError);
+  const settle = async () => {
+    for (let turn = 0; turn < 20; turn++) await new Promise(setImmediate);
+  };
+  const position = reserveWrites(filler, 0, 16, 1024);
+  await settle();
+  assert.equal(filler.allocatedBytes, 0);
+  filler.fillUpTo(position, position + 4 * pieceBytes);
+  await settle();
+  assert.equal(filler.allocatedBytes, 4 * pieceBytes);
+  filler.fillUpTo(position + 3 * pieceBytes, position + 7 * pieceBytes);
+  await settle();
+  assert.equal(filler.allocatedBytes, pieceBytes);
+});
+
 test('the log waits only for a zero write that covers its own position', async () => {
   const { disk, file, release } = await blockedFile();
   const filler = new ZeroFiller(file, 4 * pieceBytes, assert.ifError);

@@ -52,6 +52,11 @@ export class ZeroFiller {
     return this.piece !== undefined && end > this.piece.from ? this.piece.written : undefined;
   }
 
+  /** The log can grow by this size without new blocks. */
+  get allocatedBytes(): number {
+    return this.reserved < this.gapEnd ? 0 : Math.max(0, (this.piece?.from ?? this.filled) - this.reserved);
+  }
+
   /** Writes the next piece if the log will soon need it. */
   fillAhead(): void {
     if (this.writes < recentWrites || this.averageBytes > shortWriteBytes) return;
