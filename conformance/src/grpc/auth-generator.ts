@@ -13,6 +13,13 @@ const grant = (name: string, permType: number, key: string, end: string): Genera
   request: { name, perm: range(key, end, { permType }) },
 });
 
+const firstGrants = [
+  ['r1', 2, 'a', 'c'],
+  ['r1', 0, 'c', 'e'],
+  ['r2', 1, 'b', 'f'],
+  ['r3', 2, 'd', OPEN],
+] as const;
+
 /** Creates the users, roles and keys of the generator. Authentication stays disabled. */
 export const authSetUp: readonly GeneratedCall[] = [
   { method: 'Auth.UserAdd', request: { name: 'root', password: 'rootpw' } },
@@ -24,10 +31,7 @@ export const authSetUp: readonly GeneratedCall[] = [
     method: 'Auth.UserGrantRole',
     request: { user, role: ROLES[index] },
   })),
-  grant('r1', 2, 'a', 'c'),
-  grant('r1', 0, 'c', 'e'),
-  grant('r2', 1, 'b', 'f'),
-  grant('r3', 2, 'd', OPEN),
+  ...firstGrants.map(([role, type, key, end]) => grant(role, type, key, end)),
   ...['a', 'b', 'c', 'd', 'e', 'f'].map((key) => ({
     method: 'KV.Put',
     request: { key: b(key), value: b('first') },
@@ -38,6 +42,10 @@ export const authSetUp: readonly GeneratedCall[] = [
 export class AuthGenerator extends RandomChoices {
   /** The number that the values of puts contain. */
   step = 0;
+  /** A role keeps one type for each range, because Quorate refuses a change of the type that etcd half ignores. */
+  private readonly types = new Map<string, number>(
+    firstGrants.map(([role, type, key, end]) => [`${role} ${key} ${end}`, type]),
+  );
 
   interval(): { key: Buffer; range_end: Buffer } {
     const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -83,11 +91,13 @@ export class AuthGenerator extends RandomChoices {
         return { method: 'Auth.UserGet', request: { name: user } };
       case 10:
         return { method: this.pick(['Auth.UserList', 'Auth.RoleList', 'Auth.AuthStatus']), request: {} };
-      default:
-        return {
-          method: 'Auth.RoleGrantPermission',
-          request: { name: role, perm: { permType: this.below(3), ...this.interval() } },
-        };
+      default: {
+        const [drawn, keys] = [this.below(3), this.interval()];
+        const name = `${role} ${keys.key} ${keys.range_end}`;
+        const permType = this.types.get(name) ?? drawn;
+        this.types.set(name, permType);
+        return { method: 'Auth.RoleGrantPermission', request: { name: role, perm: { permType, ...keys } } };
+      }
     }
   }
 
