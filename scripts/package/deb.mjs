@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { commandOf, programOnPath } from '@quorate/harness';
+import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
 import { tool } from '../platforms/tools.mjs';
 import { packDebian } from './debian-package.mjs';
@@ -17,7 +17,20 @@ const node = await buildOrExit(async () => {
   );
   return tool(`node-linux-${process.arch}@24`, 'bin/node');
 });
-execFileSync(node, [join(root, 'scripts', 'package', 'executable.mjs')], { stdio: 'inherit' });
+
+/** Returns a copy of Node.js without its symbols. `strip` would damage the finished single file. */
+function stripNode() {
+  const strip = programOnPath('strip');
+  if (!strip.found) {
+    console.error('The program keeps its symbols, because `strip` of the package binutils is missing.');
+    return node;
+  }
+  const copy = join(scratchDir('node'), 'node');
+  execFileSync(strip.command, ['--remove-section=.comment', '-o', copy, node]);
+  return copy;
+}
+
+execFileSync(stripNode(), [join(root, 'scripts', 'package', 'executable.mjs')], { stdio: 'inherit' });
 const nodeLicenses = ['LICENSE', 'share/doc/nodejs/copyright']
   .map((name) => join(node, '../..', name))
   .filter(existsSync);

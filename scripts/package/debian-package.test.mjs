@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -20,6 +20,17 @@ test('the package has the units, and its command prepares the single file as the
   assert.deepEqual(readdirSync(join(folder, 'usr/lib/systemd/system')), ['quorate-backup.service', 'quorate.service']);
   const output = execFileSync(join(folder, 'usr/bin/quorate'), ['--memory-limit=1GiB'], { encoding: 'utf8' });
   assert.equal(output, '32768 --memory-limit=1GiB\n');
+});
+
+test('lintian finds no error in the files around the program', {
+  skip: skipWithout(programOnPath('dpkg-deb'), programOnPath('lintian')),
+}, () => {
+  const folder = scratchDir('deb');
+  const [program, deb] = [join(folder, 'program'), join(folder, 'quorate.deb')];
+  writeFileSync(program, '#!/bin/sh\n', { mode: 0o700 });
+  packDebian(program, 'none', deb);
+  const { status, stdout, stderr } = spawnSync('lintian', ['--fail-on=error', deb], { encoding: 'utf8' });
+  assert.equal(status, 0, stdout + stderr);
 });
 
 test('no installation starts a member, which would form its own cluster without settings', () => {

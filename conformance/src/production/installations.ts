@@ -46,9 +46,15 @@ export function debianPackage(page: Page): Installation {
     upgrade: (machines) => machines.onMembers(install),
     async checkRemoval(machines) {
       const machine = machines.machine('m3');
-      await machine.run('apt-get purge -y quorate; ls /var/lib/quorate/member/snap/db /etc/quorate/peer.key');
+      const enablement = async () => (await machine.attempt('systemctl is-enabled quorate quorate-backup')).stdout;
+      await machine.run('apt-get remove -y quorate');
       assert.equal((await machine.attempt('pgrep --uid quorate')).exit, 1, 'the member runs without its package');
-      await machine.run(`${install}; systemctl enable --now quorate`);
+      await machine.run(install);
+      assert.equal(await enablement(), 'enabled\ndisabled\n');
+      await machine.run('apt-get purge -y quorate; ls /var/lib/quorate/member/snap/db /etc/quorate/peer.key');
+      await machine.run(install);
+      assert.equal(await enablement(), 'disabled\ndisabled\n');
+      await machine.run('systemctl enable --now quorate');
     },
   };
 }
