@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync } from 'node:fs';
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import type { Logger } from '@quorate/base';
 import { run, scratchDir } from '@quorate/harness';
 import { makeConfig, parseArguments } from 'quorate/config';
@@ -38,19 +38,36 @@ test('the image starts beside empty folders, in a chosen directory, and with dat
   assert.match(log, /does not use a volume of etcd/);
 });
 
-test('the image says how to change the owner of a directory that it cannot read', { skip }, async (t) => {
+/** Returns the log of the check for a folder that only root may read. Another process gives up that user. */
+async function checkDenied(t: TestContext, folder: string, argsOf: (root: string) => string[]): Promise<string> {
   const root = scratchDir('image');
-  const hidden = join(root, 'default.etcd');
   chmodSync(root, 0o755);
-  mkdirSync(hidden, 0);
-  t.after(() => chmodSync(hidden, 0o700));
-  // Root may read everything, so another process gives up that user.
+  mkdirSync(join(root, folder), 0);
+  t.after(() => chmodSync(join(root, folder), 0o700));
+  const args = argsOf(root);
   const script = `const { checkVolumes } = await import(${JSON.stringify(new URL('container-image.js', import.meta.url))});
+    const { makeConfig, parseArguments } = await import(${JSON.stringify(import.meta.resolve('quorate/config'))});
+    const config = makeConfig(parseArguments(${JSON.stringify(args)}), {});
     if (process.getuid() === 0) process.setuid(65532);
-    const root = process.argv[1], write = (message, { advice }) => console.log(message, advice);
-    checkVolumes({ error: write, fatal: write }, { dataDir: root + '/var/lib/quorate' }, root);`;
+    const write = (message, { advice, files }) => console.log(message, advice, files ?? '');
+    checkVolumes({ error: write, fatal: write }, config, process.argv[1]);`;
   const { stdout, stderr } = await run(process.execPath, ['--input-type=module', '--eval', script, root]);
-  assert.match(stdout + stderr, /chown IMAGE -R \d+:\d+ .*default\.etcd.*\nrefused to start empty/);
+  return stdout + stderr;
+}
+
+test('the image says how to change the owner of a directory that it cannot read', { skip }, async (t) => {
+  const log = await checkDenied(t, 'default.etcd', (root) => [`--data-dir=${root}/var/lib/quorate`]);
+  assert.match(log, /chown IMAGE -R \d+:\d+ .*default\.etcd.*\nrefused to start empty/);
+});
+
+test('the image has advice for the data and the keys of kubeadm, which are in a hostPath', { skip }, async (t) => {
+  const log = await checkDenied(t, 'etcd', (root) => {
+    writeFileSync(join(root, 'server.key'), '', { mode: 0o644 });
+    writeFileSync(join(root, 'peer.key'), '', { mode: 0 });
+    return [`--data-dir=${root}/etcd`, `--key-file=${root}/server.key`, `--peer-key-file=${root}/peer.key`];
+  });
+  assert.match(log, /cannot write the directory.*For a hostPath, as under kubeadm, set runAsUser to 0/);
+  assert.match(log, /cannot read the keys.*set runAsUser to 0 instead\. [^,]*peer\.key\n/);
 });
 
 test('the image listens for its health check with any settings for metrics', () => {

@@ -26,7 +26,8 @@ export function withHealthListener(config: MemberConfig): MemberConfig {
  * Logs what is wrong with the volumes. Returns false if the member would start empty beside the data of etcd.
  * @param root stands for the root folder in tests
  */
-export function checkVolumes(logger: Logger, { dataDir, walDir }: MemberConfig, root = '/'): boolean {
+export function checkVolumes(logger: Logger, config: MemberConfig, root = '/'): boolean {
+  const { dataDir, walDir } = config;
   const isChosen = isAbsolute(dataDir) && dataDir !== join(root, imageDataDir);
   for (const found of isChosen ? [] : etcdPlaces(root).filter((place) => place !== resolve(dataDir))) {
     const fields = { 'data-dir': dataDir, found, advice: `To use it, set data-dir or ETCD_DATA_DIR to ${found}.` };
@@ -39,6 +40,7 @@ export function checkVolumes(logger: Logger, { dataDir, walDir }: MemberConfig, 
     if (mayHaveMember(found) || isMounted(found)) logger.warn('the member does not use a volume of etcd', fields);
   }
   for (const folder of [dataDir, walDir]) if (folder) adviseOnOwner(logger, resolve(folder));
+  adviseOnKeys(logger, config);
   return true;
 }
 
@@ -73,12 +75,25 @@ function isDenied(path: string): boolean {
   return code === 'ENOENT' && dirname(path) !== path ? isDenied(dirname(path)) : code === 'EACCES';
 }
 
+/** The kubelet does not change the owner of a hostPath. */
+const kubernetesAdvice = (): string =>
+  `In Kubernetes, set fsGroup to ${process.getgid?.()}. For a hostPath, as under kubeadm, set runAsUser to 0 instead.`;
+
+function adviseOnKeys(logger: Logger, { clientTls, peerTls }: MemberConfig): void {
+  const files = new Set([clientTls, peerTls].flatMap(({ keyFile, clientKeyFile }) => [keyFile, clientKeyFile]));
+  const denied = [...files].filter((file) => accessError(file, constants.R_OK) === 'EACCES');
+  if (denied.length === 0) return;
+  const user = process.getuid?.();
+  const advice = `Let the user ${user} read the files, or run the container as root like etcd. ${kubernetesAdvice()}`;
+  logger.error('the user of the container cannot read the keys', { files: denied.join(), user, advice });
+}
+
 function adviseOnOwner(logger: Logger, folder: string): void {
   if (!['member/wal', 'member/snap/db'].some((name) => isDenied(join(folder, name)))) return;
   const [user, group] = [process.getuid?.(), process.getgid?.()];
   const advice =
     accessError(folder) === 'ENOENT'
       ? `Mount a volume at ${folder}, or give its parent to the user ${user}.`
-      : `Run \`docker run --rm --user 0 --volumes-from CONTAINER --entrypoint chown IMAGE -R ${user}:${group} ${shellWord(folder)}\`, or run the container as root like etcd. In Kubernetes, set fsGroup to ${group}.`;
+      : `Run \`docker run --rm --user 0 --volumes-from CONTAINER --entrypoint chown IMAGE -R ${user}:${group} ${shellWord(folder)}\`, or run the container as root like etcd. ${kubernetesAdvice()}`;
   logger.error('the user of the container cannot write the directory', { dir: folder, user, advice });
 }
