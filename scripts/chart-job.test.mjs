@@ -25,15 +25,17 @@ function volumesOf(...changes) {
 
 /** Returns a release of three members that was installed at hour 1. A run is killed after `callsMax` calls. */
 function makeRelease() {
-  const state = { set: { replicas: 3, createdMs: hourMs } };
+  const state = { set: { replicas: 3, generation: 1, createdMs: hourMs, request: {} } };
   const events = [];
   const change = (event) => {
     assert.equal(state.set.replicas, 0, 'a volume changes while the members run');
     return events.push(event) > 0;
   };
   const scale = (replicas) => {
-    if (state.set.replicas !== replicas) events.push(replicas === 0 ? 'stop' : `start ${replicas}`);
+    if (state.set.replicas === replicas) return state.set.generation;
+    events.push(replicas === 0 ? 'stop' : `start ${replicas}`);
     state.set.replicas = replicas;
+    return ++state.set.generation;
   };
   const steps = {
     load: () => structuredClone(state),
@@ -42,32 +44,44 @@ function makeRelease() {
     readBackup() {},
     hasMajority: () => false,
     stopMembers: () => scale(0),
+    whenStopped() {},
     startMembers: scale,
     examine: () => volumesOf(empty, empty, {}),
     found: (first) => change(`found ${first}`),
     join: (first) => change(`join ${first}`),
   };
-  function run(request, { hour = 10, callsMax = Infinity, overrides = {} } = {}) {
+  function run(request, { hour = 10, callsMax = Infinity, overrides = {}, attempted = [] } = {}) {
     const get = (target, name) => async (argument) => {
       if (callsMax-- <= 0) throw new Error('killed');
       return target[name](argument);
     };
-    return recover(new Proxy({ ...steps, ...overrides }, { get }), request, hour * hourMs);
+    return recover(new Proxy({ ...steps, ...overrides }, { get }), { request, attempted, nowMs: hour * hourMs });
   }
-  return { state, events, run };
+  return { state, events, run, scale };
 }
 
 const fail = () => Promise.reject(new PermanentError('it fails'));
+const kill = () => Promise.reject(new Error('killed'));
 
-test('a recovery that is killed at any point continues, and never changes a volume after the start', async () => {
-  for (const hour of [9, 10]) {
-    for (let callsMax = 0, isKilled = true; isKilled; callsMax++) {
-      const { events, run, state } = makeRelease();
-      isKilled = (await run(requestAt(9), { callsMax }).catch(({ message }) => message)) === 'killed';
+/** Yields a release for each call at which the job of the request can be killed. */
+async function* killedReleases(request) {
+  for (let callsMax = 0; ; callsMax++) {
+    const release = makeRelease();
+    if ((await release.run(request, { callsMax }).catch(({ message }) => message)) !== 'killed') return;
+    yield release;
+  }
+}
+
+test('a recovery that is killed at any point ends as advised, and never changes a volume after the start', async () => {
+  for (const isRenewed of [false, true]) {
+    for await (const { events, run, state } of killedReleases(requestAt(9))) {
       const isStopped = state.set.replicas === 0;
       if (isStopped) assert.throws(() => checkNoRecovery(state), /unfinished/);
+      const mustRenew = state.last?.generation === 0;
+      if (mustRenew) await assert.rejects(run(requestAt(9)), /cancelled or interrupted/);
+      if (mustRenew && isStopped) assert.throws(() => checkNoRecovery(state), /requestedAt=\$\(date/);
       // The operator may repeat the command, which has a new time.
-      const request = requestAt(isStopped ? hour : 9);
+      const request = requestAt(mustRenew || (isStopped && isRenewed) ? 10 : 9);
       await run(request);
       await run(request);
       assert.match(String(events), /^stop,(found 2,)+(join 2,)+start 3$/);
@@ -76,19 +90,80 @@ test('a recovery that is killed at any point continues, and never changes a volu
   }
 });
 
-test('a request that is replaced, changed, old, early or from another install changes nothing', async () => {
+test('a cancelled restore never runs at a later upgrade, also if the members are stopped again by then', async () => {
+  let cancelled = 0;
+  for (const replicas of [3, 0]) {
+    for await (const { events, run, scale, state } of killedReleases(requestAt(9))) {
+      if (state.last?.phase !== 'examining') continue;
+      scale(3);
+      scale(replicas);
+      events.length = 0;
+      for (const hour of [10, 11]) await assert.rejects(run(requestAt(9), { hour }), /cancelled or interrupted/);
+      assert.deepEqual(events, []);
+      await run(requestAt(12));
+      assert.match(String(events), /found 2,join 2,start 3$/);
+      cancelled++;
+    }
+  }
+  assert.ok(cancelled >= 10);
+});
+
+test('a new request runs once, whatever its time is', async () => {
   const { events, run } = makeRelease();
-  assert.match(await run(requestAt(0)), /older than the StatefulSet/);
-  await assert.rejects(run(requestAt(2), { hour: 27 }), /more than a day old/);
-  for (const hour of [10, 12]) await assert.rejects(run(requestAt(11), { hour }), /came before that time/);
-  assert.deepEqual(events.splice(0), []);
-  await run(requestAt(8));
-  await run(requestAt(9));
-  assert.equal(events.splice(0).length, 8);
-  assert.match(await run(requestAt(8)), /a later request/);
-  assert.match(await run(requestAt(9), { hour: 1000 }), /has been carried out/);
-  await assert.rejects(run(requestAt(9, 'members')), /had other values/);
+  const requests = [9, 0, 1000, 8].map((hour) => requestAt(hour));
+  for (const request of requests) assert.match(await run(request, { hour: 100 }), /is recovered, and/);
+  assert.equal(events.splice(0).length, 16);
+  for (const request of requests.slice(0, -1)) assert.match(await run(request), /belongs to the past/);
+  for (const requestedAt of [requestAt(8).requestedAt, '1970-01-01T09:00:00+01:00'])
+    assert.match(await run({ ...requestAt(8), requestedAt }), /has been carried out/);
+  await assert.rejects(run(requestAt(8, 'members')), /had other values/);
   assert.deepEqual(events, []);
+});
+
+test('a request that came with an install, or with an upgrade that has not carried it out, never runs', async () => {
+  const { events, run, state } = makeRelease();
+  const { set } = state;
+  // Argo CD runs the hook before the install, and Helm does not.
+  Object.assign(state, { set: undefined });
+  assert.match(await run(requestAt(7)), /came with an install/);
+  state.set = { ...set, request: requestAt(8) };
+  assert.match(await run(requestAt(8)), /came with an install/);
+  state.set = { ...set, replicas: 0 };
+  await assert.rejects(run(requestAt(9)), /has no replicas/);
+  state.set = set;
+  await assert.rejects(run(requestAt(9)), /was refused/);
+  for (const hour of [7, 8]) assert.match(await run(requestAt(hour)), /belongs to the past/);
+  await assert.rejects(run(requestAt(10), { attempted: [requestAt(10).requestedAt] }), /an earlier upgrade/);
+  assert.deepEqual(events, []);
+});
+
+test('no request that a preview build has done, ignored, refused or left cancelled runs, but a new one does', async () => {
+  const { events, run, state } = makeRelease();
+  Object.assign(state.set, { request: undefined });
+  assert.match(await run(requestAt(0)), /belongs to the past/);
+  await assert.rejects(run(requestAt(2), { hour: 27 }), /was refused/);
+  state.set.request = {};
+  assert.match(await run(requestAt(0)), /belongs to the past/);
+  await assert.rejects(run(requestAt(2)), /was refused/);
+  assert.deepEqual(events, []);
+  for (const phase of ['done', 'examining']) {
+    const { events, run, state } = makeRelease();
+    const last = { request: requestAt(8), phase, replicas: 3, followsChanges: false };
+    Object.assign(state, { last, early: [requestAt(11).requestedAt] });
+    assert.match(await run(requestAt(8)).catch(String), /has been carried out|cancelled/);
+    await run(requestAt(9));
+    assert.match(await run(requestAt(7)), /belongs to the past/);
+    await assert.rejects(run(requestAt(11), { hour: 12 }), /was refused/);
+    assert.equal(String(events), 'stop,found 2,join 2,start 3');
+  }
+});
+
+test('a recovery that a preview build has left unfinished continues', async () => {
+  const { events, run, scale, state } = makeRelease();
+  scale(0);
+  Object.assign(state, { last: { request: requestAt(8), phase: 'joining', replicas: 3, first: 1 } });
+  await run(requestAt(8));
+  assert.equal(String(events), 'stop,join 1,start 3');
 });
 
 test('a refused request leaves the members running, and does not act when its obstacle is gone', async () => {
@@ -115,11 +190,15 @@ test('the members stay stopped after a change of a volume, also if another reque
 });
 
 test('an interrupted recovery does not continue after somebody has started the members', async () => {
-  const { run, state } = makeRelease();
-  await assert.rejects(run(requestAt(9), { overrides: { found: fail } }));
   for (const replicas of [3, 0]) {
-    state.set.replicas = replicas;
-    await assert.rejects(run(requestAt(9)), /the members have run since/);
+    const { events, run, scale } = makeRelease();
+    await assert.rejects(run(requestAt(9), { overrides: { join: kill } }));
+    scale(3);
+    scale(replicas);
+    await assert.rejects(run(requestAt(9)), /the members may have run since/);
+    events.length = 0;
+    await run(requestAt(10));
+    assert.match(String(events), /found 2,join 2,start 3$/);
   }
 });
 

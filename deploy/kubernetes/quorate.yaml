@@ -53,6 +53,9 @@ kind: StatefulSet
 metadata:
   name: quorate
   labels: { app: quorate }
+  annotations:
+    # A request for a recovery changes this value, because tools such as Argo CD do not compare hooks.
+    quorate-recovery-request: "{}"
 spec:
   serviceName: quorate-members
   replicas: 3

@@ -122,7 +122,13 @@ export async function checkChartOutput(site: DeploySite): Promise<void> {
   checkJobs(resources);
   // With --reuse-values, a release of an earlier chart lacks these values.
   const earlier = await render(site, chartFolder, { ...allValues, recovery: null, jobs: null, ipFamilyPolicy: null });
-  assert.deepEqual(firstOf('StatefulSet', earlier), firstOf('StatefulSet', resources), 'a pod knows of the recovery');
+  const [without, withRequest] = [firstOf('StatefulSet', earlier), firstOf('StatefulSet', resources)];
+  assert.deepEqual(without.spec, withRequest.spec, 'a pod knows of the recovery');
+  // Argo CD compares only the objects that are no hooks.
+  assert.deepEqual(without.metadata.annotations, { 'quorate-recovery-request': '{}' });
+  assert.deepEqual(withRequest.metadata.annotations, {
+    'quorate-recovery-request': JSON.stringify({ from: 'backup', moment: '2000000001', requestedAt, timeline: 'one' }),
+  });
 }
 
 function checkJobs(resources: ReturnType<typeof parseManifest>): void {

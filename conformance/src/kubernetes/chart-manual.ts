@@ -38,7 +38,7 @@ export async function checkManual(namespace: Namespace): Promise<void> {
       await shell('kubectl delete configmap quorate-recoveries');
       assert.match(await shell(`${upgrade}; kubectl logs job/quorate-recover`), /has been carried out/);
       await shell(`helm rollback quorate ${version}`);
-      assert.match(await shell(`${upgrade}; kubectl logs job/quorate-recover`), /a later request/);
+      assert.match(await shell(`${upgrade}; kubectl logs job/quorate-recover`), /belongs to the past/);
       await shell('kubectl delete pod quorate-1').then(() => whenWhole(namespace));
       await loseVolumes('quorate-0').then(() => whenWhole(namespace));
     }),

@@ -111,7 +111,8 @@ jobs:
 
 # An upgrade with a new requestedAt stops all members and recovers the cluster, once. See docs/kubernetes.md.
 recovery:
-  # The present time, from `date -u +%FT%TZ`. Never let a template or a pipeline compute it for each upgrade.
+  # The present time, from `date -u +%FT%TZ`. It only names the request, which does not expire. Never let a template
+  # or a pipeline compute it for each upgrade.
   requestedAt: ""
   # `members` continues with the newest member, the name of a pod with that member, and `backup` restores the backup.
   from: ""

@@ -52,11 +52,15 @@ export const create = (resource, object) => call('POST', '/api/v1', resource, [4
 export const patchStatefulSet = (name, body) =>
   call('PATCH', '/apis/apps/v1', `statefulsets/${name}?fieldManager=quorate-job`, [], body);
 
-/** Sets the replicas without becoming the owner of that field, because Helm 4 does not change a field of others. */
+/**
+ * Sets the replicas without becoming the owner of that field, because Helm 4 does not change a field of others.
+ * @returns {Promise<number>} the generation of the StatefulSet
+ */
 export async function scale(name, replicas) {
   const patch = (body) => patchStatefulSet(name, body);
-  const { resourceVersion, managedFields: all = [] } = (await patch({ spec: { replicas } })).metadata;
+  const { generation, resourceVersion, managedFields: all = [] } = (await patch({ spec: { replicas } })).metadata;
   await patch({ metadata: { resourceVersion, managedFields: all.filter(({ manager }) => manager !== 'quorate-job') } });
+  return generation;
 }
 
 /** Returns false if the disruption budget refuses, or if the pod has been replaced in the meantime. */

@@ -29,7 +29,8 @@ const records = recoveryRecords(settings.name);
 const jobs = {
   async recover() {
     const options = readJson('recovery.json');
-    console.log(await recover({ ...records, ...recoverySteps(settings.name, options) }, options.request, Date.now()));
+    const deps = { ...records, ...recoverySteps(settings.name, options) };
+    console.log(await recover(deps, { ...options, nowMs: Date.now() }));
   },
   async prepare() {
     await checkOwnDomain();

@@ -8,6 +8,17 @@ import { retryCall } from './retry.mjs';
 const annotation = 'quorate-recoveries';
 const mapValues = (object, map) => Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value)]));
 
+/** @returns {import('./recovery.mjs').StatefulSet} */
+function describeSet({ spec, metadata }) {
+  const request = metadata.annotations?.['quorate-recovery-request'];
+  return {
+    replicas: spec.replicas,
+    generation: metadata.generation,
+    createdMs: Date.parse(metadata.creationTimestamp),
+    request: request && JSON.parse(request),
+  };
+}
+
 /** @param {string} setName */
 export function recoveryRecords(setName) {
   const name = `${setName}-recoveries`;
@@ -19,19 +30,17 @@ export function recoveryRecords(setName) {
     /** @returns {Promise<State>} */
     async load() {
       const { set, data } = await read();
-      return {
-        ...mapValues(data, JSON.parse),
-        set: set && { replicas: set.spec.replicas, createdMs: Date.parse(set.metadata.creationTimestamp) },
-      };
+      return { ...mapValues(data, JSON.parse), set: set && describeSet(set) };
     },
     /** @param {Omit<State, 'set'>} change */
     async save(change) {
-      const data = { ...(await read()).data, ...mapValues(change, JSON.stringify) };
+      const { set, data: before } = await read();
+      const data = { ...before, ...mapValues(change, JSON.stringify) };
       await retryCall(
         async () => (await create('configmaps', { metadata: { name }, data })) ?? patchConfigMap(name, data),
       );
       const annotations = { [annotation]: JSON.stringify(data) };
-      await retryCall(() => patchStatefulSet(setName, { metadata: { annotations } }));
+      if (set !== undefined) await retryCall(() => patchStatefulSet(setName, { metadata: { annotations } }));
     },
   };
 }

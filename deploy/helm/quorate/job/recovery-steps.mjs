@@ -67,11 +67,12 @@ export function recoverySteps(name, { reader }) {
     removeWorkers: () => workers.removeAll(),
     startMembers: (replicas) => retryCall(() => scale(name, replicas)),
 
-    async stopMembers() {
+    /** Returns the generation of the StatefulSet, which rises if somebody starts the members. */
+    stopMembers() {
       console.log('The job now stops the members. It does the steps that `quorate recover` advises below by itself.');
-      await retryCall(() => scale(name, 0), patienceMs);
-      await whenGone(`app=${name},controller-revision-hash`, patienceMs);
+      return retryCall(() => scale(name, 0), patienceMs);
     },
+    whenStopped: () => whenGone(`app=${name},controller-revision-hash`, patienceMs),
 
     async hasMajority(replicas) {
       const pods = await retryCall(() => Promise.all(podNames({ name, replicas }).map(getPod)));

@@ -10,26 +10,41 @@ import { PermanentError } from './retry.mjs';
  * @property {Request} request
  * @property {'examining' | 'founding' | 'joining' | 'starting' | 'done' | 'refused'} phase
  * @property {number} replicas the number of members before the recovery has stopped them
+ * @property {number} [generation] that of the stopped StatefulSet, or 0 before the stop. Preview builds omit it.
  * @property {number} [first] the ordinal of the first member of the recovered cluster
  * @property {boolean} [followsChanges] an unfinished earlier recovery may have changed volumes
  * @property {string} [reason] why the recovery was refused
  *
+ * @typedef {object} StatefulSet
+ * @property {number} replicas
+ * @property {number} generation
+ * @property {number} createdMs
+ * @property {Partial<Request>} [request] the request that Helm has applied. Preview builds omit it.
+ *
  * @typedef {object} State
- * @property {{ replicas: number, createdMs: number } | undefined} set the StatefulSet
+ * @property {StatefulSet | undefined} set
  * @property {Recovery} [last]
- * @property {string[]} [early] the requests that came before their time
+ * @property {string[]} [past] the requests before `last`, and those that came without a recovery
+ * @property {string[]} [early] the requests that the rules of preview builds have refused
+ * @property {string} [pastUntil] the last request that a preview build has recorded
  *
  * @typedef {ReturnType<typeof import('./recovery-records.mjs').recoveryRecords>} Records
  * @typedef {Records & ReturnType<typeof import('./recovery-steps.mjs').recoverySteps>} Deps
+ *
+ * @typedef {object} Options
+ * @property {Request} request
+ * @property {string[]} [attempted] the requests of earlier upgrades, also if their job has never started
+ * @property {number} nowMs
  */
 
-const clockSkewMs = 5 * 60_000;
-const requestAgeMsMax = 24 * 3_600_000;
+const dayMs = 24 * 3_600_000;
 const renew = 'Remove the values in `recovery`, or set recovery.requestedAt to the present time to try again.';
 
-/** @param {Request} request */
-const timeOf = ({ requestedAt }) => Date.parse(requestedAt);
+/** A tool may write the same time in another form, and the request must keep its identity. */
+const idOf = (/** @type {string | undefined} */ requestedAt) => Date.parse(requestedAt ?? '');
+const isAmong = ({ requestedAt }, times) => (times ?? []).some((time) => idOf(time) === idOf(requestedAt));
 const asksSame = (one, other) => isDeepStrictEqual({ ...one, requestedAt: '' }, { ...other, requestedAt: '' });
+const refusal = ({ requestedAt }, text) => new PermanentError(`The request of ${requestedAt} ${text} ${renew}`);
 /** @param {Recovery} recovery */
 const isBeforeChanges = ({ phase, followsChanges }) => phase === 'examining' && !followsChanges;
 
@@ -41,63 +56,117 @@ const interruptedIn = ({ set, last }) =>
   set?.replicas === 0 && last?.phase !== 'done' && last?.phase !== 'refused' ? last : undefined;
 
 /**
+ * Tells whether the members have stayed stopped since the last recovery has stopped them.
+ * @param {State} state
+ */
+function canContinue(state) {
+  const recovery = interruptedIn(state);
+  return recovery !== undefined && [undefined, state.set?.generation].includes(recovery.generation);
+}
+
+/**
  * Fails if Helm would start the members on volumes that may have two histories, or that a job is about to change.
  * @param {State} state
  */
 export function checkNoRecovery(state) {
   const recovery = interruptedIn(state);
   if (recovery === undefined) return;
-  const values = Object.entries(recovery.request).map(([key, value]) => `recovery.${key}=${value}`);
+  const request = canContinue(state) ? recovery.request : { ...recovery.request, requestedAt: '$(date -u +%FT%TZ)' };
+  const values = Object.entries(request).map(([key, value]) => `recovery.${key}=${value}`);
   const finish = `A recovery is unfinished. Finish it with an upgrade that has --set ${values}`;
-  const cancel = `No volume has changed so far. To cancel, delete its job, and scale the StatefulSet to ${recovery.replicas}.`;
+  const cancel = `No volume has changed so far. To cancel for good, delete its job, and scale the StatefulSet to ${recovery.replicas}.`;
   throw new PermanentError(isBeforeChanges(recovery) ? `${finish}\n${cancel}` : finish);
+}
+
+/**
+ * A preview build has recorded only its last request, and has judged the others by their time. A request that it has
+ * ignored or refused must not run after an upgrade of the chart. Returns true for a request that it has ignored.
+ * @param {Records} records
+ * @param {State & { set: StatefulSet }} state
+ * @param {Options} options
+ */
+async function isPastForPreview(records, { set, early = [], pastUntil }, { request, nowMs }) {
+  const timeMs = idOf(request.requestedAt);
+  const isPreview = set.request === undefined;
+  if (timeMs < idOf(pastUntil) || (isPreview && timeMs < set.createdMs)) return true;
+  const isRefused = isAmong(request, early);
+  if (!isRefused && !(isPreview && timeMs < nowMs - dayMs)) return false;
+  if (!isRefused) await records.save({ early: [...early, request.requestedAt] });
+  throw refusal(request, 'was refused, because it came before that time or more than a day later.');
+}
+
+/**
+ * Decides on the request of the last recovery. That request can continue, but it never begins again.
+ * @param {Records} records
+ * @param {State & { set: StatefulSet, last: Recovery }} state
+ * @param {Request} request
+ * @returns {Promise<Recovery | string>}
+ */
+async function admitAgain(records, state, request) {
+  const { set, last } = state;
+  if (!asksSame(last.request, request)) throw refusal(request, 'had other values.');
+  if (last.phase === 'done') return 'this request has been carried out';
+  if (last.phase === 'starting') return { ...last, replicas: set.replicas || last.replicas };
+  if (canContinue(state)) return last;
+  // Clients may have written since, so the operator must decide again.
+  const reason = last.reason ?? 'It was cancelled or interrupted, and the members may have run since.';
+  // While the members are stopped, the record must keep other upgrades from starting them.
+  if (set.replicas > 0) await records.save({ last: { ...last, phase: 'refused', reason } });
+  throw refusal(request, `was refused: ${reason}`);
 }
 
 /**
  * Returns the recovery to begin or to continue, or the reason why there is nothing to do.
  * @param {Records} records
- * @param {Request} request
- * @param {number} nowMs
+ * @param {Options} options
  * @returns {Promise<Recovery | string>}
  */
-async function admit(records, request, nowMs) {
+async function admit(records, options) {
+  const { request, attempted } = options;
+  if (Number.isNaN(idOf(request.requestedAt))) throw refusal(request, 'has no valid time.');
   const state = await records.load();
-  const { set, last, early = [] } = state;
-  const { requestedAt } = request;
-  const refusal = (text) => new PermanentError(`The request of ${requestedAt} ${text} ${renew}`);
-  if (Number.isNaN(timeOf(request))) throw refusal('has no valid time.');
-  if (set === undefined || timeOf(request) < set.createdMs) return 'the request is older than the StatefulSet';
-  if (last !== undefined && timeOf(request) < timeOf(last.request)) return 'a later request has replaced this one';
-  if (early.includes(requestedAt) || timeOf(request) > nowMs + clockSkewMs) {
-    await records.save({ early: [...new Set([...early, requestedAt])] });
-    throw refusal('came before that time.');
+  const { set, last, past = [] } = state;
+  // Only a preview build saves `last` without `past`.
+  const pastUntil = state.past === undefined ? last?.request.requestedAt : state.pastUntil;
+  const close = (/** @type {Request[]} */ ...requests) => {
+    const added = requests.filter((one) => !isAmong(one, past)).map((one) => one.requestedAt);
+    return records.save({ past: [...past, ...added], ...(pastUntil && { pastUntil }) });
+  };
+  if (set !== undefined && last !== undefined && isAmong(request, [last.request.requestedAt]))
+    return admitAgain(records, { set, last }, request);
+  if (isAmong(request, past)) return 'this request belongs to the past';
+  if (set === undefined || isAmong(request, [set.request?.requestedAt])) {
+    await close(request);
+    return 'this request came with an install, a rollback, or an upgrade without hooks';
   }
+  if (await isPastForPreview(records, { ...state, set, pastUntil }, options)) {
+    await close(request);
+    return 'this request belongs to the past';
+  }
+  if (isAmong(request, attempted))
+    throw refusal(request, 'came with an earlier upgrade, which has not carried it out.');
   const interrupted = interruptedIn(state);
-  if (interrupted !== undefined && asksSame(interrupted.request, request)) return { ...interrupted, request };
-  if (last !== undefined && timeOf(request) === timeOf(last.request) && !isBeforeChanges(last)) {
-    if (!asksSame(last.request, request)) throw refusal('had other values.');
-    if (last.phase === 'done') return 'this request has been carried out';
-    if (last.phase === 'starting') return { ...last, replicas: set.replicas };
-    // Members have served since, so the operator must decide again.
-    const reason = last.reason ?? 'It was interrupted, and the members have run since.';
-    await records.save({ last: { ...last, phase: 'refused', reason } });
-    throw refusal(`was refused: ${reason}`);
-  }
-  if (timeOf(request) < nowMs - requestAgeMsMax) throw refusal('is more than a day old.');
   const { replicas } = interrupted ?? set;
-  if (replicas === 0) throw new PermanentError('The StatefulSet has no replicas. Scale it to its former size first.');
+  await close(...(last === undefined ? [] : [last.request]));
+  if (replicas === 0) {
+    const reason = 'The StatefulSet has no replicas. Scale it to its former size first.';
+    await records.save({ last: { request, phase: 'refused', replicas, reason } });
+    throw refusal(request, `was refused: ${reason}`);
+  }
+  if (interrupted !== undefined && canContinue(state) && asksSame(interrupted.request, request))
+    return { ...interrupted, request };
   const followsChanges = interrupted !== undefined && !isBeforeChanges(interrupted);
-  return { request, phase: 'examining', replicas, followsChanges };
+  return { request, phase: 'examining', replicas, generation: 0, followsChanges };
 }
 
 /**
  * Carries out a request at most once, and returns the last line of the log.
  * @param {Deps} deps
- * @param {Request} request
- * @param {number} nowMs
+ * @param {Options} options
  */
-export async function recover(deps, request, nowMs) {
-  const admitted = await admit(deps, request, nowMs);
+export async function recover(deps, options) {
+  const { request } = options;
+  const admitted = await admit(deps, options);
   if (typeof admitted === 'string') return `Nothing is recovered, because ${admitted}.`;
   let last = admitted;
   /** @param {Partial<Recovery>} change */
@@ -115,7 +184,8 @@ export async function recover(deps, request, nowMs) {
     if (last.phase === 'examining') {
       if (request.from === 'members' && (await deps.hasMajority(replicas)))
         throw new PermanentError('The cluster has a majority, so it replaces lost members by itself.');
-      await deps.stopMembers();
+      await advance({ generation: await deps.stopMembers() });
+      await deps.whenStopped();
       await advance({ phase: 'founding', first: chooseMember(await deps.examine(replicas), request.from) });
     }
     if (last.phase === 'founding') {

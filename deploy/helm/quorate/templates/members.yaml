@@ -70,6 +70,9 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: { app: {{ $name }} }
+  annotations:
+    # A request for a recovery changes this value, because tools such as Argo CD do not compare hooks.
+    quorate-recovery-request: {{ include "quorate.recoveryRequest" . | quote }}
 spec:
   serviceName: {{ $name }}-members
   replicas: {{ .Values.replicas }}

@@ -1,4 +1,18 @@
-{{- /* Only this hook knows of a recovery. So neither a pod that restarts nor a rollback can repeat it. */}}
+{{- /* Only this hook acts on a request. So neither a pod that restarts nor a rollback can repeat a recovery. */}}
+{{- define "quorate.recoveryRequest" -}}
+{{- $request := dict }}
+{{- with .Values.recovery }}
+{{- if .requestedAt }}
+{{- $request = pick . "requestedAt" "from" }}
+{{- if eq (toString .from) "backup" }}
+{{- $_ := set $request "moment" (toJson .moment | trimAll "\"") }}
+{{- $_ := set $request "timeline" (.timeline | default "") }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- toJson $request }}
+{{- end }}
+
 {{- define "quorate.recoveryRules" -}}
 - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ . }}], verbs: [get, patch] }
 - { apiGroups: [""], resources: [pods], verbs: [get, list, create, delete] }
@@ -54,11 +68,22 @@ spec:
 {{- with .Values.recovery }}
 {{- if .requestedAt }}
 {{- $name := include "quorate.name" $ }}
-{{- $request := pick . "requestedAt" "from" }}
-{{- $options := dict "request" $request }}
+{{- /* Helm writes this record itself, so it also has a request whose job never starts. */}}
+{{- $record := printf "%s-recovery-attempts" $name }}
+{{- $attempted := lookup "v1" "ConfigMap" $.Release.Namespace $record | dig "data" "requests" "[]" | fromJsonArray }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $record }}
+  annotations:
+    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook-weight: "-4"
+    helm.sh/hook-delete-policy: before-hook-creation
+data:
+  requests: {{ append $attempted .requestedAt | uniq | toJson | quote }}
+{{- $options := dict "request" (include "quorate.recoveryRequest" $ | fromJson) "attempted" $attempted }}
 {{- if eq (toString .from) "backup" }}
-{{- $_ := set $request "moment" (toJson .moment | trimAll "\"") }}
-{{- $_ := set $request "timeline" (.timeline | default "") }}
 {{- $_ := set $options "backup" (dict "location" ($.Values.backup.to | default "/backup") "isEncrypted" (not (empty .identitySecretName))) }}
 {{- $_ := set $options "reader" (include "quorate.backupReader" $ | fromYaml) }}
 {{- end }}
