@@ -19,7 +19,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --client 3.4,3.7         etcdctl versions to run (default both; each has its own server as reference)
   --tools t                3.7 or quorate: the etcdctl and etcdutl of the suite upstream (default 3.7)
   --filter text            only step files and gRPC parts whose name contains text
-  --only p                 chart, controllers, leader, load, memory, scenario or speed: one part of the suite kubernetes
+  --only p                 chart, controllers, kubeadm, leader, load, memory, scenario or speed: one part of the suite kubernetes
   --dns-seconds n          lifetime of DNS records in the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
@@ -120,7 +120,11 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     filter:
       values.only === undefined
         ? values.filter || (values['only-sqlite'] ? 'sqlite' : '')
-        : oneOf(values.only, ['chart', 'controllers', 'leader', 'load', 'memory', 'scenario', 'speed'], 'only'),
+        : oneOf(
+            values.only,
+            ['chart', 'controllers', 'kubeadm', 'leader', 'load', 'memory', 'scenario', 'speed'],
+            'only',
+          ),
     verbose: values.verbose,
     keep: values.keep,
     quick: values.quick,

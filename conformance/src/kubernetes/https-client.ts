@@ -17,10 +17,10 @@ export class HttpsClient {
   readonly url: string;
   private readonly options: RequestOptions;
 
-  constructor(folder: string, url: string) {
+  constructor(folder: string, url: string, servername = 'localhost') {
     const [ca, cert, key] = ['ca.crt', 'tls.crt', 'tls.key'].map((name) => readFileSync(join(folder, name)));
     this.url = url;
-    this.options = { ca, cert, key, servername: 'localhost', headers: { 'content-type': 'application/json' } };
+    this.options = { ca, cert, key, servername, headers: { 'content-type': 'application/json' } };
   }
 
   /** Fails unless the status is one of success. */

@@ -11,6 +11,8 @@ export type Namespace = Awaited<ReturnType<typeof openNamespace>>;
 
 /** The folder `deploy` as users have installed it before. */
 export const formerDeploy = '/share/former/deploy';
+/** The folder `deploy` of the preview build whose chart has judged a request for a recovery by its time. */
+export const recordingDeploy = '/share/recording/deploy';
 /** All members must fit on a node with two processors. */
 export const smallRequests = 'resources.requests.cpu=10m';
 export const imageOf = (tag: string) => ({ repository: 'quorate', tag, pullPolicy: 'Never' });

@@ -96,15 +96,20 @@ async function createVolumes(api: HttpsClient): Promise<void> {
   }
 }
 
-/** The directory of the site must be /root. */
-export async function startSingleNode(site: DeploySite, network: Network, dnsSeconds: number): Promise<void> {
-  const { node, pods, services, apiService } = network;
-  const ipam = { type: 'host-local', subnet: pods };
+/** Starts containerd, and returns the flags of the kubelet. The directory of the site must be /root. */
+export async function prepareKubelet(site: DeploySite, network: Network, settings = {}): Promise<string[]> {
+  const ipam = { type: 'host-local', subnet: network.pods };
   const plugins = [{ type: 'bridge', bridge: 'pods', isDefaultGateway: true, hairpinMode: true, ipam }];
   writeFileSync(site.path('pods.conflist'), JSON.stringify({ cniVersion: '1.0.0', name: 'pods', plugins }));
-  writeFileSync(site.path('kubelet.yaml'), stringify(kubeletSettings(network)));
-  writeFileSync(site.path('Corefile'), corefile(network, dnsSeconds));
+  writeFileSync(site.path('kubelet.yaml'), stringify({ ...kubeletSettings(network), ...settings }));
   await site.run('bash', '-ec', runtimeScript);
+  return ['--config=kubelet.yaml', `--node-ip=${network.node}`];
+}
+
+export async function startSingleNode(site: DeploySite, network: Network, dnsSeconds: number): Promise<void> {
+  const { node, services, apiService } = network;
+  const kubeletFlags = await prepareKubelet(site, network);
+  writeFileSync(site.path('Corefile'), corefile(network, dnsSeconds));
   // The programs of the node reach services too.
   await site.run('ip', 'route', 'add', services, 'dev', 'host0');
 
@@ -124,7 +129,7 @@ export async function startSingleNode(site: DeploySite, network: Network, dnsSec
   const config = '--kubeconfig=kubeconfig';
   const start = (program: string, ...args: string[]) => site.spawn(program, program, ...args);
   start('kube-scheduler', config, '--leader-elect=false', '--secure-port=0');
-  start('kubelet', config, '--config=kubelet.yaml', `--node-ip=${node}`);
+  start('kubelet', config, ...kubeletFlags);
   // The zeros leave the settings of the kernel alone.
   const zeros = ['max-per-core', 'tcp-timeout-established', 'tcp-timeout-close-wait'].map(
     (name) => `--conntrack-${name}=0`,
