@@ -50,7 +50,10 @@ function makeRelease() {
     found: (first) => change(`found ${first}`),
     join: (first) => change(`join ${first}`),
   };
-  function run(request, { hour = 10, callsMax = Infinity, overrides = {}, attempted = [] } = {}) {
+  function run(
+    request,
+    { hour = 10, callsMax = Infinity, overrides = {}, attempted = /** @type {string[]} */ ([]) } = {},
+  ) {
     const get = (target, name) => async (argument) => {
       if (callsMax-- <= 0) throw new Error('killed');
       return target[name](argument);

@@ -26,7 +26,7 @@ import { PermanentError } from './retry.mjs';
  * @property {Recovery} [last]
  * @property {string[]} [past] the requests before `last`, and those that came without a recovery
  * @property {string[]} [early] the requests that the rules of preview builds have refused
- * @property {string} [pastUntil] the last request that a preview build has recorded
+ * @property {string | undefined} [pastUntil] the last request that a preview build has recorded
  *
  * @typedef {ReturnType<typeof import('./recovery-records.mjs').recoveryRecords>} Records
  * @typedef {Records & ReturnType<typeof import('./recovery-steps.mjs').recoverySteps>} Deps
