@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DiskFile, MemoryDisk, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { crc32c, type DiskFile, MemoryDisk, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { Database } from './database.ts';
 import type { DatabaseOptions } from './database-options.ts';
@@ -150,6 +150,41 @@ test('an intact page that is old counts as damaged, with and without the checksu
   await reopened.close();
   await store.disk.remove('/db.checksums');
   await assert.rejects(store.open(), corrupt);
+});
+
+test('a checksum file without parities stays valid, and gets them from the pages', async () => {
+  const store = await new Store().fill(1);
+  // Earlier releases end each record after its last removed run.
+  const records: Uint8Array[] = [];
+  const file = Buffer.from(await store.disk.readFile('/db.checksums'));
+  for (let start = 0; start < file.length; start += file.readUInt32LE(start + 4)) {
+    let record = file.subarray(start, start + file.readUInt32LE(start + 4));
+    let end = 128;
+    while (record.readUInt32LE(end) !== 0) end += 8 + 4 * record.readUInt32LE(end + 4);
+    for (end += 4; end < record.length && record.readUInt32LE(end + 4) !== 0; ) end += 8;
+    record = Buffer.from(record.subarray(0, end));
+    record.writeUInt32LE(end, 4);
+    record.writeUInt32LE(crc32c(0, record, 4), 0);
+    records.push(record);
+  }
+  await store.disk.remove('/db.checksums');
+  await store.overwrite(0, Buffer.concat(records), '/db.checksums');
+  const readRounds = async (change?: (database: Database) => Promise<void>) => {
+    const database = await store.open();
+    const rounds = roundsIn(database);
+    await change?.(database);
+    await database.close();
+    return rounds;
+  };
+  const position = await store.positionOf('value-90-1');
+  store.disk.rot('/db', position, 1);
+  const damaged = await store.open();
+  assert.throws(() => roundsIn(damaged), corrupt);
+  await damaged.close();
+  store.disk.rot('/db', position, 1);
+  assert.deepEqual(await readRounds((database) => write(database, 1, 1)), [1]);
+  store.disk.rot('/db', position, 1);
+  assert.deepEqual(await readRounds(), [1]);
 });
 
 test('the stamp alone finds a flipped bit in an image', async () => {
