@@ -267,6 +267,12 @@ test('an update can fill a list that is stored as null, and keeps the order of a
   assert.equal(JSON.stringify(result), '{"list":[1],"record":{"b":2,"a":1}}');
 });
 
+test('equal objects in a renamed list cannot change their places', () => {
+  const renamed = ({ old }: Any) => ({ list: old.map(({ name }: Any) => ({ name })) });
+  const reverse = (value: Any) => ({ ...value, list: value.list.toReversed() });
+  assert.throws(() => update(renamed, { old: [a, { name: 'a' }] }, reverse), refused('list'));
+});
+
 test('a promise or an error never replaces an object', () => {
   for (const x of [Promise.resolve(), new Error()]) {
     for (const old of [a, {}, []]) assert.throws(() => update(setting({}), { x: old }, setting({ x })), /has the type/);

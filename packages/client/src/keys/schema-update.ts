@@ -101,7 +101,9 @@ export class SchemaUpdate {
   private isInPlace(value: unknown, before: unknown, hidesData: boolean): boolean {
     if (!isContainer(value)) return true;
     const origins = this.origins.of(value);
-    if (origins.some((origin) => origin.hidesData && origin.before !== before)) return false;
+    // The stored form of a renamed object is unknown.
+    const mayHide = origins.filter((origin) => origin.hidesData || origin.stored === undefined);
+    if (mayHide.some((origin) => origin.before !== before)) return false;
     if (hidesData && origins.length === 0 && hasFields(value)) return false;
     return Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name]), hidesData));
   }
