@@ -1,7 +1,16 @@
 import { services } from '@quorate/api';
 import type { Database } from '@quorate/bbolt';
 import { openDatabase } from '@quorate/bbolt/node';
-import { compare, connect, json, type KeySpace, type KeyValue, type Lock, op, type StandardSchema } from '@quorate/client';
+import {
+  compare,
+  connect,
+  json,
+  type KeySpace,
+  type KeyValue,
+  type Lock,
+  op,
+  type StandardSchema,
+} from '@quorate/client';
 import type { RawNode } from '@quorate/raft';
 import { startTestCluster } from '@quorate/testing';
 import { type QuorateOptions, type RunningMember, startQuorate } from 'quorate';
@@ -36,12 +45,18 @@ const result = await users
 export const outcome: string | number = result.succeeded
   ? (result.results[1]?.value.name ?? '')
   : result.results[0].deleted;
-declare const price: StandardSchema<{ readonly euros: number }, { readonly cents: number; readonly tax?: 'low' | 'full' }>;
+declare const price: StandardSchema<
+  { readonly euros: number },
+  { readonly cents: number; readonly tax?: 'low' | 'full' }
+>;
 const prices = client.namespace('prices/', json(price));
 await prices.put('tea', { cents: 150 });
 await prices.updateStored('tea', (stored = { cents: 0 }) => ({ cents: stored.cents + 1 }));
 await prices.updateStored('tea', (stored = { cents: 0 }) => ({ ...stored, tax: 'low' }));
-await prices.transaction().do(op.put('tea', { cents: 1 })).commit();
+await prices
+  .transaction()
+  .do(op.put('tea', { cents: 1 }))
+  .commit();
 // @ts-expect-error: the stored form has no euros.
 await prices.updateStored('tea', () => ({ euros: 1 }));
 await users.updateStored('ann', (user) => ({ name: user?.name ?? '' }));
