@@ -55,8 +55,7 @@ const conflictPauseMsMax = 100;
 const clockTickMs = 2;
 
 /** The input of a schema, or else the type of the values. */
-type StoredForm<Space> =
-  Space extends KeySpace<infer Value, infer Stored> ? ([Stored] extends [never] ? Value : Stored) : never;
+type StoredForm<Value, Stored> = [Stored] extends [never] ? Value : Stored;
 
 /**
  * Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. With
@@ -169,10 +168,9 @@ export class KeySpace<Value = string, Stored = never> {
    * Works like `update`, but `change` gets and returns the value as it is stored, with its unknown fields. The schema
    * of `json` only checks the result.
    */
-  async updateStored<Space>(
-    this: Space & KeySpace<Value, unknown>,
+  async updateStored<Form extends StoredForm<Value, Stored>>(
     key: Key,
-    change: (value: StoredForm<Space> | undefined) => StoredForm<Space> | PromiseLike<StoredForm<Space>>,
+    change: (value: Form | undefined) => Form | PromiseLike<Form>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value>> {
     const { revision, previous } = await this.updateInTurn('updateStored', key, change as () => never, options);
