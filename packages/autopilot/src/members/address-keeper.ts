@@ -1,6 +1,8 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { CodedError, quorumOf } from '@quorate/base';
+import type { PeerClient } from '@quorate/rafthttp';
 import { memberIdText } from '@quorate/state-machine';
+import { shellWord } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotOptions, PilotedMember } from '../contract.ts';
 import type { AutopilotClient, MemberStatus } from '../protocol.ts';
@@ -17,6 +19,7 @@ export interface OwnAddress {
 export interface AddressKeeperDeps {
   readonly member: PilotedMember;
   readonly client: AutopilotClient;
+  readonly peerClient: Pick<PeerClient, 'members'>;
   readonly log: ActionLog;
   readonly address: OwnAddress;
 }
@@ -49,7 +52,7 @@ export class AddressKeeper {
       log.record('move', 'this member has started at another address', fields);
       return;
     }
-    const command = `quorate ctl member update ${memberIdText(member.memberId)} --peer-urls=${address.advertisedUrls}`;
+    const command = `quorate ctl member update ${memberIdText(member.memberId)} --peer-urls=${shellWord(address.advertisedUrls.join())}`;
     const advice = `If the advertised URLs are right, run \`${command}\`.`;
     log.warn('cannot update the peer URLs of this member', { reason, ...fields, advice });
   }
@@ -74,10 +77,18 @@ export class AddressKeeper {
     const urls = this.listedUrls(member.memberId);
     const twins = (await this.ask(urls)).filter(({ id }) => id === member.memberId);
     if (twins.every(({ processId }) => processId === address.processId)) return twins.length > 0;
+    if (!(await this.isOwnCluster(urls))) return false;
     throw new CodedError(
       'config/start',
       `this member already runs at ${urls}, so this directory is a copy. To add a member, start it with an empty directory`,
     );
+  }
+
+  /** A cluster that was restored or forced from this one, or founded with the same flags, has the same member ids. */
+  private async isOwnCluster(urls: readonly string[]): Promise<boolean> {
+    const { member, peerClient } = this.deps;
+    const lists = await Promise.all(urls.map((url) => peerClient.members(url, this.timeoutMs).catch(() => undefined)));
+    return lists.some((list) => list !== undefined && !member.isOtherCluster(list.clusterId, list.instance));
   }
 
   private async findObstacle(): Promise<string | undefined> {

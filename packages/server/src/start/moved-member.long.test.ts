@@ -54,6 +54,24 @@ test('a copy of a directory stops, and the member that still runs keeps its plac
   assert.deepEqual([await listedUrl(), failures.length], [urls[2], 1]);
 });
 
+test('a member follows its address although another cluster with the same ids runs at its old one', async () => {
+  const [old, moved] = (await freePorts(2)).map((port) => [`http://127.0.0.1:${port}`]);
+  const [dataDir, failures] = [scratchDir('moved'), [] as unknown[]];
+  const options = { autopilot: true, onFatal: (error: unknown) => failures.push(error) };
+  const first = await startQuorate({ ...options, dataDir, peerUrls: old as string[] });
+  await first.stop();
+  await using other = await startQuorate({ ...options, inMemory: true, peerUrls: old as string[] });
+  assert.equal(other.memberId, first.memberId);
+  await using member = await startQuorate({ ...options, dataDir, peerUrls: moved as string[] });
+  const client = member.client();
+  await waitUntil(
+    'the update',
+    60_000,
+    async () => String((await client.cluster.members())[0]?.peerUrls) === String(moved),
+  );
+  assert.deepEqual(failures, []);
+});
+
 test('without the autopilot, a member at a new address warns with both addresses and the command', async (t) => {
   const { urls, warnings, start, third, listedUrl } = await setUp(t, false);
   const find = () => warnings.find(({ text }) => text.includes('other peer URLs'));
