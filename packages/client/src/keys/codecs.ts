@@ -3,7 +3,7 @@ import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/bas
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
 import type { Warnings } from '../warnings.ts';
-import type { ReadBack } from './read-back.ts';
+import { hasTime } from './read-back.ts';
 import { SchemaUpdate } from './schema-update.ts';
 import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
 
@@ -107,8 +107,8 @@ export function json<Value = unknown, Input = unknown>(
   const update = (source: string | undefined, isStoredForm: boolean): Update<unknown> => {
     const write = (changed: string) => utf8ToBytes(source === undefined ? changed : keepNumbers(source, changed));
     if (schema !== undefined && !isStoredForm) {
-      const merger = new SchemaUpdate({ parse, stringify }, source);
-      return { given: merger.given, encode: (value) => write(merger.apply(value)), readBack: merger.readBack };
+      const merger = new SchemaUpdate(parse, source);
+      return { given: merger.given, encode: (value) => write(merger.apply(value, stringify)), hasTime };
     }
     return {
       given: source === undefined ? undefined : json().decode(utf8ToBytes(source)),
@@ -124,7 +124,8 @@ interface Update<Value> {
   /** The program's function gets this value. */
   readonly given: Value | undefined;
   encode(value: Value): Uint8Array;
-  readonly readBack?: Pick<ReadBack, 'checkAgain'>;
+  /** If it returns true, `encode` must run after the clock has advanced, to notice a schema that reads the clock. */
+  hasTime?(value: Value): boolean;
 }
 
 interface JsonInternals extends ValueCodec<unknown> {

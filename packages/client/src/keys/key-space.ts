@@ -207,9 +207,8 @@ export class KeySpace<Value = string, Stored = never> {
       const current = await this.withValues(bytes).get(key, call);
       const update = beginUpdate(codec, current?.value, isStoredForm);
       const value = await change(update.given);
+      if (update.hasTime?.(value)) await delay(clock, clockTickMs);
       const encoded = copyBytes(update.encode(value));
-      const checkAgain = update.readBack?.checkAgain;
-      if (checkAgain !== undefined) await delay(clock, clockTickMs).then(checkAgain);
       const writer = this.withValues({ encode: () => encoded, decode: (stored) => codec.decode(stored) });
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {

@@ -8,122 +8,85 @@ export interface Origin {
   /** An unchanged copy of the part. */
   readonly before: unknown;
   /** The origins of the fields or items. It is undefined if they cannot be traced. */
-  readonly parts: ReadonlyMap<string, Origin> | undefined;
+  readonly parts?: ReadonlyMap<string, Origin> | undefined;
   /** The part has unknown fields or converted values. Those of a traced object within it do not count. */
   readonly hidesData: boolean;
 }
 
 export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
-export const isInstance = (value: object): boolean =>
-  !Array.isArray(value) && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) !== null;
-const sorted = (values: readonly unknown[]): string[] => values.map(fingerprint).sort();
-const namesOf = (value: unknown): string[] =>
-  isContainer(value) ? Object.keys(value).filter((name) => value[name] !== undefined) : [];
+const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
+const leavesOf = (value: unknown, path = ''): [string, string][] =>
+  isContainer(value)
+    ? namesOf(value).flatMap((name) => leavesOf(value[name], `${path}/${name}`))
+    : [[path, fingerprint(value)]];
 
-/** Returns the fields of each item that its counterpart lacks, with their values. */
-const onlyIn = (items: readonly unknown[], others: readonly unknown[]): string[] =>
-  items.flatMap((item, i) =>
-    namesOf(item).flatMap((name) =>
-      partAt(others[i], [name]) === undefined ? fingerprint([name, partAt(item, [name])]) : [],
-    ),
-  );
+/** Returns the traced parts that hide data, at any depth. */
+export const hidingIn = (origin: Origin): Origin[] =>
+  origin.parts ? [...(origin.hidesData ? [origin] : []), ...[...origin.parts.values()].flatMap(hidingIn)] : [];
 
-/** Tells whether the schema has at most added and removed fields, and no field has gone from one item to another. */
-function agrees(stored: unknown, read: unknown): boolean {
-  if (Array.isArray(stored) && Array.isArray(read)) {
-    if (stored.length !== read.length || !stored.every((item, index) => agrees(item, read[index]))) return false;
-    const added = new Set(onlyIn(read, stored));
-    return !onlyIn(stored, read).some((field) => added.has(field));
-  }
-  if (!hasFields(stored) || !hasFields(read)) return isSame(stored, read);
-  return Object.keys(stored).every((name) => fieldOf(read, name) === undefined || agrees(stored[name], read[name]));
-}
+/** Returns each field in which all items differ, with the index of the item for each value. */
+export const keysOf = (items: readonly unknown[]): [string, Map<unknown, number>][] =>
+  (hasFields(items[0]) ? namesOf(items[0]) : [])
+    .map((name): [string, Map<unknown, number>] => [name, new Map(items.map((item, i) => [partAt(item, [name]), i]))])
+    .filter(([, indexes]) => indexes.size === items.length && !indexes.has(undefined));
 
-/**
- * A schema may sort a list. If it converts the items, only an unconverted field with unique values proves the order.
- */
+/** A schema may sort a list. The order is proven if no value has moved, and converted items keep a unique value. */
 function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boolean {
-  if (agrees(stored, read)) return true;
-  if (stored.length !== read.length || !stored.every(hasFields) || !read.every(hasFields)) return false;
-  const columns = namesOf(read[0]).map((name) =>
-    [stored, read].map((items) => items.map((item) => fieldOf(item, name))),
-  );
-  return (
-    stored.length === 1 ||
-    (columns.some(([old = [], now]) => isSame(old, now) && new Set(sorted(old)).size === old.length) &&
-      columns.every(([old = [], now = []]) => isSame(old, now) || !isSame(sorted(old), sorted(now))))
-  );
+  if (stored.length !== read.length) return false;
+  const [olds = [], reads = []] = [stored, read].map((items) => items.map((item) => new Map(leavesOf(item))));
+  const only = (items: typeof olds, others: typeof olds) =>
+    items.flatMap((item, i) => [...item].filter(([path, print]) => others[i]?.get(path) !== print).map(String));
+  const gained = new Set(only(reads, olds));
+  if (only(olds, reads).some((leaf) => gained.has(leaf))) return false;
+  if (olds.every((old, i) => [...old].every(([path, print]) => (reads[i]?.get(path) ?? print) === print))) return true;
+  const kept = keysOf(stored).filter(([name, at]) => read.every((one, i) => at.get(partAt(one, [name])) === i));
+  return read.length === 1 || kept.length > 0;
 }
 
 /** Tells whether the output lacks anything of a stored part, apart from the order and the duplicates of a list. */
 function isConverted(stored: unknown, read: unknown): boolean {
-  if (!Array.isArray(stored) || !Array.isArray(read)) return stored !== undefined && !isSame(stored, read);
-  const prints = new Set(sorted(read));
-  return !sorted(stored).every((print) => prints.has(print));
+  if (!Array.isArray(stored) || !Array.isArray(read)) return (stored ?? read) !== read && !isSame(stored, read);
+  const prints = new Set(read.map(fingerprint));
+  return !stored.every((item) => prints.has(fingerprint(item)));
 }
 
-/**
- * Links the objects of an output to their stored forms. An object that hides data gets its own symbol, which a spread
- * copies and JSON ignores. So do objects with like fields, because a copy of one must not count as a rebuilt object.
- */
-export class Origins {
-  readonly root: Origin;
-  /** The program gets this copy of the output. */
-  readonly given: unknown;
-  readonly hiding: Origin[] = [];
+export function trace(stored: unknown, before: unknown, path: Path = []): Origin {
+  const untraced = () => ({ path, stored, before, hidesData: isConverted(stored, before) });
+  const areLists = Array.isArray(stored) && Array.isArray(before);
+  if (!(areLists ? keepsOrder(stored, before) : hasFields(stored) && hasFields(before))) return untraced();
+  const [old, read] = [stored as Fields, before as Fields];
+  const parts = new Map(namesOf(read).map((name) => [name, trace(fieldOf(old, name), read[name], [...path, name])]));
+  const isHidden = (part?: Origin) => part === undefined || (part.hidesData && part.parts === undefined);
+  const hidesData = Object.keys(old).some((name) => isHidden(parts.get(name)));
+  return areLists && hidesData ? untraced() : { path, stored, before, parts, hidesData };
+}
+
+/** Links the objects of an output to their origins. A symbol on an object also links the copies that a spread makes. */
+export class Links {
+  /** The field names of the objects that hide data. Objects without such a field need no symbol. */
+  readonly names = new Set<string>();
   private readonly origins = new Map<unknown, Origin>();
   private readonly visited = new Set<object>();
 
-  /** @param before a second output for `stored` */
-  constructor(output: unknown, before: unknown, stored: unknown) {
-    this.root = this.trace(stored, before, []);
-    this.given = this.mark(output, this.root, new Set(this.hiding.flatMap((origin) => namesOf(origin.before))));
-  }
-
-  private trace(stored: unknown, before: unknown, path: Path): Origin {
-    const isTraced = Array.isArray(stored)
-      ? Array.isArray(before) && keepsOrder(stored, before)
-      : hasFields(stored) && hasFields(before);
-    if (!isTraced) return { path, stored, before, parts: undefined, hidesData: isConverted(stored, before) };
-    const [old, read] = [stored as Fields, before as Fields];
-    const parts = new Map(
-      namesOf(read).map((name) => [name, this.trace(fieldOf(old, name), read[name], [...path, name])]),
-    );
-    const hidesData = Object.keys(old).some((name) => {
-      const part = parts.get(name);
-      return part === undefined || (part.hidesData && part.parts === undefined);
-    });
-    const origin = { path, stored, before, parts, hidesData };
-    if (hidesData) this.hiding.push(origin);
-    return origin;
-  }
-
-  private mark(value: unknown, origin: Origin, names: ReadonlySet<string>): unknown {
+  /** Returns a linked copy of `value`. A schema may freeze its output, or return a constant. */
+  add(value: unknown, origin: Origin): unknown {
     if (typeof value !== 'object' || value === null) return value;
-    // A schema may freeze its output, or return a constant. But a copy of an instance would lack its private fields.
-    const copy = isInstance(value) ? value : Array.isArray(value) ? [...value] : { ...value };
+    // A copy of an instance would lack its private fields.
+    const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
+    const copy = Array.isArray(value) ? [...value] : isPlain ? { ...value } : value;
     this.origins.set(copy, origin);
-    if (!isContainer(value)) return copy;
-    for (const [name, part] of Object.entries(value)) {
-      const supplied = {
-        ...origin,
-        stored: undefined,
-        before: fieldOf(Object(origin.before), name),
-        hidesData: origin.hidesData && origin.stored !== null,
-      };
-      Reflect.set(copy, name, this.mark(part, origin.parts?.get(name) ?? { ...supplied, parts: undefined }, names));
+    for (const [name, part] of isContainer(value) ? Object.entries(value) : []) {
+      const untraced = { ...origin, stored: undefined, parts: undefined, before: partAt(origin.before, [name]) };
+      Reflect.set(copy, name, this.add(part, origin.parts?.get(name) ?? untraced));
     }
-    const [symbol, hides] = [Symbol('origin'), origin.hidesData && origin.parts !== undefined];
-    if (
-      hasFields(copy) &&
-      (hides || namesOf(copy).some((name) => names.has(name))) &&
-      Reflect.set(copy, symbol, true)
-    ) {
-      this.origins.set(symbol, origin);
-      this.visited.add(copy);
-    }
+    const symbol = Symbol('origin');
+    if (hasFields(copy) && this.isMarked(origin) && Reflect.set(copy, symbol, true)) this.origins.set(symbol, origin);
+    this.visited.add(copy);
     return copy;
   }
+
+  readonly isMarked = ({ before, hidesData }: Partial<Origin>): boolean =>
+    hidesData || Object.keys(Object(before)).some((name) => this.names.has(name));
 
   /** Returns the origin of an object, and those of the objects that the program has spread into it. */
   of(value: object): Origin[] {

@@ -66,6 +66,7 @@ test('the items of an array keep their stored form when they are moved, edited o
   );
   const ports = (list: Any[]) => list.map(({ port }) => ({ port }));
   assert.throws(() => update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]), /spread the old object/);
+  assert.throws(() => changed(([x, y]) => [{ name: y.name, timeout: 0 }, x]), /spread the old object/);
   assert.throws(() => changed((list) => [...list, { ...list[0], name: 'd' }]), /would reach another object/);
   assert.throws(() => changed(([x, y]) => [{ ...x, ...y }]), /would reach another object/);
 });
@@ -82,9 +83,9 @@ test('an update never removes the wrong item of an array that the schema sorts',
   const add = (list: Any[]) => [...list, 'a'];
   assert.deepEqual(
     update((list) => list.toSorted(), ['b'], add),
-    ['a', 'b'],
+    ['b', 'a'],
   );
-  assert.throws(() => update((list) => list.toReversed(), ['b'], add), refused('the value'));
+  assert.throws(() => update((list) => list.toReversed(), ['0'], add), refused('0'));
 });
 
 test('an update refuses a change that the schema would convert again or ignore', () => {
@@ -218,6 +219,29 @@ test('an update may remove an object with unknown fields, and add one of another
   assert.deepEqual(update(convert, { jobs: [a, b], log: [] }, change), { jobs: [b], log: [{ text: 'done' }] });
 });
 
+test('an update may remove an item with unknown fields, and add another', () => {
+  const names = (list: Any[]) => list.map(({ name }) => ({ name }));
+  const eve = { name: 'eve' };
+  const rotate = (list: Any[]) => {
+    list.shift();
+    list.push(eve);
+    return list;
+  };
+  assert.throws(() => update(names, [a, b], ([, second]) => [eve, second]), refused('0'));
+  assert.deepEqual(update(names, [a], rotate), [eve]);
+  assert.deepEqual(update(names, [a, b], rotate), [b, eve]);
+  assert.deepEqual(
+    update(names, [a, b], ([first]) => [first, eve]),
+    [a, eve],
+  );
+});
+
+test('an update refuses an instance whose JSON hides its change', () => {
+  const secret = (value: string) => ({ value, toJSON: () => 'redacted' });
+  const convert = ({ key }: Any) => ({ key: secret(key) });
+  assert.throws(() => update(convert, { key: 'old' }, setting({ key: secret('new') })), refused('key'));
+});
+
 test('an update refuses a change that only the stored form shows', () => {
   const keys = (list: Any[]) => list.map(({ id, api_key }) => ({ id, apiKey: api_key }));
   const stored = [
@@ -226,7 +250,7 @@ test('an update refuses a change that only the stored form shows', () => {
   ];
   assert.throws(() => update(keys, stored, (list) => list.map(setting({ apiKey: undefined }))), refused('0.apiKey'));
   const locale = ({ tag }: Any) => ({ tag: new Intl.Locale(tag) });
-  assert.throws(() => update(locale, { tag: 'en' }, setting({ tag: new Intl.Locale('de') })), refused('tag'));
+  assert.throws(() => update(locale, { tag: 'en' }, setting({ tag: new Intl.Locale('de') })), /the type Intl.Locale/);
   const primaryFirst = (list: Any[]) =>
     list.map(({ host, primary }) => ({ host, primary })).sort((x) => (x.primary ? -1 : 0));
   const servers = [

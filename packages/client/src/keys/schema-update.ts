@@ -1,154 +1,120 @@
 import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { type Fields, fieldOf, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
-import { isContainer, isInstance, type Origin, Origins } from './origins.ts';
-import { hasTime, isNormalized, type JsonSchema, ReadBack, refusal } from './read-back.ts';
+import { type Fields, fieldOf, hasFields, isSame, partAt } from './fingerprint.ts';
+import { hidingIn, isContainer, keysOf, Links, type Origin, trace } from './origins.ts';
+import { hasTime, ReadBack, refusal } from './read-back.ts';
 
-/**
- * One `update` of a value with a schema. The program changes the output of the schema, but the cluster stores its
- * input. So this class applies the changes to the stored forms of the objects.
- */
+/** One `update` with a schema. It applies the changes of the schema's output to the stored forms of its objects. */
 export class SchemaUpdate {
-  readonly readBack: ReadBack;
-  private readonly schema: JsonSchema;
-  private readonly origins: Origins;
-  /** The objects that the result still has. */
-  private readonly kept = new Set<Origin>();
-  /** The objects of the result that the program has built. */
-  private built: Fields[] = [];
-  private readonly inputs = new Map<string, boolean>();
-  private storesDefaults = false;
-
-  constructor(schema: JsonSchema, source: string | undefined) {
-    this.schema = schema;
-    const [output, before, stored] = [schema.parse, schema.parse, JSON.parse].map((parse) => source && parse(source));
-    this.origins = new Origins(output, before, stored);
-    this.readBack = new ReadBack(schema);
-    for (const { stored, parts } of this.origins.hiding) this.readBack.setKnown(stored, (name) => parts?.has(name));
-  }
-
   /** The program gets this value. */
-  get given(): unknown {
-    return this.origins.given;
+  readonly given: unknown;
+  private readonly root: Origin;
+  private readonly links = new Links();
+  private readonly readBack: ReadBack;
+  private state = { storesDefaults: false, builtCount: 0, kept: new Set<Origin>(), replaced: [] as Origin[] };
+
+  constructor(parse: (source: string) => unknown, source: string | undefined) {
+    const [output, before, stored] = [parse, parse, JSON.parse].map((read) => source && read(source));
+    this.root = trace(stored, before);
+    this.readBack = new ReadBack(parse);
+    for (const { stored, parts = new Map() } of hidingIn(this.root)) {
+      this.readBack.known.set(stored, parts);
+      for (const name of parts.keys()) this.links.names.add(name);
+    }
+    this.given = this.links.add(output, this.root);
   }
 
   /** Returns the JSON text to store. @throws InvalidValueError */
-  apply(wanted: unknown): string {
+  apply(wanted: unknown, stringify: (value: unknown) => string): string {
+    const write = (storesDefaults: boolean): string => {
+      this.state = { storesDefaults, builtCount: 0, kept: new Set(), replaced: [] };
+      const merged = this.merge(wanted, this.root);
+      const lost = this.state.replaced.find((origin) => origin.hidesData && !this.state.kept.has(origin));
+      if (lost) throw refusal(lost.path, 'a new object replaces it, and lacks its stored data; spread the old object');
+      const source = stringify(merged);
+      this.readBack.check(merged, wanted, this.readBack.parse(source));
+      return source;
+    };
     try {
-      return this.attempt(wanted);
-    } catch (error) {
       // An object may have other defaults in its new place.
-      this.storesDefaults = true;
-      const source = attempt(() => this.attempt(wanted));
-      if (source !== undefined) return source;
-      if (!(error instanceof RangeError)) throw error;
-      throw new InvalidValueError('the value has no form in JSON: it contains itself, or is too deep', {
-        cause: error,
-      });
+      return attempt(() => write(false)) ?? write(true);
+    } catch (cause) {
+      if (cause instanceof RangeError) throw new InvalidValueError('the value contains itself', { cause });
+      if (!(cause instanceof InvalidValueError && cause.cause)) throw cause;
+      throw new InvalidValueError(`${cause.message}; if the schema converts values, use updateStored`, cause);
     } finally {
-      this.origins.close();
+      this.links.close();
     }
-  }
-
-  private attempt(wanted: unknown): string {
-    const { root, hiding } = this.origins;
-    this.kept.clear();
-    this.built = [];
-    if (root.parts === undefined && root.hidesData) this.checkConverted(wanted, root);
-    const merged = this.merge(wanted, root);
-    const builtNames = new Set(this.built.flatMap(Object.keys));
-    for (const { path, parts = new Map() } of hiding.filter((origin) => !this.kept.has(origin)))
-      if (parts.size === 0 ? this.built.length > 0 : [...parts.keys()].some((name) => builtNames.has(name)))
-        throw refusal(path, 'a new object may replace it, and lacks its stored data; spread the old object');
-    return this.readBack.write(merged, wanted);
   }
 
   /** @param place the origin of the part that was in this place */
-  private merge(after: unknown, place: Origin | undefined): unknown {
-    if (place !== undefined && place.parts === undefined && this.isUnchanged(after, place))
-      if (place.stored !== undefined || !this.storesDefaults) return place.stored;
-    if (Array.isArray(after)) {
-      const own = this.origins.of(after)[0];
-      if (own?.hidesData && own.stored !== null) throw refusal(own.path, 'the schema converts or hides a part of it');
-      return Array.from(after, (item, i) => this.merge(item, place?.parts?.get(`${i}`)));
+  private merge(after: unknown, place?: Origin): unknown {
+    const { kept, replaced, builtCount, storesDefaults } = this.state;
+    if (place !== undefined && place.parts === undefined) {
+      const looksSame = isSame(place.before, after);
+      const isUnchanged = looksSame && this.isInPlace(after, place.before);
+      if (isUnchanged && (place.stored !== undefined || !storesDefaults)) return place.stored;
+      const isPrivate = looksSame && !isUnchanged && typeOf(after) === 'Object' && !hasFields(after);
+      if (isPrivate || (place.hidesData && isContainer(place.stored))) throw refusal(place.path);
     }
-    if (!hasFields(after)) return after;
-    const origins = this.origins.of(after);
-    const hiding = origins.find(({ hidesData, stored }) => hidesData && stored !== null);
-    const isCopy = origins.some((origin) => this.kept.has(origin));
-    // The object in this place has no symbol if its fields are unlike those of the hiding one.
-    const placeNames = [...(place?.parts?.keys() ?? [])];
-    const isMixed = placeNames.some((name) => name in after) && !placeNames.some((name) => hiding?.parts?.has(name));
-    if (hiding && (origins.length > 1 || isCopy || hiding.parts === undefined || (isMixed && place !== hiding)))
+    if (!isContainer(after)) return after;
+    const [origins, keptCount] = [this.links.of(after), kept.size];
+    const hiding = origins.find(({ hidesData }) => hidesData);
+    if (hiding && !hiding.parts) throw refusal(hiding.path);
+    // The object in this place may have been spread too, but without a symbol.
+    const isMixed = place && !this.links.isMarked(place) && Object.keys(after).some((name) => place.parts?.has(name));
+    if (hiding && (origins.length > 1 || isMixed || kept.has(hiding)))
       throw refusal(hiding.path, 'its stored data would reach another object');
-    if (origins.length === 0 || isCopy) this.built.push(after);
-    for (const origin of origins) this.kept.add(origin);
+    const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
+    for (const origin of origins) kept.add(origin);
+    if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
+    if (isBuilt && place) replaced.push(place);
     // A place without hidden data only tells which defaults need not be stored.
     const origin = origins[0] ?? (place?.hidesData ? undefined : place);
-    if (origin?.parts && hasFields(origin.stored)) return this.mergeFields(after, origin, origin.stored);
-    return Object.fromEntries(Object.entries(after).map(([name, value]) => [name, this.merge(value, undefined)]));
+    const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
+    // A part that has only new objects may be a deep copy.
+    if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingIn(place));
+    return merged;
   }
 
-  private isUnchanged(after: unknown, place: Origin): boolean {
-    if (!isSame(place.before, after)) return false;
-    if (typeof after !== 'object' || after === null) return true;
-    const isOpaque = isInstance(after) && !/Date|URL|Set|Map/.test(typeOf(after));
-    if (isOpaque && !this.origins.of(after).includes(place)) throw refusal(place.path, 'its content is private');
-    return this.isInPlace(after, place.before, place.hidesData);
+  /** Objects that look equal may hide different data. So each must be the one that the program got for its place. */
+  private isInPlace(value: unknown, before: unknown): boolean {
+    if (typeof value !== 'object' || value === null) return true;
+    const isOwn = Array.isArray(value) || this.links.of(value).some((origin) => origin.before === before);
+    return isOwn && Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name])));
   }
 
-  /** Objects that look equal may hide different data. @param hidesData a new object would lack that data */
-  private isInPlace(value: unknown, before: unknown, hidesData: boolean): boolean {
-    if (!isContainer(value)) return true;
-    const origins = this.origins.of(value);
-    // The stored form of a renamed object is unknown.
-    const mayHide = origins.filter((origin) => origin.hidesData || origin.stored === undefined);
-    if (mayHide.some((origin) => origin.before !== before)) return false;
-    if (hidesData && origins.length === 0 && hasFields(value)) return false;
-    return Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name]), hidesData));
+  /**
+   * A new item replaces the item that had its key, such as an id. Unless appended, it replaces the one at its index.
+   */
+  private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
+    const places = [...(list?.parts?.values() ?? [])];
+    const hides = (place?: Origin) => place && hidingIn(place).length > 0;
+    const last = after.findLastIndex((item) => this.links.of(Object(item)).length > 0);
+    const keys = keysOf(places.map(({ before }) => before));
+    return Array.from(after, (item, index) => {
+      const keyed = keys.map(([name, indexes]) => places[indexes.get(partAt(item, [name])) ?? -1]);
+      return this.merge(item, keyed.find(hides) ?? (index > last && hides(places[index]) ? undefined : places[index]));
+    });
   }
 
-  /** A program may overwrite a converted number or text, but cannot edit a converted list or object. */
-  private checkConverted(after: unknown, place: Origin): void {
-    if (isContainer(place.stored) && !this.isUnchanged(after, place))
-      throw refusal(place.path, 'the schema converts or hides a part of it');
-  }
-
-  private mergeFields(after: Fields, origin: Origin, stored: Fields): Fields {
-    const order = (fields: Iterable<string>) =>
-      String([...fields].filter((name) => name in after && origin.parts?.has(name)));
-    const isReordered = order(Object.keys(after)) !== order(origin.parts?.keys() ?? []);
-    const names = new Set((isReordered ? [after, stored] : [stored, after]).flatMap(Object.keys));
-    const entries = [...names].map((name) => {
-      const [place, value] = [origin.parts?.get(name), fieldOf(after, name)];
-      if (place === undefined && value !== undefined && isContainer(fieldOf(stored, name)))
-        throw refusal([...origin.path, name], 'the schema hides what is stored there');
-      if (place === undefined)
-        return [name, value === undefined ? fieldOf(stored, name) : this.merge(value, undefined)];
-      if (place.hidesData && place.parts === undefined) this.checkConverted(value, place);
+  private mergeFields(after: Fields, origin?: Origin): Fields {
+    const [stored, parts] = origin?.parts && hasFields(origin.stored) ? [origin.stored, origin.parts] : [{}, undefined];
+    const order = (names: Iterable<string>) => String([...names].filter((name) => name in after && parts?.has(name)));
+    const isReordered = order(Object.keys(after)) !== order(parts?.keys() ?? []);
+    const entries = [...new Set((isReordered ? [after, stored] : [stored, after]).flatMap(Object.keys))].map((name) => {
+      const [place, value, old] = [parts?.get(name), fieldOf(after, name), fieldOf(stored, name)];
+      if (place === undefined && value === undefined) return [name, old];
+      if (place === undefined && isContainer(old)) throw refusal([...(origin?.path ?? []), name]);
       const merged = this.merge(value, place);
-      if (place.stored !== undefined) return [name, merged];
-      const { root } = this.origins;
-      const mayGoUnnoticed = isContainer(merged) || isNormalized(merged, place.before);
-      if (mayGoUnnoticed && origin.hidesData && this.readBack.comesFromUnknown(root.stored, place.path))
-        throw refusal(place.path, 'the schema computes it from other fields');
-      // A default such as the current time would be different at the next read.
-      return [name, merged ?? (hasTime(value) && this.isInput(origin, place.path, value) ? value : merged)];
+      if (place === undefined || (old ?? undefined) !== undefined) return [name, merged];
+      if (isContainer(merged)) this.readBack.checkIndependent(this.root.stored, place.path);
+      // A default with the current time would be another at the next read.
+      const isTime = merged === old && hasTime(value) && this.readBack.isInput(this.root.stored, place.path, value);
+      return [name, isTime ? value : merged];
     });
     const result = Object.fromEntries(entries);
-    if (origin.hidesData) this.readBack.setKnown(result, (name) => origin.parts?.has(name) || name in after);
+    if (origin?.hidesData) this.readBack.known.set(result, { has: (name) => parts?.has(name) || name in after });
     return result;
-  }
-
-  /** Tells whether the schema accepts a stored field at this path, and does not ignore it. */
-  private isInput({ stored }: Origin, path: Path, value: unknown): boolean {
-    const name = path.at(-1) as string;
-    const read = (field: unknown) => {
-      const replace = (_: string, part: unknown) => (part === stored ? { ...(stored as Fields), [name]: field } : part);
-      return attempt(() => partAt(this.schema.parse(JSON.stringify(this.origins.root.stored, replace)), path));
-    };
-    const shape = `${path.length} ${name}`;
-    if (!this.inputs.has(shape)) this.inputs.set(shape, isSame(read(value), value) && !isSame(read([[]]), value));
-    return this.inputs.get(shape) === true;
   }
 }

@@ -49,7 +49,6 @@ class Editor {
   readonly secrets = new Map<Any, number | undefined>();
   private readonly random: Random;
   private readonly create: (shape: ObjectShape) => Any;
-  /** An edit that rebuilds an object, or that both adds and removes objects, may be refused. */
   private readonly actions: readonly string[];
 
   constructor(random: Random, create: (shape: ObjectShape) => Any, actions: readonly string[]) {
@@ -58,7 +57,7 @@ class Editor {
     this.actions = actions;
   }
 
-  edit(shape: Shape, value: Any): Any {
+  edit(shape: Shape, value: Any, isItem = false): Any {
     const { random } = this;
     if (nextBelow(random, 3) === 0) return value;
     if ('item' in shape) {
@@ -66,16 +65,17 @@ class Editor {
       return Object.fromEntries(this.editItems(shape.item, Object.values(value)).map((item, i) => [`k${i}`, item]));
     }
     if (shape.kind !== 'object') return nextBelow(random, 2) === 0 ? value : drawLeaf(random, shape);
-    const changes = mapFields(shape.fields, (field, name) => this.edit(field, value[name]));
+    const changes = mapFields(shape.fields, (field, name) => this.edit(field, value[name], isItem));
     if (nextBelow(random, 2) === 0 && !Object.isFrozen(value)) return Object.assign(value, changes);
     const isRebuilt = pick(random, this.actions) === 'rebuild';
     const copy = { ...(isRebuilt ? Object.fromEntries(Object.entries(value)) : value), ...changes };
-    this.secrets.set(copy, this.secrets.get(value));
+    // An item that the program builds anew may be another item. It must only not get a secret.
+    if (!(isRebuilt && isItem)) this.secrets.set(copy, this.secrets.get(value));
     return copy;
   }
 
   private editItems(shape: ObjectShape, old: readonly Any[]): Any[] {
-    const items = old.map((item) => this.edit(shape, item));
+    const items = old.map((item) => this.edit(shape, item, true));
     const at = nextBelow(this.random, items.length);
     const action = pick(this.random, this.actions);
     if (action === 'reverse') items.reverse();
