@@ -2,7 +2,7 @@
 // third of the time that the several hundred modules of the packages take.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleCtl, bundleWithCommand, writeBundle } from './bundling.mjs';
+import { bundleQuickFiles, bundleWithCommand, writeBundle } from './bundling.mjs';
 import { root } from './checkout.mjs';
 import { bundlePage, pages } from './web-pages.mjs';
 
@@ -15,6 +15,6 @@ export async function bundleCommand() {
   rmSync(join(dist, 'code-cache'), { recursive: true, force: true });
   for (const page of pages)
     for (const [name, contents] of await bundlePage(page)) files.set(join(folder, page, name), contents);
-  for (const [name, contents] of Object.entries(await bundleCtl())) files.set(join(folder, name), contents);
+  for (const [name, contents] of Object.entries(await bundleQuickFiles())) files.set(join(folder, name), contents);
   writeBundle(folder, files, entryPoints);
 }

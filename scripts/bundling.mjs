@@ -268,10 +268,11 @@ export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)
 
 /**
  * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules
- * of the whole command: the first one loads the compiled code of the second one.
+ * of the whole command: the first one loads the compiled code of the second one. A third file has the plan of the
+ * launchers.
  * @returns {Promise<Record<string, Buffer>>}
  */
-export async function bundleCtl() {
+export async function bundleQuickFiles() {
   const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
   // Short names save a quarter of the file, which every start reads.
   const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node20.19' })).code);
@@ -281,7 +282,12 @@ const path = \`\${__dirname}/ctl-commands.cjs\`;
 const loaded = loadCompiled({ path, tag: 'ctl-${digestOf(commands)}', cacheFolder });
 process.once('exit', loaded.saveCode);
 loaded.exports.run();`;
-  return { 'ctl.cjs': await bundleCommonJs(loader), 'ctl-commands.cjs': commands };
+  const planner = ['launch-plan', 'relaunch'].map((name) => `export * from './packages/cli/src/${name}.ts';`).join('');
+  return {
+    'ctl.cjs': await bundleCommonJs(loader),
+    'ctl-commands.cjs': commands,
+    'launch-plan.cjs': await bundleCommonJs(planner),
+  };
 }
 
 /**

@@ -1,7 +1,7 @@
 // Builds the package `quorate`: the member for programs, the command, and their types.
 import { cpSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { bundleCommonJs, bundleCtl, bundleWithCommand, replaceFile } from '../bundling.mjs';
+import { bundleCommonJs, bundleQuickFiles, bundleWithCommand, replaceFile } from '../bundling.mjs';
 import { root } from '../checkout.mjs';
 import { bundlePage, pages } from '../web-pages.mjs';
 import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
@@ -31,7 +31,7 @@ export async function buildPackage(dist) {
     write(`${name}.cjs`, `module.exports = require('./all.cjs').${name};\n`);
     write(`${name}.d.cts`, commonJsDeclarations(declarationsOf(source)));
   }
-  for (const [name, contents] of Object.entries(await bundleCtl())) write(name, contents);
+  for (const [name, contents] of Object.entries(await bundleQuickFiles())) write(name, contents);
   const licenses = 'third-party-licenses.txt';
   write(licenses, bundledLicenses(inputs));
   for (const page of pages) write(join(page, licenses), (await bundlePage(page)).get(licenses) ?? '');

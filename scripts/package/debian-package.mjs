@@ -66,13 +66,11 @@ export function packDebian(program, licenses, output) {
   write('DEBIAN/control', controlFile(program));
   for (const unit of ['quorate.service', 'quorate-backup.service'])
     copy(`deploy/${unit}`, `usr/lib/systemd/system/${unit}`);
-  // The launcher sets up the allocator and the socket of systemd, which a running program cannot do.
-  for (const name of ['quorate', 'notify-socket.pl', 'v8-options.sh'])
-    copy(`packages/cli/bin/${name}`, `usr/lib/quorate/bin/${name}`);
+  mkdirSync(join(folder, 'usr/lib/quorate'));
   cpSync(program, join(folder, 'usr/lib/quorate/quorate'));
   // Debian's own packages have the names etcd and etcdctl.
   mkdirSync(join(folder, 'usr/bin'));
-  symlinkSync('../lib/quorate/bin/quorate', join(folder, 'usr/bin/quorate'));
+  symlinkSync('../lib/quorate/quorate', join(folder, 'usr/bin/quorate'));
   write('usr/share/doc/quorate/copyright', copyright);
   write('usr/share/doc/quorate/third-party-licenses.txt', licenses);
   write('usr/share/doc/quorate/changelog.gz', gzipSync(changelog(), { level: 9 }));

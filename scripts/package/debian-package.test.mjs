@@ -9,17 +9,17 @@ import { packDebian } from './debian-package.mjs';
 
 const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
 
-test('the package has the units, and its command prepares the single file as the launcher prepares Node.js', {
+test('the package has the units, and its command is the single file', {
   skip: skipWithout(programOnPath('dpkg-deb')),
 }, () => {
   const folder = scratchDir('deb');
   const [program, deb] = [join(folder, 'program'), join(folder, 'quorate.deb')];
-  writeFileSync(program, '#!/bin/sh\necho "$MALLOC_MMAP_THRESHOLD_ $*"', { mode: 0o700 });
+  writeFileSync(program, '#!/bin/sh\necho "$*"', { mode: 0o700 });
   packDebian(program, '', deb);
   execFileSync('dpkg-deb', ['--extract', deb, folder]);
   assert.deepEqual(readdirSync(join(folder, 'usr/lib/systemd/system')), ['quorate-backup.service', 'quorate.service']);
   const output = execFileSync(join(folder, 'usr/bin/quorate'), ['--memory-limit=1GiB'], { encoding: 'utf8' });
-  assert.equal(output, '32768 --memory-limit=1GiB\n');
+  assert.equal(output, '--memory-limit=1GiB\n');
 });
 
 test('lintian finds no error in the files around the program', {

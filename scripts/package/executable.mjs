@@ -15,7 +15,6 @@ import {
 import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
-import { serverOptions } from '../../packages/cli/bin/v8-options.cjs';
 import { bundleCommonJs, bundleModules } from '../bundling.mjs';
 import { buildOrExit } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
@@ -26,19 +25,6 @@ import { tryAwsSdk } from './try-aws-sdk.mjs';
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
-const options = keepsOptions ? serverOptions : [];
-
-/** A CommonJS script cannot wait for the command, as packages/cli/src/main.ts does. */
-const entryPoint = `
-import { basename } from 'node:path';
-import { ownArguments } from './packages/cli/src/command-line/words.ts';
-import { endOnSignals } from './packages/cli/src/end-on-signals.ts';
-import { run } from './packages/cli/src/run.ts';
-endOnSignals();
-// Under the names of etcd's programs, which are links to the file, it is that program.
-const name = basename(process.argv0, '.exe');
-run(['etcd', 'etcdctl', 'etcdutl'].includes(name) ? [name, ...ownArguments()] : ownArguments());`;
-
 /** @param {string} command @param {string[]} args */
 function run(command, ...args) {
   const { status, stdout, stderr } = spawnSync(command, args, { cwd: folder, encoding: 'utf8' });
@@ -46,9 +32,14 @@ function run(command, ...args) {
 }
 
 async function buildExecutable() {
+  const { fixedOptions } = await import('../../packages/cli/dist/launch-plan.js');
+  const options = keepsOptions ? fixedOptions(process.versions.v8) : [];
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));
+  writeFileSync(
+    join(folder, 'quorate.cjs'),
+    await bundleCommonJs("import './packages/cli/src/single-file.ts';", [embeddedPages]),
+  );
   const { inputs } = await bundleModules(folder, { main: 'packages/cli/src/main.ts' });
   writeFileSync(licensesFile, bundledLicenses(inputs));
   const settings = {

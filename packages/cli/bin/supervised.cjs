@@ -1,4 +1,4 @@
-// The child process of restart.cjs loads this file first. It receives the signals of its parent, and does not outlive it.
+// The child process of supervise.cjs loads this file first. It receives the signals of its parent, and does not outlive it.
 function followParent() {
   const handled = new Set();
   let forwarded = 0;

@@ -33,7 +33,7 @@ async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process
 }
 
 test('the installed server has its options of V8, and stops orderly at a signal', options, async (t) => {
-  assert.match(await runUntil(t, 'SIGTERM', 'process'), /--max-semi-space-size=32.*closed etcd server/s);
+  assert.match(await runUntil(t, 'SIGTERM', 'process'), /--max-semi-space-size=\d+.*closed etcd server/s);
   assert.match(await runUntil(t, 'SIGINT', 'group'), /closed etcd server/);
 });
 

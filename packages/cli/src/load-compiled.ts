@@ -16,9 +16,7 @@ export interface CompiledFile {
 
 export interface LoadedModule<Exports> {
   readonly exports: Exports;
-  /**
-   * Keeps the code of all functions that have run, unless code is kept already. Call it before a flag of V8 changes.
-   */
+  /** Keeps the code of all functions that have run, unless code is kept already. */
   readonly saveCode: () => void;
 }
 

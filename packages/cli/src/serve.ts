@@ -4,22 +4,17 @@ import { CodedError, hasCode } from '@quorate/base';
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import { startMember } from 'quorate';
 import type { Explanation } from 'quorate/config';
-import { memoryBudgetOf, withContainerLimit } from 'quorate/parts';
 import type { CommandAdvisor } from './command-advice.ts';
 import type { Program } from './command-line/command.ts';
 import { tellPerson } from './command-line/tell-person.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
 import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
-import { optimizeEarly } from './early-optimization.ts';
-import { collectOldBuffers } from './old-buffers.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
-import { keepOptimizedCode } from './optimized-code.ts';
 import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
 import { systemErrorText } from './system-error.ts';
 import { StartLog, warnOfOtherMembers } from './terminal.ts';
-import { limitYoungGeneration } from './young-generation.ts';
 
 export interface ServeDeps {
   readonly adviceForCommand: CommandAdvisor;
@@ -62,12 +57,6 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
   // After an unexpected exception the state of the member is unknown, so it must not continue.
   process.on('uncaughtException', onFatal).on('unhandledRejection', onFatal);
   try {
-    const { limitBytes, semiSpaceBytes } = memoryBudgetOf(withContainerLimit(config));
-    // Without a limit, the start is faster with a young generation that grows freely.
-    if (Number.isFinite(limitBytes)) {
-      deps.saveCode();
-      limitYoungGeneration(semiSpaceBytes);
-    }
     const status = new StartStatus(logger, program.env);
     const member = await startMember(config, {
       logger,
@@ -95,10 +84,6 @@ export async function serve(args: readonly string[], program: Program, deps: Ser
     await status.end();
     await notifyServiceManager(logger, program.env);
     if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
-    optimizeEarly();
-    if (!Number.isFinite(limitBytes)) limitYoungGeneration();
-    collectOldBuffers(limitBytes);
-    keepOptimizedCode(limitBytes);
     return 0;
   } catch (error) {
     if (!(logger instanceof StartLog)) logStartFailure(outcome, error);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Child, prepareServer, programOnPath, scratchDir, skipWithout, spawnServer } from '@quorate/harness';
+import { planLaunch } from './launch-plan.ts';
 
 const skip = process.platform !== 'linux' || skipWithout(programOnPath('perl'), programOnPath('python3'));
 
@@ -56,9 +57,10 @@ test('a launcher without execve forwards the progress of a long start, and then 
     await status.end();
     await notifyServiceManager(console, process.env);
     process.channel.ref();`;
-  const restart = fileURLToPath(new URL('../bin/restart.cjs', import.meta.url));
+  const supervise = fileURLToPath(new URL('../bin/supervise.cjs', import.meta.url));
+  const plan = JSON.stringify(planLaunch([], { ...process.env, NOTIFY_SOCKET: socket }, process.versions));
   const args = JSON.stringify(['--input-type=module', '--eval', start]);
-  writeFileSync(script, `delete process.execve; require(${JSON.stringify(restart)}).restart(${args});`);
+  writeFileSync(script, `require(${JSON.stringify(supervise)}).supervise(${plan}, 'node', ${args});`);
   const launcher = new Child('env', [`NOTIFY_SOCKET=${socket}`, process.execPath, script]);
   await python.exited;
   await launcher.stop('SIGKILL');

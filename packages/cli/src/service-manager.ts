@@ -57,7 +57,7 @@ export async function notifyServiceManager(logger: Logger, environment: Environm
 }
 
 /**
- * Writes to the socket that `bin/quorate` has opened, because Node.js cannot open one. Without that socket the command
+ * Writes to the socket that the launcher has opened, because Node.js cannot open one. Without that socket the command
  * `systemd-notify` sends the message, which systemd accepts only from root or with `NotifyAccess=all`.
  * @param commandArgs the same message as arguments of that command
  */

@@ -30,6 +30,7 @@ export { type MemberConfig, makeConfig, parseInitialCluster } from './config/con
 export { memoryBudgetOf } from './config/memory-budget.ts';
 export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
+export { readSize } from './config/value-spellings.ts';
 export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
@@ -41,7 +42,7 @@ export {
   type MemberRecoveryOptions,
 } from './recovery/member-recovery.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
-export { withContainerLimit } from './start/container-limit.ts';
+export { containerLimitBytes, withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 /** @internal */
 export { makeJsonHandler } from './start/json-handler.ts';

@@ -103,7 +103,7 @@ export function memoryBudgetOf(config: {
     watchBytes: share(8),
     waiterBytes: share(8),
     indexBytes: usable - 2 * cachesBytes,
-    semiSpaceBytes: powerOfTwoBelow(share(40, 32 * mebibyte)),
+    semiSpaceBytes: powerOfTwoBelow(share(40, 16 * mebibyte)),
     heapBytes: Math.floor(usable * 0.8),
   };
 }

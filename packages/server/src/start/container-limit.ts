@@ -2,18 +2,21 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import type { MemberConfig } from '../config/config.ts';
 
-/** Lowers the memory limit of a configuration to the limit of this process's container. */
-export function withContainerLimit(config: MemberConfig): MemberConfig {
+/** Returns the memory limit of this process's container, or Infinity. */
+export function containerLimitBytes(): number {
   // `process.constrainedMemory` would take a reservation of cgroup v1 for a limit.
   const limitBytes = cgroupLimitBytes(readOrEmpty);
-  if (limitBytes >= totalmem()) return config;
+  return limitBytes < totalmem() ? limitBytes : Number.POSITIVE_INFINITY;
+}
+
+/** Lowers the memory limit of a configuration to the limit of this process's container. */
+export function withContainerLimit(config: MemberConfig): MemberConfig {
+  const limitBytes = containerLimitBytes();
+  if (!Number.isFinite(limitBytes)) return config;
   return { ...config, memoryLimitBytes: Math.min(limitBytes, config.memoryLimitBytes ?? limitBytes) };
 }
 
-/**
- * Returns the lowest memory limit of this process's cgroup and its parents, or Infinity.
- * The launchers in `packages/cli/bin` read the same files, because they run before this code is loaded.
- */
+/** Returns the lowest memory limit of this process's cgroup and its parents, or Infinity. */
 export function cgroupLimitBytes(read: (path: string) => string): number {
   const texts: (string | undefined)[] = [];
   for (const [, v1, group = ''] of read('/proc/self/cgroup').matchAll(/^\d+:(memory)?:(.*?)\/?$/gm)) {

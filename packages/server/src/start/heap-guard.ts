@@ -4,6 +4,8 @@ import { loopTurns } from '@quorate/base/node';
 
 type Collect = (options?: { type: 'minor' }) => void;
 
+/** Without the second flag, buffers are freed, and counted as free, only some time after a collection. */
+const flags = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
 /** Reading the statistics takes about two microseconds. */
 const checkEveryMs = 1;
 /** This share of the budget may always be garbage, so that a full heap does not spend all time in collections. */
@@ -26,10 +28,9 @@ export class HeapGuard {
   constructor(budgetBytes: number) {
     this.budgetBytes = budgetBytes;
     this.thresholdBytes = budgetBytes / 4;
-    setFlagsFromString('--expose-gc');
-    // Otherwise the buffers are freed, and counted as free, only some time after a collection.
-    setFlagsFromString('--no-concurrent-array-buffer-sweeping');
-    this.collect = runInNewContext('gc') as Collect;
+    // A member that has not got these flags from its launcher sets them here, before it opens its files.
+    for (const flag of flags) if (!process.execArgv.includes(flag)) setFlagsFromString(flag);
+    this.collect = (globalThis.gc ?? runInNewContext('gc')) as Collect;
     this.close = loopTurns.listen(() => this.check(loopTurns.endMs));
   }
 

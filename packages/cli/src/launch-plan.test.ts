@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
+import { planLaunch } from './launch-plan.ts';
+
+const node24 = { v8: '13.6.233.10-node.28' };
+const heapOf = (args: string[], env = {}) => planLaunch(args, env, node24).nodeOptions[0];
+
+test('a memory limit sizes the heap, however it is spelled', () => {
+  const small = '--max-semi-space-size=4';
+  assert.equal(heapOf(['--memory-limit=256MiB']), small);
+  assert.equal(heapOf(['etcd', '-memory-limit', '256MiB']), small);
+  assert.equal(heapOf(['--memory-limit=2GiB', '--memory-limit=256MiB']), small);
+  assert.equal(heapOf([], { ETCD_MEMORY_LIMIT: '256MiB' }), small);
+  const file = join(scratchDir('launch'), 'etcd.yml');
+  for (const text of [
+    '# memory-limit: 2GiB\r\nmemory-limit: 256MiB # small\r\n',
+    '{"name":"a","memory-limit":"256MiB"}',
+    Buffer.from("\ufeffmemory-limit: '256 MiB'", 'utf16le'),
+  ]) {
+    writeFileSync(file, text);
+    assert.equal(heapOf([`--config-file=${file}`]), small, String(text));
+    assert.equal(heapOf([], { ETCD_CONFIG_FILE: file }), small);
+  }
+  assert.equal(planLaunch(['--memory-limit=2GiB'], {}, node24).variables.MALLOC_MMAP_THRESHOLD_, '32768');
+});
+
+test('a limit that the member will refuse does not stop the launcher', () => {
+  for (const args of [['--memory-limit=much'], ['--memory-limit'], ['--memory-limit=1'], ['--config-file=/missing']])
+    assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
+});
+
+test('only a known version of V8 gets the options of the compiler, and the user may replace them', () => {
+  const has = (versions: Record<string, string>, env = {}) =>
+    planLaunch([], env, versions).nodeOptions.includes('--no-allocation-site-pretenuring');
+  assert.deepEqual([has(node24), has({ v8: '11.3.244' }), has({ v8: '15.0.1' })], [true, false, false]);
+  assert.equal(has(node24, { QUORATE_NODE_OPTIONS: '--no-opt' }), false);
+  assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
+});

@@ -1,0 +1,82 @@
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { attempt } from '@quorate/base';
+import { containerLimitBytes, memoryBudgetOf, readSize } from 'quorate/parts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** What a process must get at its start, because neither V8 nor glibc accepts it later. */
+export interface LaunchPlan {
+  readonly nodeOptions: readonly string[];
+  readonly variables: Readonly<Record<string, string>>;
+  /** This command opens the socket of systemd, and then becomes the program that follows it. It may be empty. */
+  readonly wrapper: readonly string[];
+}
+
+const mebibyte = 1024 * 1024;
+/** These commands start faster and need less memory without options. */
+const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
+
+/** docs/decisions/0039-plain-node.md has the gains. */
+const compilerOptions = [
+  '--invocation-count-for-maglev=100',
+  '--minimum-invocations-after-ic-update=20',
+  '--invocation-count-for-turbofan=8000',
+  '--max-valid-polymorphic-map-count=10',
+  '--no-allocation-site-pretenuring',
+];
+
+/**
+ * Returns the options that do not depend on a memory limit. V8 accepts compiled code only with the same ones. Node.js
+ * refuses an unknown option, so only the versions 24 to 26 get those of the compiler.
+ */
+export const fixedOptions = (v8Version: string): string[] => [
+  '--expose-gc',
+  ...(/^1[34]\./.test(v8Version) ? compilerOptions : []),
+];
+
+/** Node.js cannot open a datagram socket by its path, but it can write to one that it inherits. */
+const openNotifySocket = `use Socket; $^F = 1023; my ($socket, $path) = (undef, $ENV{NOTIFY_SOCKET} =~ s/^@/\\0/r);
+$ENV{QUORATE_NOTIFY_FD} = fileno $socket
+  if socket($socket, AF_UNIX, SOCK_DGRAM, 0) and connect($socket, pack_sockaddr_un($path));
+exec { $ARGV[0] } @ARGV or die "quorate: cannot run $ARGV[0]: $!\\n"`;
+
+/** All launchers follow this plan. @param args the arguments of the command `quorate` */
+export function planLaunch(args: readonly string[], env: Environment, versions: Environment): LaunchPlan {
+  const isPlain = plainCommands.includes(args[args[0] === 'etcd' ? 1 : 0] ?? '');
+  const folders = env.NOTIFY_SOCKET && !isPlain ? (env.PATH?.split(delimiter) ?? []) : [];
+  const perl = folders.map((folder) => join(folder, 'perl')).find(existsSync);
+  const wrapper = perl === undefined ? [] : [perl, '-e', openNotifySocket, '--'];
+  const own = env.QUORATE_NODE_OPTIONS?.split(/\s+/).filter(Boolean) ?? [];
+  if (versions.bun !== undefined || versions.deno !== undefined) return { nodeOptions: [], variables: {}, wrapper };
+  if (isPlain) return { nodeOptions: own, variables: {}, wrapper };
+  const givenBytes = givenLimitBytes(args, env);
+  const memoryLimitBytes = Math.min(givenBytes, containerLimitBytes());
+  const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
+  const nodeOptions = [
+    `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
+    // Otherwise the guard of the heap would count buffers that a collection has already found dead.
+    ...(Number.isFinite(memoryLimitBytes) ? ['--no-concurrent-array-buffer-sweeping'] : []),
+    ...(own.length > 0 ? own : fixedOptions(versions.v8 ?? '')),
+  ];
+  // Each thread of V8's compiler would keep its own free memory.
+  const variables: Record<string, string> = { MALLOC_ARENA_MAX: env.MALLOC_ARENA_MAX || '1' };
+  // glibc keeps freed buffers for later ones, so that V8 cannot have their memory.
+  if (Number.isFinite(givenBytes) || memoryLimitBytes <= 1024 * mebibyte)
+    variables.MALLOC_MMAP_THRESHOLD_ = env.MALLOC_MMAP_THRESHOLD_ || '32768';
+  return { nodeOptions, variables, wrapper };
+}
+
+/** Finds `--memory-limit` without the code that reads and checks all settings, which takes long to load. */
+function givenLimitBytes(args: readonly string[], env: Environment): number {
+  const setting = (name: string, variable: string): string | undefined => {
+    const index = args.findLastIndex((arg) => new RegExp(`^--?${name}(=|$)`).test(arg));
+    return index < 0 ? env[variable] : (/=(.*)/s.exec(args[index] ?? '')?.[1] ?? args[index + 1]);
+  };
+  // A file replaces all other settings. A pipe can be read only once.
+  const file = setting('config-file', 'ETCD_CONFIG_FILE');
+  const source =
+    file && attempt(() => (statSync(file).isFile() ? readFileSync(file, 'latin1').replaceAll('\0', '') : ''));
+  const inFile = /^[^#\n]*?\bmemory-limit["']?\s*:\s*["']?([^"',#}\n]*)/m.exec(source ?? '')?.[1];
+  return readSize(((file ? inFile : setting('memory-limit', 'ETCD_MEMORY_LIMIT')) ?? '').trim()) || Infinity;
+}
