@@ -14,6 +14,7 @@ export interface Origin {
 }
 
 export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
+export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
 const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
 const leavesOf = (value: unknown, path = ''): [string, string][] =>
   isContainer(value)
@@ -72,8 +73,7 @@ export class Links {
   add(value: unknown, origin: Origin): unknown {
     if (typeof value !== 'object' || value === null) return value;
     // A copy of an instance would lack its private fields.
-    const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
-    const copy = Array.isArray(value) ? [...value] : isPlain ? { ...value } : value;
+    const copy = Array.isArray(value) ? [...value] : isPlain(value) ? { ...value } : value;
     this.origins.set(copy, origin);
     for (const [name, part] of isContainer(value) ? Object.entries(value) : []) {
       const untraced = { ...origin, stored: undefined, parts: undefined, before: partAt(origin.before, [name]) };

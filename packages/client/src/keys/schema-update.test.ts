@@ -65,8 +65,8 @@ test('the items of an array keep their stored form when they are moved, edited o
     [{ ...c, retries: 9 }, a],
   );
   const ports = (list: Any[]) => list.map(({ port }) => ({ port }));
-  assert.throws(() => update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]), /spread the old object/);
-  assert.throws(() => changed(([x, y]) => [{ name: y.name, timeout: 0 }, x]), /spread the old object/);
+  assert.throws(() => update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]), /takes its place/);
+  assert.throws(() => changed(([x, y]) => [{ name: y.name, timeout: 0 }, x]), /takes its place/);
   assert.throws(() => changed((list) => [...list, { ...list[0], name: 'd' }]), /would reach another object/);
   assert.throws(() => changed(([x, y]) => [{ ...x, ...y }]), /would reach another object/);
 });
@@ -180,7 +180,7 @@ test('items that differ only in unknown fields are never confused', () => {
     update(names, twins, (list) => list.reverse()),
     twins.toReversed(),
   );
-  assert.throws(() => update(names, twins, (list) => structuredClone(list).slice(1)), /spread the old object/);
+  assert.throws(() => update(names, twins, (list) => structuredClone(list).slice(1)), /takes its place/);
 });
 
 test('an object that moves to another schema never shows its unknown fields there', () => {
@@ -228,12 +228,29 @@ test('an update may remove an item with unknown fields, and add another', () => 
     return list;
   };
   assert.throws(() => update(names, [a, b], ([, second]) => [eve, second]), refused('0'));
-  assert.deepEqual(update(names, [a], rotate), [eve]);
   assert.deepEqual(update(names, [a, b], rotate), [b, eve]);
-  assert.deepEqual(
-    update(names, [a, b], ([first]) => [first, eve]),
-    [a, eve],
-  );
+  // The new last item may as well be a renamed copy.
+  assert.throws(() => update(names, [a, b], ([first]) => [first, eve]), refused('1'));
+});
+
+test('an object keeps its unknown fields if the program spreads it over defaults', () => {
+  const convert = ({ defaults, list }: Any) => ({ defaults, list: services(list) });
+  const stored = { defaults: { retries: 5 }, list: [a, b] };
+  const fill = (value: Any) => ({ ...value, list: value.list.map((one: Any) => ({ ...value.defaults, ...one })) });
+  assert.deepEqual(update(convert, stored, fill), stored);
+  const overwrite = (value: Any) => ({ ...value, list: [{ ...value.list[0], ...value.defaults }] });
+  assert.throws(() => update(convert, stored, overwrite), /would reach another object/);
+});
+
+test('an update refuses an instance that may have changed in private', () => {
+  class Counter {
+    #count = 0;
+    increase(): number {
+      return ++this.#count;
+    }
+  }
+  const convert = ({ count }: Any) => ({ count: Number.isInteger(count) ? new Counter() : assert.fail() });
+  assert.throws(() => update(convert, { count: 0 }, (value) => value.count.increase() && value), /updateStored/);
 });
 
 test('an update refuses an instance whose JSON hides its change', () => {

@@ -1,7 +1,7 @@
 import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame, partAt } from './fingerprint.ts';
-import { hidingIn, isContainer, keysOf, Links, type Origin, trace } from './origins.ts';
+import { hidingIn, isContainer, isPlain, keysOf, Links, type Origin, trace } from './origins.ts';
 import { hasTime, ReadBack, refusal } from './read-back.ts';
 
 /** One `update` with a schema. It applies the changes of the schema's output to the stored forms of its objects. */
@@ -30,7 +30,7 @@ export class SchemaUpdate {
       this.state = { storesDefaults, builtCount: 0, kept: new Set(), replaced: [] };
       const merged = this.merge(wanted, this.root);
       const lost = this.state.replaced.find((origin) => origin.hidesData && !this.state.kept.has(origin));
-      if (lost) throw refusal(lost.path, 'a new object replaces it, and lacks its stored data; spread the old object');
+      if (lost) throw refusal(lost.path, 'a new object takes its place, and lacks its stored data');
       const source = stringify(merged);
       this.readBack.check(merged, wanted, this.readBack.parse(source));
       return source;
@@ -63,14 +63,17 @@ export class SchemaUpdate {
     if (hiding && !hiding.parts) throw refusal(hiding.path);
     // The object in this place may have been spread too, but without a symbol.
     const isMixed = place && !this.links.isMarked(place) && Object.keys(after).some((name) => place.parts?.has(name));
-    if (hiding && (origins.length > 1 || isMixed || kept.has(hiding)))
+    if (
+      hiding &&
+      (isMixed || hiding !== origins.at(-1) || (origins.length > 1 && place !== hiding) || kept.has(hiding))
+    )
       throw refusal(hiding.path, 'its stored data would reach another object');
     const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
     for (const origin of origins) kept.add(origin);
     if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
     if (isBuilt && place) replaced.push(place);
     // A place without hidden data only tells which defaults need not be stored.
-    const origin = origins[0] ?? (place?.hidesData ? undefined : place);
+    const origin = hiding ?? origins[0] ?? (place?.hidesData ? undefined : place);
     const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
     // A part that has only new objects may be a deep copy.
     if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingIn(place));
@@ -80,21 +83,21 @@ export class SchemaUpdate {
   /** Objects that look equal may hide different data. So each must be the one that the program got for its place. */
   private isInPlace(value: unknown, before: unknown): boolean {
     if (typeof value !== 'object' || value === null) return true;
+    // An instance without public fields may have changed.
+    if (hasFields(value) && !isPlain(value) && Object.keys(value).length === 0) return false;
     const isOwn = Array.isArray(value) || this.links.of(value).some((origin) => origin.before === before);
     return isOwn && Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name])));
   }
 
   /**
-   * A new item replaces the item that had its key, such as an id. Unless appended, it replaces the one at its index.
+   * A new item takes the place of the item that had its key, such as an id, or else its index.
    */
   private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
     const places = [...(list?.parts?.values() ?? [])];
-    const hides = (place?: Origin) => place && hidingIn(place).length > 0;
-    const last = after.findLastIndex((item) => this.links.of(Object(item)).length > 0);
     const keys = keysOf(places.map(({ before }) => before));
     return Array.from(after, (item, index) => {
       const keyed = keys.map(([name, indexes]) => places[indexes.get(partAt(item, [name])) ?? -1]);
-      return this.merge(item, keyed.find(hides) ?? (index > last && hides(places[index]) ? undefined : places[index]));
+      return this.merge(item, keyed.find((place) => place && hidingIn(place).length > 0) ?? places[index]);
     });
   }
 
