@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { type LoadResult, type LoadShape, runH2load } from './h2load.ts';
-import { fill, keepAlive, measureWatchers, putVaried } from './loads.ts';
+import { connect, fill, keepAlive, measureWatchers, putVaried, renewOnStream } from './loads.ts';
 import { measureLoopDelays } from './loop-delay.ts';
 import type { Server, ServerCluster, ServerKind } from './servers.ts';
 
@@ -287,6 +287,25 @@ export const cases: readonly Case[] = [
         { name: 'million start', value: restarted.startMs, unit: 'ms' },
         { name: 'million resident after start', value: restarted.residentBytes() / 2 ** 20, unit: 'MiB' },
       ];
+      await restarted.stop();
+      return figures;
+    },
+  },
+  {
+    name: 'restart',
+    meaning: 'the time and the processor time until a restarted member with 1,000 keys has renewed a lease',
+    run: async (server) => {
+      await putThousand(server);
+      await keepAlive(server.port, 100, 100);
+      // The first start of an installation compiles the code.
+      const restarted = await (await server.restart()).restart();
+      const [client, startMs] = [connect(restarted.port), performance.now()];
+      await renewOnStream(client, [1n], 1);
+      const figures: Figure[] = [
+        { name: 'restart time', value: restarted.startMs + performance.now() - startMs, unit: 'ms' },
+        { name: 'restart cpu', value: restarted.usage().cpuMs, unit: 'ms' },
+      ];
+      client.close();
       await restarted.stop();
       return figures;
     },

@@ -68,10 +68,17 @@ async function measure(load: Load, phase: Phase, members: readonly Server[]) {
 
 /**
  * Members run for months, but V8 needs minutes of load to optimize their code. The light phases have many small
- * batches, so that it also optimizes the code that runs once for each batch.
+ * batches, so that it also optimizes the code that runs once for each batch. The paced phase compacts a burst.
+ * @returns the processor time for a write in each phase
  */
-async function warmUp(load: Load): Promise<void> {
-  for (const phase of [undefined, 'full', 'light', 'light', 'light', 'light', 'full'] as const) await load.run(phase);
+async function warmUp(load: Load, members: readonly Server[]): Promise<Figure[]> {
+  await load.run();
+  const figures: Figure[] = [];
+  for (const [index, phase] of (['full', 'paced', 'light', 'light', 'light', 'full'] as const).entries()) {
+    const { cpuMs, writes } = await measure(load, phase, members);
+    figures.push({ name: `start ${index + 1} ${phase} cpu`, value: (cpuMs * 1000) / writes, unit: 'µs', goal: 1 });
+  }
+  return figures;
 }
 
 async function runRound(load: Load, members: readonly Server[]): Promise<Figure[]> {
@@ -83,17 +90,17 @@ async function runRound(load: Load, members: readonly Server[]): Promise<Figure[
   const full = await measure(load, 'full', members);
   const thread: Figure = { name: 'full main thread', value: (full.mainThreadMs * 1000) / full.writes, unit: 'µs' };
   return [
-    { name: 'full rate', value: full.perSecond, unit: 'per second', goal: 2 },
+    { name: 'full rate', value: full.perSecond, unit: 'per second', goal: 2.2 },
     { name: 'full p99', value: full.p99, unit: 'ms' },
     { name: 'full list', value: full.listMs, unit: 'ms' },
     { name: 'full cpu', value: (full.cpuMs * 1000) / full.writes, unit: 'µs' },
     ...(members[0]?.kind === 'etcd' ? [] : [thread]),
     { name: 'full memory', value: full.memoryMiB, unit: 'MiB' },
     { name: 'full disk reads', value: full.readMB, unit: 'MB' },
-    { name: 'paced cpu', value: paced.cpuMs, unit: 'ms', goal: 1.5 },
+    { name: 'paced cpu', value: paced.cpuMs, unit: 'ms', goal: 1.6 },
     { name: 'paced p50', value: paced.p50, unit: 'ms', goal: 1.2 },
     { name: 'paced p99', value: paced.p99, unit: 'ms', goal: 2 },
-    { name: 'paced list', value: paced.listMs, unit: 'ms', goal: 1.5 },
+    { name: 'paced list', value: paced.listMs, unit: 'ms', goal: 1.6 },
     { name: 'paced memory', value: paced.memoryMiB, unit: 'MiB' },
     { name: 'paced disk reads', value: paced.readMB, unit: 'MB' },
   ];
@@ -109,11 +116,11 @@ export function kubernetesCases(settings: readonly string[]): Case[] {
         members,
         [...own, ...settings].map((setting) => `--${setting}`),
       );
-      const warm = warmUp(load);
+      const warm = warmUp(load, members);
       return {
         async runRound() {
-          await warm;
-          return (await runRound(load, members)).map((figure) => ({ ...figure, name: `${name} ${figure.name}` }));
+          const figures = [...(await warm), ...(await runRound(load, members))];
+          return figures.map((figure) => ({ ...figure, name: `${name} ${figure.name}` }));
         },
         stop: load.stop,
       };

@@ -22,7 +22,7 @@ export function connect(port: number): GrpcClient {
  * Makes `count` calls, with up to `inFlight` of them at a time.
  * @throws Error when one fails
  */
-function runCalls(
+export function runCalls(
   count: number,
   inFlight: number,
   call: (i: number, done: (code: number, message: string) => void) => void,
@@ -208,7 +208,7 @@ export async function keepAlive(port: number, leases: number, renewals: number):
   return (renewalsPerStream * streams) / seconds;
 }
 
-function renewOnStream(client: GrpcClient, ids: readonly bigint[], count: number): Promise<void> {
+export function renewOnStream(client: GrpcClient, ids: readonly bigint[], count: number): Promise<void> {
   const requests = ids.map((id) =>
     etcdserverpb.LeaseKeepAliveRequest.encode(etcdserverpb.LeaseKeepAliveRequest.create({ id })),
   );

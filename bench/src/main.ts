@@ -11,6 +11,7 @@ import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
 import { greedyCases } from './greedy-cases.ts';
+import { heldCases } from './held-cases.ts';
 import { kubeload, kubernetesCases } from './kubernetes-cases.ts';
 import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { listersCase } from './listers.ts';
@@ -144,7 +145,7 @@ function chooseLoads(): Case[] {
     { name: 'kubeload', isBuilt: existsSync(kubeload), users: kubernetesCases(options.load) },
     { name: 'benchmark', isBuilt: hasEtcdLoad(), users: [...everydayCases, ...clientCases] },
   ];
-  let chosen = choose([...generators.flatMap(({ users }) => users), ...cases, ...greedyCases]);
+  let chosen = choose([...generators.flatMap(({ users }) => users), ...cases, ...greedyCases, ...heldCases]);
   for (const { name, isBuilt, users } of generators) {
     if (isBuilt || !chosen.some((testCase) => users.includes(testCase))) continue;
     console.log(

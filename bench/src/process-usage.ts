@@ -18,7 +18,8 @@ const clockTicksPerSecond = 100;
 function cpuMsOf(stat: string): number {
   // The name of the program, in parentheses, may contain spaces. The numbers after it begin with field 3.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return ((Number(fields[11]) + Number(fields[12])) * 1000) / clockTicksPerSecond;
+  // Ended children count too, because the launcher has one.
+  return (fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) * 1000) / clockTicksPerSecond;
 }
 
 export function readUsage(pid: number): Usage {
