@@ -40,8 +40,8 @@ function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boole
   const gained = new Set(only(reads, olds));
   if (only(olds, reads).some((leaf) => gained.has(leaf))) return false;
   if (olds.every((old, i) => [...old].every(([path, print]) => (reads[i]?.get(path) ?? print) === print))) return true;
-  const kept = keysOf(stored).filter(([name, at]) => read.every((one, i) => at.get(partAt(one, [name])) === i));
-  return read.length === 1 || kept.length > 0;
+  if (read.length === 1) return true;
+  return keysOf(stored).some(([name, indexes]) => read.every((one, i) => indexes.get(partAt(one, [name])) === i));
 }
 
 /** Tells whether the output lacks anything of a stored part, apart from the order and the duplicates of a list. */

@@ -63,17 +63,15 @@ export class SchemaUpdate {
     if (hiding && !hiding.parts) throw refusal(hiding.path);
     // The object in this place may have been spread too, but without a symbol.
     const isMixed = place && !this.links.isMarked(place) && Object.keys(after).some((name) => place.parts?.has(name));
-    if (
-      hiding &&
-      (isMixed || hiding !== origins.at(-1) || (origins.length > 1 && place !== hiding) || kept.has(hiding))
-    )
+    const isUnclear = isMixed || hiding !== origins.at(-1) || (origins.length > 1 && place !== hiding);
+    if (hiding && (isUnclear || kept.has(hiding)))
       throw refusal(hiding.path, 'its stored data would reach another object');
     const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
     for (const origin of origins) kept.add(origin);
     if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
     if (isBuilt && place) replaced.push(place);
     // A place without hidden data only tells which defaults need not be stored.
-    const origin = hiding ?? origins[0] ?? (place?.hidesData ? undefined : place);
+    const origin = origins.at(-1) ?? (place?.hidesData ? undefined : place);
     const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
     // A part that has only new objects may be a deep copy.
     if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingIn(place));
@@ -89,9 +87,7 @@ export class SchemaUpdate {
     return isOwn && Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name])));
   }
 
-  /**
-   * A new item takes the place of the item that had its key, such as an id, or else its index.
-   */
+  /** A new item takes the place of the item that had its key, such as an id, or else its index. */
   private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
     const places = [...(list?.parts?.values() ?? [])];
     const keys = keysOf(places.map(({ before }) => before));
