@@ -15,15 +15,16 @@ export interface Origin {
 
 export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
 export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
+export const normalize = (value: unknown): unknown =>
+  typeof value === 'string' ? value.normalize().trim().toLowerCase() : value;
 const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
 const leavesOf = (value: unknown, path = ''): [string, string][] =>
   isContainer(value)
     ? namesOf(value).flatMap((name) => leavesOf(value[name], `${path}/${name}`))
     : [[path, fingerprint(value)]];
 
-/** Returns the traced parts that hide data, at any depth. */
-export const hidingIn = (origin: Origin): Origin[] =>
-  origin.parts ? [...(origin.hidesData ? [origin] : []), ...[...origin.parts.values()].flatMap(hidingIn)] : [];
+export const hidingPartsOf = (origin: Origin): Origin[] =>
+  origin.parts ? [...(origin.hidesData ? [origin] : []), ...[...origin.parts.values()].flatMap(hidingPartsOf)] : [];
 
 /** Returns each field in which all items differ, with the index of the item for each value. */
 export const keysOf = (items: readonly unknown[]): [string, Map<unknown, number>][] =>
@@ -33,22 +34,21 @@ export const keysOf = (items: readonly unknown[]): [string, Map<unknown, number>
 
 /** A schema may sort a list. The order is proven if no value has moved, and converted items keep a unique value. */
 function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boolean {
-  if (stored.length !== read.length) return false;
+  if (stored.length !== read.length || read.length === 1) return stored.length === read.length;
   const [olds = [], reads = []] = [stored, read].map((items) => items.map((item) => new Map(leavesOf(item))));
   const only = (items: typeof olds, others: typeof olds) =>
     items.flatMap((item, i) => [...item].filter(([path, print]) => others[i]?.get(path) !== print).map(String));
   const gained = new Set(only(reads, olds));
   if (only(olds, reads).some((leaf) => gained.has(leaf))) return false;
   if (olds.every((old, i) => [...old].every(([path, print]) => (reads[i]?.get(path) ?? print) === print))) return true;
-  if (read.length === 1) return true;
   return keysOf(stored).some(([name, indexes]) => read.every((one, i) => indexes.get(partAt(one, [name])) === i));
 }
 
-/** Tells whether the output lacks anything of a stored part, apart from the order and the duplicates of a list. */
+/** Tells whether the output lacks anything of a stored part, apart from the normalizations of a list. */
 function isConverted(stored: unknown, read: unknown): boolean {
   if (!Array.isArray(stored) || !Array.isArray(read)) return (stored ?? read) !== read && !isSame(stored, read);
-  const prints = new Set(read.map(fingerprint));
-  return !stored.every((item) => prints.has(fingerprint(item)));
+  const prints = new Set(read.map(normalize).map(fingerprint));
+  return !stored.every((item) => item === null || prints.has(fingerprint(normalize(item))));
 }
 
 export function trace(stored: unknown, before: unknown, path: Path = []): Origin {

@@ -1,6 +1,7 @@
 import { attempt } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { fingerprint, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
+import { normalize } from './origins.ts';
 
 export function refusal(path: Path, reason = 'the schema converts or hides a part of it'): InvalidValueError {
   const problem = `update cannot store the change of ${path.join('.') || 'the value'}, because ${reason}`;
@@ -10,8 +11,6 @@ export function refusal(path: Path, reason = 'the schema converts or hides a par
 /** Tells whether a value may contain a date, or a number of seconds or milliseconds since 1970. */
 export const hasTime = (value: unknown): boolean =>
   /\b([12]\d{9}|[12]\d{12})\b|\b20\d\d[-/. ]|[-/. ]20\d\d\b/.test(fingerprint(value));
-
-const normalize = (value: unknown) => (typeof value === 'string' ? value.normalize().trim().toLowerCase() : value);
 
 /** A schema may trim a text or change its case. It may sort a list of texts or numbers, and remove duplicates. */
 function isNormalized(wanted: unknown, read: unknown): boolean {

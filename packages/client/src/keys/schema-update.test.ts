@@ -183,6 +183,19 @@ test('items that differ only in unknown fields are never confused', () => {
   assert.throws(() => update(names, twins, (list) => structuredClone(list).slice(1)), /takes its place/);
 });
 
+test('an update removes none of several equal items if the schema reverses them', () => {
+  const reversed = (list: Any[]) => list.map(({ name }) => ({ name })).reverse();
+  assert.throws(() => update(reversed, [a, { ...a, note: 'twin' }], (list) => list.slice(1)), refused('the value'));
+});
+
+test('an update extends a list whose texts the schema normalizes', () => {
+  const lower = (list: string[]) => list.map((text) => text.toLowerCase());
+  assert.deepEqual(
+    update(lower, ['Ann'], (list) => [...list, 'bob']),
+    ['ann', 'bob'],
+  );
+});
+
 test('an object that moves to another schema never shows its unknown fields there', () => {
   const convert = ({ x, history }: Any) => ({ x: service(x), history });
   const archive = (value: Any) => ({ ...value, history: [value.x] });
@@ -233,13 +246,15 @@ test('an update may remove an item with unknown fields, and add another', () => 
   assert.throws(() => update(names, [a, b], ([first]) => [first, eve]), refused('1'));
 });
 
-test('an object keeps its unknown fields if the program spreads it over defaults', () => {
+test('an object keeps its unknown fields if the program merges it with some defaults', () => {
   const convert = ({ defaults, list }: Any) => ({ defaults, list: services(list) });
   const stored = { defaults: { retries: 5 }, list: [a, b] };
   const fill = (value: Any) => ({ ...value, list: value.list.map((one: Any) => ({ ...value.defaults, ...one })) });
   assert.deepEqual(update(convert, stored, fill), stored);
-  const overwrite = (value: Any) => ({ ...value, list: [{ ...value.list[0], ...value.defaults }] });
-  assert.throws(() => update(convert, stored, overwrite), /would reach another object/);
+  const patch = (value: Any) => ({ ...value, list: [{ ...value.list[0], ...value.defaults }] });
+  assert.deepEqual(update(convert, stored, patch), { ...stored, list: [{ ...a, retries: 5 }] });
+  const defaults = { name: 'z', timeout: 0, retries: 5 };
+  assert.throws(() => update(convert, { ...stored, defaults }, patch), /would reach another object/);
 });
 
 test('an update refuses an instance that may have changed in private', () => {

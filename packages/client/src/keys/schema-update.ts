@@ -1,12 +1,11 @@
 import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame, partAt } from './fingerprint.ts';
-import { hidingIn, isContainer, isPlain, keysOf, Links, type Origin, trace } from './origins.ts';
+import { hidingPartsOf, isContainer, isPlain, keysOf, Links, type Origin, trace } from './origins.ts';
 import { hasTime, ReadBack, refusal } from './read-back.ts';
 
 /** One `update` with a schema. It applies the changes of the schema's output to the stored forms of its objects. */
 export class SchemaUpdate {
-  /** The program gets this value. */
   readonly given: unknown;
   private readonly root: Origin;
   private readonly links = new Links();
@@ -17,7 +16,7 @@ export class SchemaUpdate {
     const [output, before, stored] = [parse, parse, JSON.parse].map((read) => source && read(source));
     this.root = trace(stored, before);
     this.readBack = new ReadBack(parse);
-    for (const { stored, parts = new Map() } of hidingIn(this.root)) {
+    for (const { stored, parts = new Map() } of hidingPartsOf(this.root)) {
       this.readBack.known.set(stored, parts);
       for (const name of parts.keys()) this.links.names.add(name);
     }
@@ -61,27 +60,27 @@ export class SchemaUpdate {
     const [origins, keptCount] = [this.links.of(after), kept.size];
     const hiding = origins.find(({ hidesData }) => hidesData);
     if (hiding && !hiding.parts) throw refusal(hiding.path);
-    // The object in this place may have been spread too, but without a symbol.
-    const isMixed = place && !this.links.isMarked(place) && Object.keys(after).some((name) => place.parts?.has(name));
-    const isUnclear = isMixed || hiding !== origins.at(-1) || (origins.length > 1 && place !== hiding);
-    if (hiding && (isUnclear || kept.has(hiding)))
+    // Of two spread objects, the one of this place remains, unless the other replaces all its fields.
+    const names = [...(place?.parts?.keys() ?? [])];
+    const isMixed = place && !this.links.isMarked(place) && names.some((name) => name in after);
+    const isRival = (one: Origin) => place !== hiding || one.hidesData || names.every((name) => one.parts?.has(name));
+    if (hiding && (isMixed || kept.has(hiding) || origins.some((one) => one !== hiding && isRival(one))))
       throw refusal(hiding.path, 'its stored data would reach another object');
     const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
     for (const origin of origins) kept.add(origin);
     if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
     if (isBuilt && place) replaced.push(place);
     // A place without hidden data only tells which defaults need not be stored.
-    const origin = origins.at(-1) ?? (place?.hidesData ? undefined : place);
+    const origin = hiding ?? origins[0] ?? (place?.hidesData ? undefined : place);
     const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
     // A part that has only new objects may be a deep copy.
-    if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingIn(place));
+    if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingPartsOf(place));
     return merged;
   }
 
-  /** Objects that look equal may hide different data. So each must be the one that the program got for its place. */
+  /** Objects that look equal may hide different data, and an instance without public fields may have changed. */
   private isInPlace(value: unknown, before: unknown): boolean {
     if (typeof value !== 'object' || value === null) return true;
-    // An instance without public fields may have changed.
     if (hasFields(value) && !isPlain(value) && Object.keys(value).length === 0) return false;
     const isOwn = Array.isArray(value) || this.links.of(value).some((origin) => origin.before === before);
     return isOwn && Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name])));
@@ -90,18 +89,21 @@ export class SchemaUpdate {
   /** A new item takes the place of the item that had its key, such as an id, or else its index. */
   private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
     const places = [...(list?.parts?.values() ?? [])];
+    const areEqual = (key: 'before' | 'stored') => places.every((one) => isSame(one[key], places[0]?.[key]));
+    // Equal items do not show that the schema reorders them, but a changed item does.
+    const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, (before as number) + 1);
+    const areTwins = list && after.length < places.length && areEqual('before') && !areEqual('stored');
+    if (areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
     const keys = keysOf(places.map(({ before }) => before));
     return Array.from(after, (item, index) => {
       const keyed = keys.map(([name, indexes]) => places[indexes.get(partAt(item, [name])) ?? -1]);
-      return this.merge(item, keyed.find((place) => place && hidingIn(place).length > 0) ?? places[index]);
+      return this.merge(item, keyed.find((place) => place && hidingPartsOf(place).length > 0) ?? places[index]);
     });
   }
 
   private mergeFields(after: Fields, origin?: Origin): Fields {
     const [stored, parts] = origin?.parts && hasFields(origin.stored) ? [origin.stored, origin.parts] : [{}, undefined];
-    const order = (names: Iterable<string>) => String([...names].filter((name) => name in after && parts?.has(name)));
-    const isReordered = order(Object.keys(after)) !== order(parts?.keys() ?? []);
-    const entries = [...new Set((isReordered ? [after, stored] : [stored, after]).flatMap(Object.keys))].map((name) => {
+    const entries = [...new Set([origin?.hidesData ? stored : {}, after].flatMap(Object.keys))].map((name) => {
       const [place, value, old] = [parts?.get(name), fieldOf(after, name), fieldOf(stored, name)];
       if (place === undefined && value === undefined) return [name, old];
       if (place === undefined && isContainer(old)) throw refusal([...(origin?.path ?? []), name]);
