@@ -1,4 +1,3 @@
-import { Session } from 'node:inspector/promises';
 import { sleep } from '@quorate/base/node';
 import { shownArguments } from '../config/secrets.ts';
 import { openFilesMax } from './process-metrics.ts';
@@ -31,9 +30,12 @@ export function processVariables(): Record<string, string> {
   };
 }
 
+/** Loading the inspector would delay each start. */
+const newSession = () => new (process.getBuiltinModule('node:inspector/promises').Session)();
+
 /** Records a CPU profile with V8 for `seconds`. The developer tools of browsers can open it. */
 export async function profileCpu(seconds: number): Promise<string> {
-  const session = new Session();
+  const session = newSession();
   session.connect();
   try {
     await session.post('Profiler.enable');
@@ -53,7 +55,7 @@ export async function profileCpu(seconds: number): Promise<string> {
 
 /** Samples memory allocations with V8 for `seconds`. */
 export async function profileHeap(seconds: number): Promise<string> {
-  const session = new Session();
+  const session = newSession();
   session.connect();
   try {
     await session.post('HeapProfiler.startSampling', { samplingInterval: samplingIntervalBytes });

@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { workerScript } from './worker-script.ts';
 
 /** A task for the worker thread. Only the first 72 bytes of a password are hashed and compared. */
@@ -32,7 +32,9 @@ export function runBcryptTask(task: BcryptTask): Promise<BcryptResult> {
 }
 
 function startThread(): { worker: Worker; pending: Pending[] } {
-  const worker = new Worker(workerScript(), { eval: true });
+  // Loading this module would delay each start.
+  const threads = process.getBuiltinModule('node:worker_threads');
+  const worker = new threads.Worker(workerScript(), { eval: true });
   const pending: Pending[] = [];
   worker.on('message', (result: BcryptResult) => {
     pending.shift()?.resolve(result);
