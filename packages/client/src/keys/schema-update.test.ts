@@ -186,6 +186,10 @@ test('items that differ only in unknown fields are never confused', () => {
 test('an update removes none of several equal items if the schema reverses them', () => {
   const reversed = (list: Any[]) => list.map(({ name }) => ({ name })).reverse();
   assert.throws(() => update(reversed, [a, { ...a, note: 'twin' }], (list) => list.slice(1)), refused('the value'));
+  assert.deepEqual(
+    update(reversed, [a, { ...a, note: 'twin' }], () => []),
+    [],
+  );
 });
 
 test('an update extends a list whose texts the schema normalizes', () => {

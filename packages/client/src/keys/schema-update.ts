@@ -92,8 +92,8 @@ export class SchemaUpdate {
     const areEqual = (key: 'before' | 'stored') => places.every((one) => isSame(one[key], places[0]?.[key]));
     // Equal items do not show that the schema reorders them, but a changed item does.
     const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, (before as number) + 1);
-    const areTwins = list && after.length < places.length && areEqual('before') && !areEqual('stored');
-    if (areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
+    const areTwins = after.length > 0 && after.length < places.length && areEqual('before') && !areEqual('stored');
+    if (list && areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
     const keys = keysOf(places.map(({ before }) => before));
     return Array.from(after, (item, index) => {
       const keyed = keys.map(([name, indexes]) => places[indexes.get(partAt(item, [name])) ?? -1]);
