@@ -25,6 +25,8 @@ import { tryAwsSdk } from './try-aws-sdk.mjs';
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
+const entryPoint = "import { runSingleFile } from './packages/cli/src/single-file.ts'; runSingleFile();";
+
 /** @param {string} command @param {string[]} args */
 function run(command, ...args) {
   const { status, stdout, stderr } = spawnSync(command, args, { cwd: folder, encoding: 'utf8' });
@@ -36,10 +38,7 @@ async function buildExecutable() {
   const options = keepsOptions ? fixedOptions(process.versions.v8) : [];
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  writeFileSync(
-    join(folder, 'quorate.cjs'),
-    await bundleCommonJs("import './packages/cli/src/single-file.ts';", [embeddedPages]),
-  );
+  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));
   const { inputs } = await bundleModules(folder, { main: 'packages/cli/src/main.ts' });
   writeFileSync(licensesFile, bundledLicenses(inputs));
   const settings = {
