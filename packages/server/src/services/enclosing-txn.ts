@@ -56,3 +56,6 @@ export function enclosedResponse({ responses: [response = emptyBytes] }: TxnResu
     })
     .filter((chunk) => chunk.length > 0);
 }
+
+/** Reads `succeeded` from an {@link enclosedResponse}. It is the first field, and is left out if it is false. */
+export const hasSucceeded = ([first]: readonly Encoded[]): boolean => first instanceof Uint8Array && first[0] === 0x10;

@@ -18,7 +18,7 @@ import type { UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { admitWrite, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { enclosedResponse, enclosingTxn } from './enclosing-txn.ts';
+import { enclosedResponse, enclosingTxn, hasSucceeded } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import { LongResponse, replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
@@ -166,15 +166,21 @@ function replyRead(
   revision: number,
   result: TxnResult | ErrorSymbol,
 ): void {
-  if (typeof result === 'string') response.fail(result);
-  else if (replyShortTxn(call, header, revision, result)) response.close();
+  if (typeof result === 'string') {
+    response.fail(result);
+    return;
+  }
+  call.note?.({ succeeded: result.succeeded, writes: false });
+  if (replyShortTxn(call, header, revision, result)) response.close();
   else response.reply(txnParts(header, revision, result));
 }
 
 class TxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     const { header, responses } = this.context;
-    if (result.kind !== 'txn' || replyShortTxn(this.call, header, result.revision, result)) return;
+    if (result.kind !== 'txn') return;
+    this.call.note?.({ succeeded: result.succeeded, writes: result.hasWritten });
+    if (replyShortTxn(this.call, header, result.revision, result)) return;
     replyApplied(responses, this.call, result.draft, txnParts(header, result.revision, result));
   }
 }
@@ -183,10 +189,9 @@ class EnclosedTxnOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'txn') return;
     const { header, responses } = this.context;
-    replyApplied(responses, this.call, result.draft, [
-      headOf(header, result.revision, false),
-      ...enclosedResponse(result),
-    ]);
+    const fields = enclosedResponse(result);
+    this.call.note?.({ succeeded: hasSucceeded(fields), writes: result.hasWritten });
+    replyApplied(responses, this.call, result.draft, [headOf(header, result.revision, false), ...fields]);
   }
 }
 

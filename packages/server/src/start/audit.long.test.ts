@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { services } from '@quorate/api';
+import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
-import { compare, op } from '@quorate/client';
+import { compare, connect, op } from '@quorate/client';
 import { scratchDir } from '@quorate/harness';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { openAuditFile } from './audit-file.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -69,6 +70,53 @@ test('without users, the audit log says who became root, which lease was revoked
     [true, false, true, false],
   );
   assert.ok(lines.every(({ address }) => address.startsWith('127.0.0.1')) && !text.includes('secret'));
+});
+
+const readLines = (path: string) =>
+  readFileSync(path, 'utf8')
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+
+test('a transaction counts as a write only if it has changed a key, also in a nested transaction', async (t) => {
+  const path = join(scratchDir('audit'), 'audit.jsonl');
+  const { member, client } = await startWithClient(t, { flags: { 'audit-log': path } });
+  const { Compare, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } = etcdserverpb;
+  const key = utf8ToBytes('k');
+  const put = RequestOp.create({ requestPut: PutRequest.create({ key }) });
+  const remove = RequestOp.create({ requestDeleteRange: DeleteRangeRequest.create({ key }) });
+  const ifMissing = [Compare.create({ key, version: 0 })];
+  const create = RequestOp.create({ requestTxn: TxnRequest.create({ compare: ifMissing, success: [put] }) });
+  const cases = [
+    [{ success: [remove] }, true, false],
+    [{ success: [create] }, true, true],
+    [{ success: [create] }, true, false],
+    [{ compare: ifMissing, failure: [create] }, false, false],
+    [{ compare: ifMissing }, false, false],
+    [{ compare: ifMissing, success: [create], failure: [remove] }, false, true],
+  ] as const;
+  for (const [request] of cases) await call(client, services.KV.methods.Txn, request as object);
+  await member.stop();
+  assert.deepEqual(
+    readLines(path).map(({ succeeded, writes }) => [succeeded, writes]),
+    cases.map(([, ...outcome]) => outcome),
+  );
+});
+
+test('without users, the audit log names the client by its certificate', async (t) => {
+  const path = join(scratchDir('audit'), 'audit.jsonl');
+  const [folder, authority] = [new CertificateFolder(), new Authority()];
+  t.after(() => folder.remove());
+  const trustedCaFile = folder.write(authority.certificate);
+  const clientTls = { ...authority.issueFiles(folder), trustedCaFile, clientCertAuth: true };
+  const member = await startQuorate({ inMemory: true, clientTls, flags: { 'audit-log': path } });
+  t.after(() => member.stop());
+  const tls = { ...authority.issue({ commonName: 'kube-apiserver' }), ca: authority.certificate };
+  const client = connect(member.clientUrls, { tls });
+  await client.put('k', 'v').finally(() => client.close());
+  await member.stop();
+  const { user, certificate, keys } = readLines(path).find(({ method }) => method.endsWith('/Put'));
+  assert.deepEqual({ user, certificate, keys }, { user: '', certificate: 'kube-apiserver', keys: [{ key: 'k' }] });
 });
 
 test('the audit log drops lines when too many wait for the disk, and an error reports their number', async () => {

@@ -157,7 +157,7 @@ export class Applier {
     const { revision } = result;
     const isAwaited = this.deps.isAwaited?.(putEntry.idHigh, putEntry.idLow) ?? true;
     const responses = isAwaited ? [encodePutResponse(revision)] : [];
-    return { kind: 'txn', revision, succeeded: true, responses, draft: this.draft(isAwaited) };
+    return { kind: 'txn', revision, succeeded: true, hasWritten: true, responses, draft: this.draft(isAwaited) };
   }
 
   /** Tells whether no alarm and no permission can forbid a write. */
@@ -295,11 +295,13 @@ export class Applier {
     const { store, deps } = this;
     const isWithinQuota = deps.quota.allows(cost);
     const draft = this.draft(isAwaited);
+    const revisionBefore = store.currentRevision;
     const result = yield* writeTxn(store, request, draft);
     if (typeof result === 'string') return result;
     const { succeeded, responses } = result;
     const revision = store.currentRevision;
-    return this.failureOf(draft, isAwaited, isWithinQuota) ?? { kind: 'txn', revision, succeeded, responses, draft };
+    const failure = this.failureOf(draft, isAwaited, isWithinQuota);
+    return failure ?? { kind: 'txn', revision, succeeded, hasWritten: revision > revisionBefore, responses, draft };
   }
 
   private compact(request: etcdserverpb.CompactionRequest, identity: Identity): ApplyResult {

@@ -37,6 +37,8 @@ export type ApplyResult =
       readonly kind: 'txn';
       readonly revision: number;
       readonly succeeded: boolean;
+      /** The transaction has changed a key. */
+      readonly hasWritten: boolean;
       /** Each element is an encoded ResponseOp. */
       readonly responses: Encoded[];
       readonly draft: ResponseDraft;

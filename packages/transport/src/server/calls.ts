@@ -54,6 +54,8 @@ export interface UnaryCall extends Call {
    * @returns false if the call needs the whole message at once. The source is unused then.
    */
   replySource?(source: ByteSource): boolean;
+  /** Tells the observers of the call what the handler has done. Call it before the response. */
+  note?(facts: object): void;
 }
 
 /**

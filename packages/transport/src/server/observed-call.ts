@@ -1,4 +1,4 @@
-import { type ByteSource, concatBytes, copyBytes, type Refusals } from '@quorate/base';
+import type { ByteSource, Refusals } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import { type CallBudget, whenAvailable } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
@@ -96,35 +96,21 @@ abstract class ObservedCall<C extends Call> implements Call {
   }
 }
 
-const headBytes = 64;
-
-const headOf = (chunks: readonly Uint8Array[]): Uint8Array =>
-  concatBytes(chunks.slice(0, headBytes).map((chunk) => chunk.subarray(0, headBytes)));
-
-function headOfSource(source: ByteSource): Uint8Array {
-  const [second, chunks] = [source.reopen(), [] as Uint8Array[]];
-  // The fields before the first long value are in memory, and a later read may return no bytes.
-  for (let bytes = 0, count = 1; bytes < Math.min(headBytes, source.length) && count > 0; bytes += count) {
-    const chunk = copyBytes(second.read(Math.min(headBytes, source.length) - bytes));
-    count = chunk.length;
-    chunks.push(chunk);
-  }
-  return concatBytes(chunks);
-}
-
 export class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
-  /** Receives at least the first {@link headBytes} of the response, before the end is reported. */
-  onResponse: ((head: Uint8Array) => void) | undefined;
+  onNote: ((facts: object) => void) | undefined;
+
+  note(facts: object): void {
+    this.onNote?.(facts);
+    this.inner.note?.(facts);
+  }
 
   reply(source: Uint8Array, start: number, end: number): void {
-    this.onResponse?.(source.subarray(start, end));
     this.inner.reply(source, start, end);
     this.sent(end - start);
     this.ended(GrpcStatus.ok, '');
   }
 
   replySource(source: ByteSource): boolean {
-    if (this.onResponse !== undefined) this.onResponse(headOfSource(source));
     if (this.inner.replySource?.(source) !== true) return false;
     this.sent(source.length);
     this.ended(GrpcStatus.ok, '');
@@ -132,7 +118,6 @@ export class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryC
   }
 
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void {
-    this.onResponse?.(headOf(chunks));
     this.sentAll(chunks);
     this.inner.replyChunks(chunks, onSent);
     this.ended(GrpcStatus.ok, '');

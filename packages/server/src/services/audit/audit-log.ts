@@ -14,7 +14,6 @@ import {
 import { addressOf } from '../call-address.ts';
 import { keysOf, type ShownRange, shownLengthMax, shownRangesMax, tryDecode } from './request-keys.ts';
 import { subjectOf } from './request-subject.ts';
-import { hasSucceeded, hasWrites } from './txn-outcome.ts';
 
 export interface AuditDeps {
   readonly txnOpsMax?: number;
@@ -25,7 +24,6 @@ export interface AuditDeps {
   readonly write: (line: string) => void;
 }
 
-const txnPath = services.KV.methods.Txn.path;
 const authenticatePath = services.Auth.methods.Authenticate.path;
 
 /** The data that is collected about a call until it ends. */
@@ -57,14 +55,9 @@ export class AuditLog implements HandlerWrapper {
         entry.user = shown(tryDecode(etcdserverpb.AuthenticateRequest, message)?.name ?? '');
       else entry.details = { request: subjectOf(call.path, message) };
       const observed = new ObservedUnaryCall(call, (end) => this.write(entry, end));
-      const txn = call.path === txnPath ? tryDecode(etcdserverpb.TxnRequest, message, this.deps.txnOpsMax) : undefined;
-      if (txn !== undefined) {
-        const [ifTrue, ifFalse] = [hasWrites(txn.success), hasWrites(txn.failure)];
-        observed.onResponse = (head) => {
-          const succeeded = hasSucceeded(head);
-          entry.details = { succeeded, writes: succeeded ? ifTrue : ifFalse };
-        };
-      }
+      observed.onNote = (facts) => {
+        entry.details = facts;
+      };
       handler(observed, message);
     };
   }
