@@ -1,8 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { CodedError, quorumOf } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
-import { memberIdText } from '@quorate/state-machine';
-import { shellWord } from '@quorate/text-formats';
+import { movedMemberAdvice } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotOptions, PilotedMember } from '../contract.ts';
 import type { AutopilotClient, MemberStatus } from '../protocol.ts';
@@ -52,8 +51,7 @@ export class AddressKeeper {
       log.record('move', 'this member has started at another address', fields);
       return;
     }
-    const command = `quorate ctl member update ${memberIdText(member.memberId)} --peer-urls=${shellWord(address.advertisedUrls.join())}`;
-    const advice = `If the advertised URLs are right, run \`${command}\`.`;
+    const advice = movedMemberAdvice(member.memberId, address.advertisedUrls);
     log.warn('cannot update the peer URLs of this member', { reason, ...fields, advice });
   }
 

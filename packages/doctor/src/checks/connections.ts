@@ -1,4 +1,4 @@
-import { shellWord } from '@quorate/text-formats';
+import { memberUpdateWords } from '@quorate/text-formats';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import { type Result, type Step, step } from '../finding.ts';
 import { type Connection, metricsOf } from '../observations.ts';
@@ -82,7 +82,7 @@ function updateSteps({ view, command }: Context, { id, peerUrls }: ViewedMember)
   const urls = advertised?.join(',');
   // The member list cannot change without a leader.
   if (view.isDown) return [step(`If ${name} listens elsewhere, make it reachable at ${peerUrls.join(', ')} again.`)];
-  const words = `member update ${id.toString(16)} --peer-urls=${urls === undefined ? '<its peer URLs>' : shellWord(urls)}`;
+  const words = memberUpdateWords(id, advertised);
   const condition =
     urls === undefined ? `If ${name} has other peer URLs` : `${name} advertises ${urls}. If that is right`;
   return [step(`${condition}, correct the member list:`, command(view.endpointsWithout(id), words))];

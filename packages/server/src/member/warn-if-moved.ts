@@ -1,6 +1,5 @@
 import { silentLogger } from '@quorate/base';
-import { memberIdText } from '@quorate/state-machine';
-import { shellWord } from '@quorate/text-formats';
+import { movedMemberAdvice } from '@quorate/text-formats';
 import { hasAnyPort } from '../config/any-port.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { UrlMatcher, type UrlMatcherDeps } from '../config/url-match.ts';
@@ -22,10 +21,9 @@ export async function warnIfMoved(
   const matcher = new UrlMatcher({ ...deps, logger: silentLogger }, 0);
   // The member list may have a URL that the flags would not accept.
   if ((await matcher.match(peerUrls, advertised).catch(() => undefined))?.isEqual === true) return;
-  const command = `quorate ctl member update ${memberIdText(id)} --peer-urls=${shellWord(advertised.join())}`;
   deps.logger.warn('the member list has other peer URLs than this member advertises', {
     'listed-peer-urls': peerUrls,
     'advertised-peer-urls': advertised,
-    advice: `If the advertised URLs are right, run \`${command}\`.`,
+    advice: movedMemberAdvice(id, advertised),
   });
 }
