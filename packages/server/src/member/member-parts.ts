@@ -245,7 +245,7 @@ export function makeParts(context: PartContext): MemberParts {
     start: () =>
       space.start({
         databaseBytes: () => state.backend.sizeInUse(),
-        allocateLog: (bytes) => storage.wal.allocate(bytes),
+        allocateLog: (allocation) => storage.wal.allocate(allocation),
       }),
   };
   return {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { type DiskOperation, MemoryDisk, silentLogger, type VolumeSpace } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { MetricsRegistry } from '@quorate/telemetry';
-import { DiskSpace } from './disk-space.ts';
+import { DiskSpace, type MemberFiles } from './disk-space.ts';
 
 const mebibyte = 1024 * 1024;
 const reservePath = '/data/member/quorate.reserve';
@@ -64,9 +64,10 @@ async function watch(volume = new Volume(), unsafeNoFsync = false) {
     }
   };
   const create = (name: string) => space.disk.open(`/data/member/snap/${name}`, { write: true, create: true });
-  space.start({ databaseBytes: () => 0, allocateLog() {} });
+  const allocations: Parameters<MemberFiles['allocateLog']>[0][] = [];
+  space.start({ databaseBytes: () => 0, allocateLog: (allocation) => void allocations.push(allocation) });
   await pass(0);
-  return { volume, space, lines, pass, create };
+  return { volume, space, lines, pass, create, allocations };
 }
 
 test('a write on a full disk gets the reserve, and the disk is full until the reserve is back with room to spare', async () => {
@@ -160,6 +161,17 @@ test('a member with much free space writes its reserve once, after a minute', as
   const writes = volume.operations('write');
   await pass(60);
   assert.deepEqual([volume.reserveBytes, volume.operations('write')], [32 * mebibyte, writes]);
+});
+
+test('the log gets some blocks at the start, and more as soon as it has used them, unless they would not fit', async () => {
+  const { volume, pass, allocations } = await watch(Object.assign(new Volume(), { totalBytes: 2048 * mebibyte }));
+  for (const otherMebibytes of [0, 1500, 2040]) {
+    volume.otherBytes = otherMebibytes * mebibyte;
+    allocations.at(-1)?.onLow();
+    await pass(1);
+  }
+  const sizes = allocations.map(({ bytes, isUrgent }) => `${bytes / mebibyte} ${isUrgent}`);
+  assert.deepEqual(sizes, ['2 false', '16 false', '16 true']);
 });
 
 test('a member without syncs keeps no reserve', async () => {

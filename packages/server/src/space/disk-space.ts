@@ -15,7 +15,7 @@ import {
   type VolumeSpace,
 } from '@quorate/base';
 import { isOptionalFile, logReservePath, reservePath } from '@quorate/recovery';
-import { layoutOf } from '@quorate/storage';
+import { layoutOf, type Wal } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { findNoSpace } from './find-no-space.ts';
 import { Reserve, reserveBytesFor } from './reserve.ts';
@@ -34,7 +34,7 @@ export interface DiskSpaceDeps {
 export interface MemberFiles {
   databaseBytes(): number;
   /** Takes the blocks for the next bytes of the log, in the background. */
-  allocateLog(bytes: number): void;
+  readonly allocateLog: Wal['allocate'];
 }
 
 export type DiskSpaceOptions = Pick<MemberConfig, 'dataDir' | 'walDir' | 'unsafeNoFsync'>;
@@ -54,6 +54,8 @@ const snapshotWait = { growthBytes: mebibyte, pauseMs: 1_000, retryMs: 30_000, f
 const lateReserve = { afterMs: 60_000, availableBytesMin: 1024 * mebibyte };
 /** The log keeps this share of the reserve's size ahead of its end. No other program can take that space. */
 const logShare = 1 / 2;
+/** On a disk with much free space, the log gets only this much at the start, so that a short life costs little. */
+const firstLogBytes = 2 * mebibyte;
 /** The space is low without room for a copy of the database and this much log, but not above this share. */
 const low = { logBytes: 256 * mebibyte, volumeShareMax: 1 / 4 };
 
@@ -87,6 +89,7 @@ export class DiskSpace {
     kind: 'opening',
   };
   private waitingChanges = 0;
+  private hasAllocatedLog = false;
   /** A snapshot from the leader has not fitted into this free space. */
   private shortage: { readonly availableBytes: number; readonly sinceMs: number } | undefined;
   private refill = { failures: 0, atMs: 0 };
@@ -219,12 +222,12 @@ export class DiskSpace {
     if (this.timer !== undefined) this.scheduleCheck();
   }
 
-  private scheduleCheck(): void {
+  private scheduleCheck(afterMs = this.isFull ? checkWhileFullMs : undefined): void {
     this.timer?.cancel();
     if (this.state.kind !== 'running') return;
     const run = () => void this.check();
     const { clock } = this.deps;
-    this.timer = this.isFull ? clock.setTimer(checkWhileFullMs, run) : clock.setTimer(checkMs, run, 'approximate');
+    this.timer = afterMs === undefined ? clock.setTimer(checkMs, run, 'approximate') : clock.setTimer(afterMs, run);
   }
 
   private async check(): Promise<void> {
@@ -263,9 +266,10 @@ export class DiskSpace {
     this.report(volume, space, state.files.databaseBytes());
     const bytes = this.keepsReserve ? reserveBytesFor(space.totalBytes) : 0;
     const isYoung = clock.nowMs() - state.sinceMs < lateReserve.afterMs;
-    const mayWait = isYoung && !this.isFull && space.availableBytes >= lateReserve.availableBytesMin;
-    if (volume === this.volumes.at(-1) && !mayWait && !this.isFull && space.availableBytes >= 2 * bytes)
-      state.files.allocateLog(bytes * logShare);
+    const isScarce = space.availableBytes < lateReserve.availableBytesMin;
+    const mayWait = isYoung && !this.isFull && !isScarce;
+    if (volume === this.volumes.at(-1) && bytes > 0 && !this.isFull && space.availableBytes >= 2 * bytes)
+      this.allocateLog(state.files, bytes * logShare, isScarce);
     const missingBytes = bytes - (reserve.bytes ?? 0);
     if (missingBytes <= 0) return true;
     // The member resumes with some free space besides the reserve, so that the state does not alternate.
@@ -284,6 +288,13 @@ export class DiskSpace {
       this.refill = { failures, atMs: clock.nowMs() + backoffMs(refillMs.first, failures, refillMs.max) };
       throw error;
     }
+  }
+
+  private allocateLog(files: MemberFiles, bytes: number, isUrgent: boolean): void {
+    // Each allocation follows a check of the free space, because zeros that do not fit would cost the reserve.
+    const onLow = () => (this.timer === undefined ? undefined : this.scheduleCheck(0));
+    files.allocateLog({ bytes: this.hasAllocatedLog || isUrgent ? bytes : firstLogBytes, isUrgent, onLow });
+    this.hasAllocatedLog = true;
   }
 
   private reportInodes({ directory, gauges }: Volume, space: VolumeSpace | undefined): void {

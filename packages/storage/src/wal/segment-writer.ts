@@ -2,7 +2,7 @@ import { type Clock, type Disk, type DiskFile, type Histogram, type Logger, time
 import { type SegmentCut, type Slab, slabChunks } from './record-encoder.ts';
 import { parseSegmentName, type SegmentName, segmentName } from './segment-name.ts';
 import { SegmentPipeline } from './segment-pipeline.ts';
-import type { WalDeps } from './types.ts';
+import type { LogAllocation, WalDeps } from './types.ts';
 import { fsyncBuckets } from './wal-metrics.ts';
 import { ZeroFiller } from './zero-filler.ts';
 
@@ -42,6 +42,7 @@ export class SegmentWriter {
   private file: DiskFile;
   private filler: ZeroFiller | undefined;
   private position: number;
+  private low: { readonly file: DiskFile; readonly position: number; readonly report: () => void } | undefined;
 
   /**
    * @param segments the open and locked segments; the last one contains only zeros from `position` on.
@@ -90,14 +91,20 @@ export class SegmentWriter {
     this.filler?.fillAhead();
     this.pipeline.advance(this.position);
     this.writtenEnd = this.end();
+    const { low } = this;
+    if (low === undefined || (low.file === this.file && this.position <= low.position)) return;
+    this.low = undefined;
+    low.report();
   }
 
   get allocatedBytes(): number {
     return this.filler?.allocatedBytes ?? 0;
   }
 
-  allocate(bytes: number): void {
-    this.filler?.fillUpTo(this.position, this.position + bytes);
+  allocate({ bytes, isUrgent, onLow }: LogAllocation): void {
+    const { file, position } = this;
+    const isFilling = this.filler?.fillUpTo(position, position + bytes, isUrgent) === true;
+    this.low = isFilling ? { file, position: position + bytes / 2, report: onLow } : undefined;
   }
 
   private async writeSegments(slab: Slab): Promise<void> {

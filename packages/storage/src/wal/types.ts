@@ -40,6 +40,15 @@ export interface WalMetadata {
   readonly clusterId: bigint;
 }
 
+/** Asks for blocks after the end of the log, which no other program can take. */
+export interface LogAllocation {
+  readonly bytes: number;
+  /** The disk may soon be full, so a busy log gets the blocks too. */
+  readonly isUrgent: boolean;
+  /** The log calls it once, when it has used half of the blocks or has begun another segment. */
+  readonly onLow: () => void;
+}
+
 export interface WalDeps {
   readonly disk: Disk;
   readonly clock: Clock;

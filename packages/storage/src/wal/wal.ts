@@ -17,7 +17,15 @@ import { isBlockEnd, RecordEncoder, RecordType, type Slab, slabSize } from './re
 import type { ReadEnd } from './record-reader.ts';
 import { type SegmentName, segmentName } from './segment-name.ts';
 import { type OpenSegment, SegmentWriter, type SegmentWriterOptions } from './segment-writer.ts';
-import { type Entry, type HardState, isEmptyHardState, type WalDeps, type WalSnapshot, zeroSnapshot } from './types.ts';
+import {
+  type Entry,
+  type HardState,
+  isEmptyHardState,
+  type LogAllocation,
+  type WalDeps,
+  type WalSnapshot,
+  zeroSnapshot,
+} from './types.ts';
 import {
   ContentCollector,
   closeAll,
@@ -421,8 +429,8 @@ export class Wal {
   }
 
   /** Takes the blocks for the next bytes of the current segment, in the background. */
-  allocate(bytes: number): void {
-    if (this.failure === undefined) this.writer.allocate(bytes);
+  allocate(allocation: LogAllocation): void {
+    if (this.failure === undefined) this.writer.allocate(allocation);
   }
 
   /** Ends the current segment, although it is not full. */

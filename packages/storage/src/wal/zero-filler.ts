@@ -66,17 +66,20 @@ export class ZeroFiller {
   /**
    * Writes pieces up to `end`, so that the log can continue on a disk that others fill.
    * @param position the end of the log
+   * @param isUrgent the disk may soon be full
+   * @returns false if the blocks would cost too much
    */
-  fillUpTo(position: number, end: number): void {
-    // A busy log would use up the blocks within seconds, and would write each byte twice.
+  fillUpTo(position: number, end: number, isUrgent: boolean): boolean {
+    // Short writes get zeros in any case. A busy log of long writes would write each byte twice only for this purpose.
     const isBusy = position - (this.lastPosition ?? position) > (end - position) / 2;
     this.lastPosition = position;
     this.reserved = Math.max(this.reserved, position);
     this.isFull = false;
-    if (isBusy) return;
+    if (isBusy && this.averageBytes > shortWriteBytes && !isUrgent) return false;
     this.wanted = end;
     if (this.reserved < this.gapEnd) [this.filled, this.gapEnd] = [0, 0];
     if (Math.max(this.filled, this.reserved) < end) this.fillPiece();
+    return true;
   }
 
   private fillPiece(): void {
