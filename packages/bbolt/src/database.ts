@@ -213,6 +213,11 @@ export class Database {
     return [...damagedSlots].filter((id) => checksums?.used.has(id) !== false);
   }
 
+  /** The number of damaged pages that were written again since the database was opened. */
+  get mendedCount(): number {
+    return this.pager.mendedCount;
+  }
+
   /** Reads all pages, and returns the parts of a bucket that are damaged. Writes may continue. */
   async findHoles(bucketName: Uint8Array): Promise<Hole[]> {
     assert(this.checked !== undefined, 'only checksums show a hole');

@@ -29,6 +29,7 @@ export class Pager implements Pages {
   onFlippedBit: ((id: number) => void) | undefined;
   /** The callback gets each slot that was written again with its right content. */
   onMended: ((id: number) => void) | undefined;
+  mendedCount = 0;
   /** The slots in which a read has found damage that it could not mend. */
   readonly damagedSlots = new Set<number>();
   private readonly parts = new BufferPool(scratchBytesMax);

@@ -81,6 +81,7 @@ export async function rewrite(pager: Pager, checksums: PageChecksums, id: number
   if (copy !== undefined) await file.write([copy], id * pageSize);
   if (copy === undefined || !checksums.matches(id, await readDevice(pager, id, 1))) throw pager.damaged(id);
   pager.damagedSlots.delete(id);
+  pager.mendedCount++;
   pager.onMended?.(id);
   return copy;
 }

@@ -42,6 +42,7 @@ export class HashComparison {
   private readonly options: AutopilotOptions;
   /** The duration of this member's last hash. */
   private hashMs = 0;
+  private mendedCount = 0;
   /** The time of the first comparison without a result since the last one with a result. */
   private unknownSinceMs: number | undefined;
 
@@ -68,7 +69,12 @@ export class HashComparison {
   async runIfDue(): Promise<void> {
     const { clock, member } = this.deps;
     const appliedIndex = member.appliedIndex();
-    if (clock.nowMs() < (appliedIndex === this.idle.appliedIndex ? this.idle.untilMs : this.dueMs)) return;
+    const dueMs = appliedIndex === this.idle.appliedIndex ? this.idle.untilMs : this.dueMs;
+    // A restored bit is only a deduction, which the keys of a majority overrule.
+    const mendedCount = member.store().backend.protection?.mendedCount ?? 0;
+    const hasMended = mendedCount > this.mendedCount;
+    this.mendedCount = mendedCount;
+    if (clock.nowMs() < dueMs && !hasMended) return;
     const { electionMs } = this.options;
     let verdict = await this.check();
     // A compaction, an election or one late response can spoil a comparison, and the member must not serve wrong keys

@@ -245,6 +245,8 @@ export interface Protection {
   scrub(fromId?: number, skipsDamage?: boolean): Promise<ScrubStep>;
   /** @see Database.damagedPages */
   readonly damagedPages: readonly number[];
+  /** @see Database.mendedCount */
+  readonly mendedCount: number;
   /** @see Database.holdKeptCommits */
   holdKeptCommits(isHeld: boolean): void;
   /** Reads the whole file, and returns the committed revisions that are damaged, in ascending order. */

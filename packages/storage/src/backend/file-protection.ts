@@ -59,6 +59,10 @@ export class FileProtection implements Protection {
     return this.deps.database().damagedPages;
   }
 
+  get mendedCount(): number {
+    return this.deps.database().mendedCount;
+  }
+
   holdKeptCommits(isHeld: boolean): void {
     this.deps.database().holdKeptCommits(isHeld);
   }
