@@ -1,41 +1,60 @@
-import type { DamagedPlace } from '../healing/plan-healing.ts';
-import {
-  type Permissions,
-  planRepair,
-  type RepairFindings,
-  type RepairPlan,
-  type SalvageTrial,
-  type Trial,
-} from './plan-repair.ts';
+import type { DataDirectoryLayout } from '@quorate/storage';
+import { tryHealing } from '../healing/prepare-healing.ts';
+import type { RepairConfig } from '../repair-config.ts';
+import type { SalvageDeps } from '../salvage/salvage.ts';
+import { type Permissions, planRepair, type RepairFindings, type RepairPlan } from './plan-repair.ts';
+import { heal, type RealRepair, salvage } from './real-repair.ts';
+import { trySalvage } from './try-salvage.ts';
 
-/** The findings that a step has added or changed. */
-type Found = Promise<Partial<RepairFindings>>;
-
-/**
- * The steps that a caller can take. A step that succeeds has written the new database. So a real repair installs that
- * file within the step, and a dry run deletes it.
- */
-export interface RepairSteps {
-  readonly heal?: (place: DamagedPlace) => Found;
-  /** @param judge returns the plan that follows from a trial */
-  readonly salvage?: (judge: (trial: SalvageTrial) => RepairPlan | Trial) => Found;
-  readonly askMembers?: () => Found;
+/** A dry run writes each new database to another place, and changes no file that the member needs. */
+interface DryRun {
+  readonly isDryRun: true;
+  readonly config: RepairConfig;
+  readonly layout: DataDirectoryLayout;
+  /** Each trial gets its own dependencies, because the log of a running member grows. */
+  readonly depsOfTrial: () => SalvageDeps;
+  readonly makeStaging: () => Promise<DataDirectoryLayout>;
+  /** A healing may delete older damaged files. */
+  readonly makesRoom: boolean;
 }
 
-/** Takes the steps that the plan asks for. @returns the final plan, or the trial for which the caller has no step */
+/** A repair of damaged files, or its dry run. */
+export type Repair = (RealRepair | DryRun) & { readonly askMembers?: () => Promise<RepairFindings['cluster']> };
+
+/**
+ * Tries the repairs that the permissions allow, until the plan is final. Unless this is a dry run, the files are then
+ * healed or salvaged as the plan says. A replacement is left to the caller.
+ * @returns the plan, and the findings with the results of the trials
+ */
 export async function driveRepair(
   first: RepairFindings,
   may: Permissions,
-  { heal, salvage, askMembers }: RepairSteps,
-): Promise<RepairPlan | Trial> {
+  repair: Repair,
+): Promise<{ readonly plan: RepairPlan; readonly findings: RepairFindings }> {
+  const { config, layout } = repair;
   for (let findings = first; ; ) {
-    const next = planRepair(findings, may);
-    let found: Found | undefined;
-    if (next.kind === 'try-healing') found = heal?.(next.place);
-    else if (next.kind === 'try-salvage')
-      found = salvage?.((trial) => planRepair({ ...findings, salvage: trial }, may));
-    else if (next.kind === 'ask-members') found = askMembers?.();
-    if (found === undefined) return next;
-    findings = { ...findings, ...(await found) };
+    const plan = planRepair(findings, may);
+    let found: Partial<RepairFindings>;
+    if (plan.kind === 'ask-members')
+      found = { cluster: (await repair.askMembers?.()) ?? { reason: 'no other member was asked' } };
+    else if (plan.kind !== 'try-healing' && plan.kind !== 'try-salvage') return { plan, findings };
+    else if (!repair.isDryRun)
+      found = await (plan.kind === 'try-healing' ? heal(repair, plan.place) : salvage(repair, findings, may));
+    else {
+      const [deps, staged] = [repair.depsOfTrial(), await repair.makeStaging()];
+      const remove = () => deps.disk.removeAll(staged.root);
+      found =
+        plan.kind === 'try-healing'
+          ? {
+              healing: await tryHealing(
+                deps,
+                config,
+                { layout, place: plan.place, makesRoom: repair.makesRoom },
+                staged,
+              ),
+            }
+          : { salvage: await trySalvage(deps, config, layout, staged).finally(remove) };
+    }
+    findings = { ...findings, ...found };
   }
 }

@@ -1,6 +1,7 @@
 import type { Damage } from '@quorate/base';
 import type { InstanceRecord } from '@quorate/storage';
 import type { Space } from '../directory/check-space.ts';
+import type { Contents } from '../directory/read-contents.ts';
 import type { Work } from '../directory/recovery-file.ts';
 import type { DamagedPlace } from '../healing/plan-healing.ts';
 import type { SalvageResult } from '../salvage/salvage.ts';
@@ -17,6 +18,8 @@ export interface Permissions {
   readonly losses: 'none' | 'named' | 'any';
   /** The operator has chosen these files over the other members. */
   readonly leavesCluster?: boolean;
+  /** The caller allows no salvage, not even one without losses. */
+  readonly onlyHeals?: boolean;
 }
 
 /** The result of a trial that shows that a repair is not possible now. */
@@ -35,7 +38,7 @@ export interface RepairFindings {
   readonly mayLackVolume?: boolean;
   /** The member runs, and the damage has hit none of its current values. */
   readonly servesAllKeys?: boolean;
-  readonly healing?: { readonly space: Space } | Failed | undefined;
+  readonly healing?: { readonly space: Space; readonly contents?: Contents } | Failed | undefined;
   /** `intact` means that a majority works, and proves to have the history of the files. */
   readonly cluster?: 'intact' | Failed | undefined;
   readonly salvage?: SalvageTrial | Failed | undefined;
@@ -91,6 +94,7 @@ export function planRepair(findings: RepairFindings, may: Permissions): RepairPl
 function planSalvage(findings: RepairFindings, may: Permissions): RepairPlan | Trial {
   const { damage, salvage } = findings;
   const isUnattended = may.losses !== 'any';
+  if (may.onlyHeals === true) return giveUp('no healing helps');
   // A salvage begins a new cluster, which would serve beside the other members.
   if (findings.hasOtherMembers && may.leavesCluster !== true) return giveUp('the flags name other members');
   // Only an operator knows which history is right.

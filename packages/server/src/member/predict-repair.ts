@@ -7,8 +7,6 @@ import {
   type RepairPlan,
   removeStagings,
   stagingIn,
-  tryHealing,
-  trySalvage,
 } from '@quorate/recovery';
 import { findKeysInHoles } from '@quorate/state-machine';
 import { RunningFiles } from '../healing/running-files.ts';
@@ -29,8 +27,6 @@ export async function predictRepair(
     isStopped = true;
   });
   const { disk } = deps;
-  const files = () => new RunningFiles({ disk, layout, wal: storage.wal, isStopped: () => isStopped });
-  const [trial, repairConfig] = [() => ({ disk: files(), clock, random, passwords, logger }), repairConfigOf(config)];
   const firstSegment = async () => (await disk.list(layout.wal)).find((name) => name.endsWith('.wal'));
   const [first, staged] = [await firstSegment(), stagingIn(layout.member, clock.wallMs())];
   await removeStagings(disk, layout.member);
@@ -38,20 +34,23 @@ export async function predictRepair(
   // No later commit may reuse a page while a trial reads the file.
   const view = await Promise.race([context.state.backend.openView(), stopped.then(() => undefined)]);
   try {
-    const plan = await driveRepair(findings, permissionsOf(config), {
-      heal: async (place) => ({
-        healing: await tryHealing(trial(), repairConfig, { layout, place, makesRoom: true }, staged),
-      }),
-      salvage: async () => ({
-        salvage: await trySalvage(trial(), repairConfig, layout, staged).finally(() => disk.removeAll(staged.root)),
-      }),
-      askMembers: async () => {
-        const isIntact = await Promise.race([hasIntactMajority(), stopped]);
-        return { cluster: isIntact === true ? 'intact' : { reason: 'no majority is intact' } };
+    const { plan } = await driveRepair(findings, permissionsOf(config), {
+      isDryRun: true,
+      config: repairConfigOf(config),
+      layout,
+      depsOfTrial: () => {
+        const files = new RunningFiles({ disk, layout, wal: storage.wal, isStopped: () => isStopped });
+        return { disk: files, clock, random, passwords, logger };
       },
+      makeStaging: async () => staged,
+      makesRoom: true,
+      askMembers: async () =>
+        (await Promise.race([hasIntactMajority(), stopped])) === true ? 'intact' : { reason: 'no majority is intact' },
     });
-    if (plan.kind === 'give-up') logger.warn('cannot repair the database', { reason: plan.reason });
-    if (!('space' in plan)) return 'give-up';
+    if (plan.kind === 'give-up') {
+      logger.warn('cannot repair the database', { reason: plan.reason });
+      return plan.kind;
+    }
     await checkSpace(disk, layout, plan.space);
     // The member may have purged a segment that a trial has read.
     return plan.kind === 'replace' || (await firstSegment()) === first ? plan.kind : 'give-up';

@@ -8,7 +8,6 @@ import {
   carryOut,
   checkDatabaseVersion,
   checkSpace,
-  type DamagedPlace,
   driveRepair,
   type Findings,
   findCopy,
@@ -37,7 +36,6 @@ import {
   sizeOf,
   stagingIn,
   TolerantDisk,
-  tryHealing,
 } from '@quorate/recovery';
 import {
   DataDirectory,
@@ -311,26 +309,28 @@ export class MemberRecovery {
     const { state, contents } = own;
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
     if (!mayHeal || this.wantsSalvage || contents.damage === undefined) return own;
-    const { damage } = contents;
-    let result = own;
-    const heal = async (place: DamagedPlace) => {
-      const request = { layout, place, makesRoom: false };
-      const healing = await tryHealing(deps, repairConfigOf(config), request, await this.makeStaging()).catch(
-        (error: unknown) => {
-          if (!isNoSpace(error)) throw error;
-          // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
-          if (this.options.keep !== undefined || this.options.replaces === true) return { reason: messageOf(error) };
-          const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
-          throw new CodedError('disk/no-space', text, { cause: error });
-        },
-      );
-      if ('contents' in healing)
-        result = { ...own, contents: healing.contents, healable: { ...damage, space: healing.space } };
-      return { healing };
-    };
-    // The later steps depend on the other members and on the operator's choice.
-    await driveRepair({ ...repairFindingsOf(own), healing: undefined }, { replaces: true, losses: 'any' }, { heal });
-    return result;
+    const found = { ...repairFindingsOf(own), healing: undefined };
+    // The other repairs depend on the other members and on the operator's choice.
+    const may = { replaces: false, losses: 'none', onlyHeals: true } as const;
+    try {
+      const { findings } = await driveRepair(found, may, {
+        isDryRun: true,
+        config: repairConfigOf(config),
+        layout,
+        depsOfTrial: () => deps,
+        makeStaging: () => this.makeStaging(),
+        makesRoom: false,
+      });
+      const { healing } = findings;
+      if (healing === undefined || 'reason' in healing || healing.contents === undefined) return own;
+      return { ...own, contents: healing.contents, healable: { ...contents.damage, space: healing.space } };
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.
+      if (this.options.keep !== undefined || this.options.replaces === true) return own;
+      const text = 'nothing was changed: there is no room to try a healing. Free space for a copy of the database';
+      throw new CodedError('disk/no-space', text, { cause: error });
+    }
   }
 
   private async lock(): Promise<void> {
