@@ -12,7 +12,7 @@ import { peerRequestScenarios } from './peer-requests.ts';
 import type { ReleaseCheck } from './release-check.ts';
 import type { Scenario } from './scenario.ts';
 import { warningScenarios } from './warnings.ts';
-import { wayBackCheck } from './way-back.ts';
+import { killedDowngradeCheck, wayBackCheck } from './way-back.ts';
 
 const scenarios: readonly Scenario[] = [
   ...downgradeScenarios,
@@ -23,7 +23,7 @@ const scenarios: readonly Scenario[] = [
   ...peerRequestScenarios,
 ];
 
-const releaseChecks: readonly ReleaseCheck[] = [wayBackCheck, ...newerReleaseChecks];
+const releaseChecks: readonly ReleaseCheck[] = [wayBackCheck, killedDowngradeCheck, ...newerReleaseChecks];
 
 async function withCluster<Result>(
   options: Omit<ClusterOptions, 'directory'>,

@@ -7,6 +7,7 @@ import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { type Etcdctl, etcdctlFor, statusCommand, waitForColumn } from './etcdctl.ts';
 import type { ReleaseCheck } from './release-check.ts';
+import { call } from './scenario.ts';
 
 const HEALTH_TIMEOUT_MS = 60_000;
 
@@ -110,4 +111,30 @@ export const wayBackCheck: ReleaseCheck = {
   kinds: () => ['etcd35', 'etcd35', 'etcd35'],
   args: argsOf,
   run: moveAndReturn,
+};
+
+async function killAfterDowngrade(cluster: Cluster): Promise<void> {
+  const member = cluster.members[0] as ClusterMember;
+  const etcdctl = etcdctlFor(member);
+  await waitForColumn(etcdctl, 'STORAGE VERSION', '3.7.0');
+  await write(etcdctl, 'quorate');
+  const before = await read(etcdctl);
+  await etcdctl('downgrade enable 3.6');
+  await waitUntil('the storage version 3.6', HEALTH_TIMEOUT_MS, async () => {
+    const version = await call(member, 'Maintenance.Status', {}, ({ storageVersion }) => String(storageVersion));
+    return version === '3.6.0';
+  });
+  await member.kill();
+  member.kind = 'etcd36';
+  member.start();
+  await cluster.waitHealthy();
+  assert.deepEqual(await read(etcdctl), before);
+}
+
+export const killedDowngradeCheck: ReleaseCheck = {
+  name: 'releases: etcd 3.6 opens the files of a member that is killed as soon as it shows that storage version',
+  needs: () => [serverProgram('etcd36')],
+  kinds: () => ['quorate'],
+  args: () => ['--bcrypt-cost=4'],
+  run: killAfterDowngrade,
 };
