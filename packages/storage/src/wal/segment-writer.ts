@@ -42,7 +42,7 @@ export class SegmentWriter {
   private file: DiskFile;
   private filler: ZeroFiller | undefined;
   private position: number;
-  private low: { readonly file: DiskFile; readonly position: number; readonly report: () => void } | undefined;
+  private allocation: (LogAllocation & { readonly file: DiskFile; readonly half: number }) | undefined;
 
   /**
    * @param segments the open and locked segments; the last one contains only zeros from `position` on.
@@ -91,20 +91,22 @@ export class SegmentWriter {
     this.filler?.fillAhead();
     this.pipeline.advance(this.position);
     this.writtenEnd = this.end();
-    const { low } = this;
-    if (low === undefined || (low.file === this.file && this.position <= low.position)) return;
-    this.low = undefined;
-    low.report();
+    const { allocation } = this;
+    if (allocation === undefined || (allocation.file === this.file && this.position <= allocation.half)) return;
+    // Short writes get zeros in any case. Long ones would be written twice only for this purpose.
+    if (!allocation.isUrgent && this.filler?.hasShortWrites !== true) return;
+    this.allocation = undefined;
+    allocation.onLow();
   }
 
   get allocatedBytes(): number {
     return this.filler?.allocatedBytes ?? 0;
   }
 
-  allocate({ bytes, isUrgent, onLow }: LogAllocation): void {
-    const { file, position } = this;
-    const isFilling = this.filler?.fillUpTo(position, position + bytes, isUrgent) === true;
-    this.low = isFilling ? { file, position: position + bytes / 2, report: onLow } : undefined;
+  allocate(allocation: LogAllocation): void {
+    const { file, filler, position } = this;
+    filler?.fillUpTo(position, position + allocation.bytes);
+    this.allocation = filler && { ...allocation, file, half: position + allocation.bytes / 2 };
   }
 
   private async writeSegments(slab: Slab): Promise<void> {

@@ -43,9 +43,9 @@ export interface WalMetadata {
 /** Asks for blocks after the end of the log, which no other program can take. */
 export interface LogAllocation {
   readonly bytes: number;
-  /** The disk may soon be full, so a busy log gets the blocks too. */
+  /** The disk may soon be full, so a log with long writes calls `onLow` too. */
   readonly isUrgent: boolean;
-  /** The log calls it once, when it has used half of the blocks or has begun another segment. */
+  /** A log with short writes calls it once, when it has used half of the blocks or has begun another segment. */
   readonly onLow: () => void;
 }
 

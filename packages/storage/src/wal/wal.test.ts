@@ -509,3 +509,22 @@ test('after random appends and restarts the log contains the same entries as a p
     assert.deepEqual(plain((await readWal(deps, directory, zeroSnapshot)).entries), plain(log), `seed ${seed}`);
   }
 });
+
+test('a log asks for more blocks at half of them, but one with long writes asks only if that is urgent', async () => {
+  for (const [size, isUrgent, expected] of [
+    [1000, false, 1],
+    [20_000, false, 0],
+    [20_000, true, 1],
+  ] as const) {
+    const { wal } = await newWal({ segmentBytes: 1_000_000 });
+    let calls = 0;
+    wal.allocate({ bytes: 40 * size, isUrgent, onLow: () => calls++ });
+    for (const one of range(1, 40, 1, size)) {
+      wal.append(undefined, [one]);
+      await wal.sync();
+      if (one.index === 17) assert.equal(calls, 0);
+    }
+    assert.equal(calls, expected);
+    await wal.close();
+  }
+});

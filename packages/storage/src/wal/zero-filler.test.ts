@@ -33,7 +33,7 @@ function reserveWrites(filler: ZeroFiller, start: number, count: number, bytes: 
   return start + count * bytes;
 }
 
-test('a log gets its next blocks without a gap, but a busy one with long writes gets them only if they are urgent', async () => {
+test('a log gets its next blocks without a gap', async () => {
   const file = await new MemoryDisk().open('/segment', create);
   const filler = new ZeroFiller(file, 100 * pieceBytes, assert.ifError);
   const settle = async () => {
@@ -42,20 +42,9 @@ test('a log gets its next blocks without a gap, but a busy one with long writes 
   const position = reserveWrites(filler, 0, 16, 1024);
   await settle();
   assert.equal(filler.allocatedBytes, 0);
-  filler.fillUpTo(position, position + 4 * pieceBytes, false);
+  filler.fillUpTo(position, position + 4 * pieceBytes);
   await settle();
   assert.equal(filler.allocatedBytes, 4 * pieceBytes);
-  let end = position;
-  for (const [writeBytes, isUrgent, pieces] of [
-    [1024, false, 4],
-    [pieceBytes, true, 4],
-    [pieceBytes, false, 1],
-  ] as const) {
-    end = reserveWrites(filler, end, (3 * pieceBytes) / writeBytes, writeBytes);
-    assert.equal(filler.fillUpTo(end, end + 4 * pieceBytes, isUrgent), pieces === 4);
-    await settle();
-    assert.equal(filler.allocatedBytes, pieces * pieceBytes);
-  }
 });
 
 test('the log waits only for a zero write that covers its own position', async () => {

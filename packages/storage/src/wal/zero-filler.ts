@@ -21,7 +21,6 @@ export class ZeroFiller {
   private filled = 0;
   private reserved = 0;
   private wanted = 0;
-  private lastPosition: number | undefined;
   /** The bytes before this position may have no blocks yet. */
   private gapEnd = 0;
   private isFull = false;
@@ -57,29 +56,25 @@ export class ZeroFiller {
     return this.reserved < this.gapEnd ? 0 : Math.max(0, (this.piece?.from ?? this.filled) - this.reserved);
   }
 
+  get hasShortWrites(): boolean {
+    return this.writes === recentWrites && this.averageBytes <= shortWriteBytes;
+  }
+
   /** Writes the next piece if the log will soon need it. */
   fillAhead(): void {
-    if (this.writes < recentWrites || this.averageBytes > shortWriteBytes) return;
-    if (this.filled - this.reserved <= pieceBytes / 2) this.fillPiece();
+    if (this.hasShortWrites && this.filled - this.reserved <= pieceBytes / 2) this.fillPiece();
   }
 
   /**
    * Writes pieces up to `end`, so that the log can continue on a disk that others fill.
    * @param position the end of the log
-   * @param isUrgent the disk may soon be full
-   * @returns false if the blocks would cost too much
    */
-  fillUpTo(position: number, end: number, isUrgent: boolean): boolean {
-    // Short writes get zeros in any case. A busy log of long writes would write each byte twice only for this purpose.
-    const isBusy = position - (this.lastPosition ?? position) > (end - position) / 2;
-    this.lastPosition = position;
+  fillUpTo(position: number, end: number): void {
     this.reserved = Math.max(this.reserved, position);
     this.isFull = false;
-    if (isBusy && this.averageBytes > shortWriteBytes && !isUrgent) return false;
     this.wanted = end;
     if (this.reserved < this.gapEnd) [this.filled, this.gapEnd] = [0, 0];
     if (Math.max(this.filled, this.reserved) < end) this.fillPiece();
-    return true;
   }
 
   private fillPiece(): void {
