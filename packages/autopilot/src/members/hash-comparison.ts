@@ -43,6 +43,8 @@ export class HashComparison {
   /** The duration of this member's last hash. */
   private hashMs = 0;
   private mendedCount = 0;
+  /** A majority has other keys than this store. A member that fails for this reason gets no further responses. */
+  private outvotedStore: object | undefined;
   /** The time of the first comparison without a result since the last one with a result. */
   private unknownSinceMs: number | undefined;
 
@@ -89,7 +91,7 @@ export class HashComparison {
     this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
     const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
     if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;
-    if (verdict === 'agrees' || !this.needsMajority) this.passed.resolve();
+    if (verdict === 'agrees' || (!this.needsMajority && this.outvotedStore !== member.store())) this.passed.resolve();
     const pauseMs =
       verdict === 'agrees'
         ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
@@ -100,18 +102,21 @@ export class HashComparison {
 
   /** @throws CodedError member/inconsistent if a majority has other keys twice */
   async check(): Promise<Verdict> {
-    const { clock, log } = this.deps;
+    const { clock, log, member } = this.deps;
+    const store = member.store();
     let { verdict, details, isAhead } = await this.compare();
     if (verdict === 'outvoted') {
       await delay(clock, this.options.electionMs / 10);
       ({ verdict, details, isAhead } = await this.compare());
     }
-    if (verdict === 'outvoted')
+    if (verdict === 'outvoted') {
+      this.outvotedStore = store;
       throw new CodedError(
         'member/inconsistent',
         `the keys of this member differ from those of a majority: ${details}`,
         { damage: { kind: isAhead === true ? 'ahead' : 'different' } },
       );
+    }
     const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
     if (details !== '')
       log.warn('finds members with other keys; run `quorate ctl doctor`', {
