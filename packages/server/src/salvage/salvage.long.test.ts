@@ -13,7 +13,8 @@ const expected = Object.fromEntries(Array.from({ length: keys }, (_, key) => [`k
  * Returns the files of a restored member, whose log has only round 2. Round 0 is compacted, except for the key `cold`.
  */
 async function makeFiles({ hasAuth = false } = {}): Promise<Machine> {
-  const machine = new Machine();
+  // The damages below depend on the commits, so no timer may add one on a slow machine.
+  const machine = new Machine('--backend-batch-interval=1h');
   const round = (number: number) =>
     Array.from({ length: keys }, (_, key) => [`k${key}`, valueAt(number, key)] as const);
   await machine.run(async (client) => {
