@@ -171,7 +171,7 @@ test('the log gets some blocks at the start, and more as soon as it has used the
     await pass(1);
   }
   const sizes = allocations.map(({ bytes, isUrgent }) => `${bytes / mebibyte} ${isUrgent}`);
-  assert.deepEqual(sizes, ['2 false', '16 false', '16 true']);
+  assert.deepEqual(sizes, ['2 true', '16 false', '16 true']);
 });
 
 test('a member without syncs keeps no reserve', async () => {

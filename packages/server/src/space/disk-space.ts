@@ -290,10 +290,11 @@ export class DiskSpace {
     }
   }
 
-  private allocateLog(files: MemberFiles, bytes: number, isUrgent: boolean): void {
+  private allocateLog(files: MemberFiles, bytes: number, isScarce: boolean): void {
     // Each allocation follows a check of the free space, because zeros that do not fit would cost the reserve.
     const onLow = () => (this.timer === undefined ? undefined : this.scheduleCheck(0));
-    files.allocateLog({ bytes: this.hasAllocatedLog || isUrgent ? bytes : firstLogBytes, isUrgent, onLow });
+    const isSmall = !this.hasAllocatedLog && !isScarce;
+    files.allocateLog({ bytes: isSmall ? firstLogBytes : bytes, isUrgent: isSmall || isScarce, onLow });
     this.hasAllocatedLog = true;
   }
 

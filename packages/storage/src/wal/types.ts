@@ -43,7 +43,7 @@ export interface WalMetadata {
 /** Asks for blocks after the end of the log, which no other program can take. */
 export interface LogAllocation {
   readonly bytes: number;
-  /** The disk may soon be full, so a log with long writes calls `onLow` too. */
+  /** A log with long writes calls `onLow` too, for example because the disk may soon be full. */
   readonly isUrgent: boolean;
   /** A log with short writes calls it once, when it has used half of the blocks or has begun another segment. */
   readonly onLow: () => void;
