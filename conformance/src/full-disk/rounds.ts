@@ -54,7 +54,11 @@ async function exhaust(host: Host): Promise<void> {
 async function checkService(site: Site, host: Host): Promise<void> {
   if (site.hosts.length === 1) {
     await site.verify(host);
-    await whileFull(host, 'a refusal', () => failsWith(host.server.put('refused', ''), /disk of the member is full/));
+    await whileFull(host, 'a refusal', () => {
+      // Puts succeed until the allocated log is nearly used up.
+      growLog(host);
+      return failsWith(host.server.put('refused', ''), /disk of the member is full/);
+    });
     return;
   }
   await whileFull(host, 'another leader', async () => (await site.leader()) !== host);
@@ -133,7 +137,11 @@ export const rounds: readonly Round[] = [
       await host.stop('SIGKILL');
       host.volume.fill();
       host.start();
-      await eventually('the start to find the disk full', () => host.logs(/the disk is full/));
+      await eventually('the start to find the disk full', () => {
+        // The log may still have allocated blocks from before the kill.
+        growLog(host);
+        return host.logs(/the disk is full/);
+      });
       // A member of a cluster may need a snapshot, which does not fit.
       if (site.hosts.length === 1) await site.verify(host);
     },
