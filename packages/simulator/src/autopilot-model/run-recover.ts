@@ -20,7 +20,7 @@ export async function runRecover(
   const probe: MemberRecoveryDeps['probe'] = async (url) =>
     cluster.nodes.some((one) => one.url === url && one !== node && one.isAlive) ? 'accepted' : 'refused';
   const withMembership: MemberRecoveryDeps['withMembership'] = (target, use) => use(membershipOf(piloted, target));
-  for (let isDone = false; !isDone; await cluster.scheduler.delay(200)) {
+  for (let isDone = false; !isDone; ) {
     node.disk.plannedFaults.length = 0;
     if (chance(random, 0.5)) piloted.crashAtDisk(node, 60, 'quorate.recovery.tmp');
     await node.runTool(async (deps, config) => {
@@ -35,7 +35,10 @@ export async function runRecover(
         if (!(error instanceof CodedError) || error.code !== refusedCode) throw error;
       }
     });
-    node.recover(chance(random, 0.5) ? 'synced' : 'torn');
+    const mode = chance(random, 0.5) ? 'synced' : 'torn';
+    // A crashed tool that ignores the failed read would otherwise continue on the restarted disk, and lock its files.
+    await cluster.scheduler.delay(200);
+    node.recover(mode);
   }
   node.disk.plannedFaults.length = 0;
 }
