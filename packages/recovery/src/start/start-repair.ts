@@ -5,9 +5,9 @@ import { sizeOf } from '../directory/check-space.ts';
 import { damageShownBy } from '../directory/read-contents.ts';
 import { RecoveryFile } from '../directory/recovery-file.ts';
 import { withLock } from '../directory/with-lock.ts';
-import { driveRepair } from '../plan/drive-repair.ts';
 import type { Permissions, RepairFindings } from '../plan/plan-repair.ts';
-import { automaticKeep, installSalvage, type RealRepairDeps } from '../plan/real-repair.ts';
+import { driveRepair } from '../repair/drive-repair.ts';
+import { automaticKeep, installSalvage, type RealRepairDeps } from '../repair/real-repair.ts';
 import type { RepairConfig } from '../repair-config.ts';
 
 export interface StartRepairOptions extends Permissions {

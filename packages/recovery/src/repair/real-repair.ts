@@ -11,9 +11,9 @@ import { unusedTime } from '../directory/set-aside.ts';
 import { withLock } from '../directory/with-lock.ts';
 import { type HealingDeps, healDirectory } from '../healing/heal-directory.ts';
 import type { DamagedPlace } from '../healing/plan-healing.ts';
+import { type Permissions, planRepair, type RepairFindings, type SalvageTrial } from '../plan/plan-repair.ts';
+import { trySalvage } from '../plan/try-salvage.ts';
 import type { RepairConfig } from '../repair-config.ts';
-import { type Permissions, planRepair, type RepairFindings, type SalvageTrial } from './plan-repair.ts';
-import { trySalvage } from './try-salvage.ts';
 
 export type RealRepairDeps = HealingDeps &
   Pick<RecoverySteps, 'beginCluster'> & {

@@ -1,10 +1,10 @@
 import type { DataDirectoryLayout } from '@quorate/storage';
 import { tryHealing } from '../healing/prepare-healing.ts';
+import { type Permissions, planRepair, type RepairFindings, type RepairPlan } from '../plan/plan-repair.ts';
+import { trySalvage } from '../plan/try-salvage.ts';
 import type { RepairConfig } from '../repair-config.ts';
 import type { SalvageDeps } from '../salvage/salvage.ts';
-import { type Permissions, planRepair, type RepairFindings, type RepairPlan } from './plan-repair.ts';
 import { heal, type RealRepair, salvage } from './real-repair.ts';
-import { trySalvage } from './try-salvage.ts';
 
 /** A dry run writes each new database to another place, and changes no file that the member needs. */
 interface DryRun {
