@@ -49,7 +49,7 @@ export async function enableInitialAuth(deps: InitialAuthDeps, form: EntryForm):
     if (deps.hasKeys() || auth.revision > 1 + finishedSteps(auth))
       throw new CodedError(
         'config/start',
-        'the other members have served clients without authentication, so this member cannot apply --initial-auth. Run `quorate ctl user add root` and `quorate ctl auth enable` at one of them, or remove the flag',
+        'the other members have served clients without authentication, so this member cannot apply --initial-auth. Start it without that flag, and then run `quorate ctl user add root` and `quorate ctl auth enable`',
       );
     const [field, request] = await nextRequest(deps, form);
     // A step also fails if another member has taken it first.
