@@ -114,6 +114,13 @@ async function problemOfMember(member: Member, port: Port, probes: Probes, timeo
   return isCurrent ? undefined : 'has another certificate than its folder';
 }
 
+/** The peer port of etcd often leaves the connection open after its response. */
+function isComplete(response: string): boolean {
+  const bodyStart = response.indexOf('\r\n\r\n') + 4;
+  const length = /^content-length: *(\d+)/im.exec(response.slice(0, bodyStart))?.[1];
+  return length !== undefined && Buffer.byteLength(response.slice(bodyStart)) >= Number(length);
+}
+
 /** With TLS 1.3 a server rejects a client after the handshake, so only a response shows that it is accepted. */
 export function tryPair(member: Member, port: Port, pair: Pair | undefined, timeoutMs: number): Promise<Reaction> {
   const [host] = member.hosts;
@@ -136,17 +143,18 @@ export function tryPair(member: Member, port: Port, pair: Pair | undefined, time
       else if (served !== undefined || error?.code?.includes('_ALERT_') === true) resolve({ kind: 'rejected', served });
       else resolve({ kind: 'unreachable', cause: error?.code ?? messageOf(error ?? 'the connection was closed') });
     };
-    const timer = unrefClock.setTimer(timeoutMs, () => resolve({ kind: 'unreachable', cause: 'no response' }));
+    const onTimeout = () => (response === '' ? resolve({ kind: 'unreachable', cause: 'no response' }) : onEnd());
+    const timer = unrefClock.setTimer(timeoutMs, onTimeout);
     socket.once('close', () => timer.cancel());
     socket.once('secureConnect', () => {
       served = socket.getPeerCertificate().raw;
-      // In HTTP/1.0, a response ends with its connection, and has no chunks.
+      // In HTTP/1.0, a response has no chunks.
       const request = `GET ${port === 'peer' ? '/members' : '/version'} HTTP/1.0\r\nHost: ${authorityOf(member, port)}\r\n\r\n`;
       socket.write(socket.alpnProtocol === 'h2' ? clientPrefaceText + emptySettingsFrame : request);
     });
     socket.setEncoding('utf8').on('data', (text: string) => {
       response += text;
-      if (socket.alpnProtocol === 'h2' || response.length > responseLengthMax) onEnd();
+      if (socket.alpnProtocol === 'h2' || response.length > responseLengthMax || isComplete(response)) onEnd();
     });
     socket.on('error', onEnd).once('close', () => onEnd());
   });
