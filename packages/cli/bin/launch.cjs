@@ -36,10 +36,11 @@ if (require.main === module) {
   const args = process.argv.slice(2);
   const { nodeOptions, variables, wrapper } = loadPlanner().planLaunch(args, process.env, process.versions);
   const quote = (/** @type {string} */ word) => `'${word.replaceAll("'", "'\\''")}'`;
-  const command = `${[...wrapper, process.execPath, ...nodeOptions, mainOf(args)].map(quote).join(' ')} "$@"`;
+  const commandOf = (/** @type {string[]} */ ...start) =>
+    `${[...start, ...nodeOptions, mainOf(args)].map(quote).join(' ')} "$@"`;
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${quote(value)}`);
   // `pgrep -x` of BusyBox compares the first argument. dash has no `exec -a`.
   if (args[0] === 'etcd' && wrapper.length === 0)
-    lines.push(`(exec -a true true) 2>/dev/null && exec -a etcd ${command}`);
-  require('node:fs').writeSync(1, [...lines, `exec ${command}`].join('\n'));
+    lines.push(`(exec -a true true) 2>/dev/null && exec -a etcd ${commandOf(process.execPath)}`);
+  require('node:fs').writeSync(1, [...lines, `exec ${commandOf(...wrapper, 'node')}`].join('\n'));
 }
