@@ -5,7 +5,7 @@ import { containerLimitBytes, memoryBudgetOf, readSize } from 'quorate/parts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What a process must get at its start, because neither V8 nor glibc accepts it later. */
+/** A process must get these settings at its start, because neither V8 nor glibc accepts them later. */
 export interface LaunchPlan {
   readonly nodeOptions: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ const mebibyte = 1024 * 1024;
 /** These commands start faster and need less memory without options. */
 const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 
-/** docs/decisions/0039-plain-node.md has the gains. */
+/** These options save processor time (docs/decisions/0039-plain-node.md). */
 const compilerOptions = [
   '--invocation-count-for-maglev=100',
   '--minimum-invocations-after-ic-update=20',

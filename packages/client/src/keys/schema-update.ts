@@ -90,7 +90,7 @@ export class SchemaUpdate {
   private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
     const places = [...(list?.parts?.values() ?? [])];
     const areEqual = (key: 'before' | 'stored') => places.every((one) => isSame(one[key], places[0]?.[key]));
-    // Equal items do not show that the schema reorders them, but a changed item does.
+    // If all items look equal, only a changed item shows whether the schema reorders them.
     const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, (before as number) + 1);
     const areTwins = after.length > 0 && after.length < places.length && areEqual('before') && !areEqual('stored');
     if (list && areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
