@@ -15,13 +15,10 @@ export interface Origin {
 
 export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
 export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
-export const normalize = (value: unknown): unknown =>
-  typeof value === 'string' ? value.normalize().trim().toLowerCase() : value;
+export const normalize = (one: unknown) => (typeof one === 'string' ? one.normalize().trim().toLowerCase() : one);
 const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
-const leavesOf = (value: unknown, path = ''): [string, string][] =>
-  isContainer(value)
-    ? namesOf(value).flatMap((name) => leavesOf(value[name], `${path}/${name}`))
-    : [[path, fingerprint(value)]];
+const leavesOf = (part: unknown, at = ''): [string, string][] =>
+  isContainer(part) ? namesOf(part).flatMap((key) => leavesOf(part[key], `${at}/${key}`)) : [[at, fingerprint(part)]];
 
 export const hidingPartsOf = (origin: Origin): Origin[] =>
   origin.parts ? [...(origin.hidesData ? [origin] : []), ...[...origin.parts.values()].flatMap(hidingPartsOf)] : [];
@@ -96,8 +93,7 @@ export class Links {
 
   /** Removes the symbols, because the program may keep the objects. */
   close(): void {
-    for (const value of this.visited)
-      for (const symbol of Object.getOwnPropertySymbols(value))
-        if (this.origins.has(symbol)) Reflect.deleteProperty(value, symbol);
+    for (const one of this.visited)
+      for (const key of Object.getOwnPropertySymbols(one)) if (this.origins.has(key)) Reflect.deleteProperty(one, key);
   }
 }

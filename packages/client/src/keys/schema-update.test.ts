@@ -183,6 +183,15 @@ test('items that differ only in unknown fields are never confused', () => {
   assert.throws(() => update(names, twins, (list) => structuredClone(list).slice(1)), /takes its place/);
 });
 
+test('an update removes one of several items that have only an equal boolean', () => {
+  const flags = (list: Any[]) => list.map(({ on }) => ({ on: Boolean(on) === on ? on : assert.fail() }));
+  const twins = [1, 2].map((note) => ({ on: true, note }));
+  assert.deepEqual(
+    update(flags, twins, (list) => list.slice(1)),
+    twins.slice(1),
+  );
+});
+
 test('an update removes none of several equal items if the schema reverses them', () => {
   const reversed = (list: Any[]) => list.map(({ name }) => ({ name })).reverse();
   assert.throws(() => update(reversed, [a, { ...a, note: 'twin' }], (list) => list.slice(1)), refused('the value'));

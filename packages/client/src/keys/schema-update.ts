@@ -10,7 +10,7 @@ export class SchemaUpdate {
   private readonly root: Origin;
   private readonly links = new Links();
   private readonly readBack: ReadBack;
-  private state = { storesDefaults: false, builtCount: 0, kept: new Set<Origin>(), replaced: [] as Origin[] };
+  private state = { storesDefaults: false, builtCount: 0, kept: new Set<Origin>(), replaced: [] as Origin[][] };
 
   constructor(parse: (source: string) => unknown, source: string | undefined) {
     const [output, before, stored] = [parse, parse, JSON.parse].map((read) => source && read(source));
@@ -28,7 +28,7 @@ export class SchemaUpdate {
     const write = (storesDefaults: boolean): string => {
       this.state = { storesDefaults, builtCount: 0, kept: new Set(), replaced: [] };
       const merged = this.merge(wanted, this.root);
-      const lost = this.state.replaced.find((origin) => origin.hidesData && !this.state.kept.has(origin));
+      const [lost] = this.state.replaced.find((all) => !all.some((one) => this.state.kept.has(one))) ?? [];
       if (lost) throw refusal(lost.path, 'a new object takes its place, and lacks its stored data');
       const source = stringify(merged);
       this.readBack.check(merged, wanted, this.readBack.parse(source));
@@ -57,7 +57,7 @@ export class SchemaUpdate {
       if (isPrivate || (place.hidesData && isContainer(place.stored))) throw refusal(place.path);
     }
     if (!isContainer(after)) return after;
-    const [origins, keptCount] = [this.links.of(after), kept.size];
+    const [origins, keptCount, replacedCount] = [this.links.of(after), kept.size, replaced.length];
     const hiding = origins.find(({ hidesData }) => hidesData);
     if (hiding && !hiding.parts) throw refusal(hiding.path);
     // Of two spread objects, the one of this place remains, unless the other replaces all its fields.
@@ -69,12 +69,15 @@ export class SchemaUpdate {
     const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
     for (const origin of origins) kept.add(origin);
     if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
-    if (isBuilt && place) replaced.push(place);
+    if (isBuilt && place?.hidesData) replaced.push([place]);
     // A place without hidden data only tells which defaults need not be stored.
     const origin = hiding ?? origins[0] ?? (place?.hidesData ? undefined : place);
     const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
     // A part that has only new objects may be a deep copy.
-    if (place && kept.size === keptCount && this.state.builtCount > builtCount) replaced.push(...hidingPartsOf(place));
+    if (place && kept.size === keptCount && this.state.builtCount > builtCount)
+      for (const part of hidingPartsOf(place)) replaced.push([part]);
+    // The new object replaces nothing if the old one has only moved.
+    if (isBuilt && place) for (const all of replaced.slice(replacedCount)) all.push(place);
     return merged;
   }
 
@@ -91,7 +94,8 @@ export class SchemaUpdate {
     const places = [...(list?.parts?.values() ?? [])];
     const areEqual = (key: 'before' | 'stored') => places.every((one) => isSame(one[key], places[0]?.[key]));
     // If all items look equal, only a changed item shows whether the schema reorders them.
-    const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, (before as number) + 1);
+    const changed = (value: unknown) => (typeof value === 'boolean' ? !value : (value as number) + 1);
+    const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, changed(before));
     const areTwins = after.length > 0 && after.length < places.length && areEqual('before') && !areEqual('stored');
     if (list && areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
     const keys = keysOf(places.map(({ before }) => before));

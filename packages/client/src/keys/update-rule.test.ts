@@ -47,6 +47,8 @@ function assertReadsAs(shape: Shape, read: Any, wanted: Any): void {
 /** Edits a value as programs do, and remembers which secret belongs to which object. */
 class Editor {
   readonly secrets = new Map<Any, number | undefined>();
+  /** The program has built an object anew, put a new one into the place of another, or duplicated one. */
+  isAmbiguous = false;
   private readonly random: Random;
   private readonly create: (shape: ObjectShape) => Any;
   private readonly actions: readonly string[];
@@ -61,7 +63,7 @@ class Editor {
     const { random } = this;
     if (nextBelow(random, 3) === 0) return value;
     if ('item' in shape) {
-      if (shape.kind !== 'record') return this.editItems(shape.item, value);
+      if (shape.kind !== 'record') return this.editItems(shape.item, value, !isItem);
       return Object.fromEntries(this.editItems(shape.item, Object.values(value)).map((item, i) => [`k${i}`, item]));
     }
     if (shape.kind !== 'object') return nextBelow(random, 2) === 0 ? value : drawLeaf(random, shape);
@@ -69,15 +71,21 @@ class Editor {
     if (nextBelow(random, 2) === 0 && !Object.isFrozen(value)) return Object.assign(value, changes);
     const isRebuilt = pick(random, this.actions) === 'rebuild';
     const copy = { ...(isRebuilt ? Object.fromEntries(Object.entries(value)) : value), ...changes };
+    this.isAmbiguous ||= isRebuilt;
     // An item that the program builds anew may be another item. It must only not get a secret.
     if (!(isRebuilt && isItem)) this.secrets.set(copy, this.secrets.get(value));
     return copy;
   }
 
-  private editItems(shape: ObjectShape, old: readonly Any[]): Any[] {
+  private editItems(shape: ObjectShape, old: readonly Any[], isOwnList = false): Any[] {
+    const before = old.map((item) => ({ id: item.id, secret: this.secrets.get(item) }));
     const items = old.map((item) => this.edit(shape, item, true));
     const at = nextBelow(this.random, items.length);
     const action = pick(this.random, this.actions);
+    // A rebuilt item that keeps its unique id in its own list is the same item.
+    if (isOwnList && new Set(before.map(({ id }) => id)).size === before.length)
+      for (const [i, { id, secret }] of before.entries()) if (items[i].id === id) this.secrets.set(items[i], secret);
+    this.isAmbiguous ||= action === 'replace' || action === 'template';
     if (action === 'reverse') items.reverse();
     if (action === 'remove' || action === 'replace') items.splice(at, 1);
     if (action === 'add' || action === 'replace') items.splice(at, 0, this.create(shape));
@@ -115,7 +123,7 @@ async function runCase(client: Client, seed: number): Promise<string> {
   aheadMs += 60_000;
   const stored = (await client.get(key))?.value as string;
   if (refusal !== undefined) {
-    assert.ok((converts || isWild) && /updateStored/.test(refusal.message), refusal);
+    assert.ok((converts || editor.isAmbiguous) && /updateStored/.test(refusal.message), refusal);
     assert.equal(stored, source);
     return 'refused';
   }
