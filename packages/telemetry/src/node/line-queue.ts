@@ -10,6 +10,8 @@ export interface LineTarget {
    * @throws the error of the system
    */
   write(bytes: Uint8Array, isPrepared?: boolean): number;
+  /** An earlier process has left a part of a line, as on a full disk. */
+  readonly beginsInLine?: boolean;
   /** Resolves when the target has finished its work in the background. */
   flush?(): Promise<void>;
 }
@@ -89,7 +91,7 @@ export class LineQueue {
   /** The error of the last write, until a write succeeds. */
   private failure: string | undefined;
   /** True if the last written byte is not a line feed. */
-  private isInLine = false;
+  private isInLine: boolean;
   private progressMs = 0;
   /** True from the time that a flush has waited in vain until the next progress. */
   private isStalled = false;
@@ -101,6 +103,7 @@ export class LineQueue {
     this.fileTarget = 'background' in target ? target.background : undefined;
     this.target = 'background' in target ? target.background : target;
     this.options = options;
+    this.isInLine = this.target.beginsInLine === true;
   }
 
   /** Leaves all further calls of the file system to another thread, if the target supports that. */

@@ -1,6 +1,7 @@
-import { type BigIntStats, constants } from 'node:fs';
+import { type BigIntStats, closeSync, constants, openSync, readSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { dirname, resolve } from 'node:path';
+import { attempt } from '@quorate/base';
 import { hasSize, nonBlockingFlags, writeFileInBackground, writeSome } from './descriptor.ts';
 import {
   close,
@@ -17,11 +18,21 @@ import type { BackgroundTarget } from './line-queue.ts';
 
 const flags = nonBlockingFlags | constants.O_APPEND | constants.O_CREAT;
 
+function byteAt(path: string, position: number): string {
+  const [descriptor, byte] = [openSync(path, 'r'), Buffer.alloc(1)];
+  try {
+    return byte.toString('latin1', 0, readSync(descriptor, byte, 0, 1, position));
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
 /**
  * Appends to the file at a path. If someone moves, deletes or replaces the file, the next write opens the path again.
  * The path may also lead to a named pipe or a device.
  */
 export class LogFile implements BackgroundTarget {
+  readonly beginsInLine: boolean;
   protected readonly path: string;
   private readonly mode: number;
   /** It is undefined for a named pipe without a reader. Each preparation updates the `stats`. */
@@ -42,6 +53,8 @@ export class LogFile implements BackgroundTarget {
       // Node.js 20 has no code for an exceeded quota.
       if (code !== 'ENOSPC' && errno !== -system.errno.EDQUOT) throw error;
     }
+    // The member may lack the permission to read the file.
+    this.beginsInLine = this.sizeBytes > 0 && attempt(() => byteAt(path, this.sizeBytes - 1) !== '\n') === true;
   }
 
   get isFile(): boolean {

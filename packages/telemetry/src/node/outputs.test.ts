@@ -69,6 +69,17 @@ test('a line that a failed write has cut counts as dropped, and does not damage 
   assert.equal(written, 'one\ntw\n2 full\nfour\n');
 });
 
+test('a line does not join the part of a line that an earlier process has left', async () => {
+  const path = join(scratchDir('log'), 'x.log');
+  fs.writeFileSync(path, 'one\ntw');
+  for (const line of ['three\n', 'four\n']) {
+    const output = openBackgroundOutput(path, { queuedBytesMax: 100 });
+    output.write(line);
+    await output.close();
+  }
+  assert.equal(fs.readFileSync(path, 'utf8'), 'one\ntw\nthree\nfour\n');
+});
+
 test('a named pipe gets the lines from before its first reader, and resumes with its next reader', { skip }, () => {
   const path = join(scratchDir('log'), 'pipe');
   execFileSync('mkfifo', [path]);
