@@ -44,6 +44,7 @@ export function registerLease(server: GrpcServer, member: MemberContext, source:
     // The id is random, so it must be generated before the proposal and be part of the entry.
     const id = wantedId === 0n ? generateId(source) : wantedId;
     const proposal = etcdserverpb.LeaseGrantRequest.encode({ id, ttl });
+    call.note?.({ lease: id.toString(16) });
     spans?.begin(call, 'lease_grant', { id, ttl }, grantAttributes);
     access.propose(call, RequestField.leaseGrant, proposal, new LeaseOutcome(call, member), access.checkUser);
   });

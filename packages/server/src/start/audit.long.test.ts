@@ -45,6 +45,7 @@ test('without users, the audit log says who became root, which lease was revoked
   await client.auth.grantRole('ann', 'root');
   await client.auth.changePassword('ann', 'secret');
   const lease = await client.leases.grantOnce(60);
+  await client.put('leased', '', { lease });
   await client.leases.revoke(lease);
   for (const value of ['secret', 'secret'.repeat(100_000)]) {
     const txn = client.transaction().if(compare.missing(`k${value.length}`));
@@ -69,6 +70,7 @@ test('without users, the audit log says who became root, which lease was revoked
     of('Txn').map(({ writes }) => writes),
     [true, false, true, false],
   );
+  assert.deepEqual([of('LeaseGrant')[0].lease, of('Put')[0].keys[0].lease], [lease.toString(16), lease.toString(16)]);
   assert.ok(lines.every(({ address }) => address.startsWith('127.0.0.1')) && !text.includes('secret'));
 });
 

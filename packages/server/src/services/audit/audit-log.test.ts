@@ -79,7 +79,10 @@ test('a rejected transaction is logged with the keys of all its branches, binary
     failure: [RequestOp.create({ requestRange: RangeRequest.create({ key: bytes('a'), rangeEnd: Uint8Array.of(0) }) })],
   });
   await assert.rejects(server.local.unary(txnPath, TxnRequest.encode(request), asAlice));
-  assert.deepEqual(lines[0]?.keys, [{ key: 'base64:/w==' }, { key: 'a', range_end: '\0' }]);
+  assert.deepEqual(lines[0]?.keys, [
+    { key: 'base64:/w==', op: 'success.put' },
+    { key: 'a', range_end: '\0', op: 'failure.range' },
+  ]);
   assert.deepEqual([lines[0]?.code, lines[0]?.error], ['PermissionDenied', 'etcdserver: permission denied']);
 });
 

@@ -56,7 +56,7 @@ export class AuditLog implements HandlerWrapper {
       else entry.details = { request: subjectOf(call.path, message) };
       const observed = new ObservedUnaryCall(call, (end) => this.write(entry, end));
       observed.onNote = (facts) => {
-        entry.details = facts;
+        entry.details = { ...entry.details, ...facts };
       };
       handler(observed, message);
     };

@@ -1,4 +1,5 @@
 import { AnyIdWatchRequest, decodeUtf8, encodeBase64, etcdserverpb, type MessageCodec, services } from '@quorate/api';
+import { boundedText } from '@quorate/base';
 import { decodeRequest } from '../responses.ts';
 
 /** A range of keys as text: UTF-8, or base64 with the prefix `base64:`. */
@@ -6,6 +7,9 @@ export interface ShownRange {
   readonly key: string;
   /** The end of the range; undefined for a single key, and `\0` for a range without an end. */
   readonly range_end?: string;
+  readonly lease?: string;
+  /** The place in a transaction, such as `compare` or `success.put`. */
+  readonly op?: string;
 }
 
 /** The limit of ranges that are logged for one request. */
@@ -16,6 +20,8 @@ export const shownLengthMax = 1024;
 interface Range {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
+  readonly lease?: bigint | undefined;
+  readonly op?: string;
 }
 
 const { KV, Watch } = services;
@@ -55,20 +61,27 @@ export function tryDecode<M>(
   return decodeRequest({ fail() {} }, codec, message, txnOpsMax);
 }
 
-function collectTxn(request: etcdserverpb.TxnRequest, ranges: Range[]): void {
-  ranges.push(...request.compare.slice(0, shownRangesMax));
-  for (const op of request.success.concat(request.failure)) {
-    if (ranges.length >= shownRangesMax) return;
-    if (op.requestRange !== undefined) ranges.push(op.requestRange);
-    else if (op.requestPut !== undefined) ranges.push({ key: op.requestPut.key });
-    else if (op.requestDeleteRange !== undefined) ranges.push(op.requestDeleteRange);
-    else if (op.requestTxn !== undefined) collectTxn(op.requestTxn, ranges);
+function collectTxn(request: etcdserverpb.TxnRequest, ranges: Range[], path = ''): void {
+  for (const { key, rangeEnd } of request.compare.slice(0, shownRangesMax))
+    ranges.push({ key, rangeEnd, op: `${path}compare` });
+  for (const branch of ['success', 'failure'] as const) {
+    for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of request[branch]) {
+      if (ranges.length >= shownRangesMax) return;
+      const range = requestRange ?? requestPut ?? requestDeleteRange;
+      const name = requestRange ? 'range' : requestPut ? 'put' : 'delete';
+      if (range !== undefined) ranges.push({ ...range, op: `${path}${branch}.${name}` });
+      else if (requestTxn !== undefined) collectTxn(requestTxn, ranges, `${path}${branch}.`);
+    }
   }
 }
 
-function shown({ key, rangeEnd }: Range): ShownRange {
-  if (rangeEnd === undefined || rangeEnd.length === 0) return { key: textOf(key) };
-  return { key: textOf(key), range_end: textOf(rangeEnd) };
+function shown({ key, rangeEnd, lease = 0n, op }: Range): ShownRange {
+  return {
+    key: textOf(key),
+    ...(rangeEnd !== undefined && rangeEnd.length > 0 && { range_end: textOf(rangeEnd) }),
+    ...(lease !== 0n && { lease: lease.toString(16) }),
+    ...(op !== undefined && { op: boundedText(op, shownLengthMax) }),
+  };
 }
 
 export function textOf(bytes: Uint8Array): string {
