@@ -1,4 +1,5 @@
 import { listed } from '@quorate/text-formats';
+import { checkAuthOff } from './checks/auth-off.ts';
 import { checkAuthRevisions } from './checks/auth-revisions.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkConnections } from './checks/connections.ts';
@@ -51,6 +52,7 @@ const memberChecks: readonly Check[] = [
   checkLag,
   checkData,
   checkAuthRevisions,
+  checkAuthOff,
   checkDivergentEntries,
   checkSpace,
   checkMemory,

@@ -22,6 +22,7 @@ export const findingCodes = [
   'alarm-corrupt',
   'alarm-nospace',
   'certificate-invalid',
+  'auth-off',
   'member-down',
   'member-hangs',
   'member-lost-log',

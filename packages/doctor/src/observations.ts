@@ -79,6 +79,8 @@ export interface MetricsDetails {
   /** Raft has the member as a learner. etcd forgets this at a restart if a snapshot has replaced the entry. */
   readonly isRaftLearner?: boolean | undefined;
   readonly authRevision?: number | undefined;
+  /** The member has `--initial-auth`, but authentication is off. */
+  readonly lacksAuth?: boolean;
   /** The memory of the key index and the leases. The limits are 0 or undefined if there is none. */
   readonly indexBytes?: number | undefined;
   readonly indexLimitBytes?: number | undefined;

@@ -3,7 +3,7 @@ export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
 export { goEscapes, goQuote, shownName } from './go-quote.ts';
 export { counted, listed } from './listed.ts';
-export { memberUpdateWords, movedMemberAdvice } from './member-update.ts';
+export { memberUpdateWords, movedCertificateAdvice, movedMemberAdvice } from './member-update.ts';
 export { printable } from './printable.ts';
 export { needsPerson, ProblemLog } from './problem-log.ts';
 export { formatTime, parseTime } from './rfc3339.ts';

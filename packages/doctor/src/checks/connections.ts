@@ -1,4 +1,4 @@
-import { memberUpdateWords } from '@quorate/text-formats';
+import { memberUpdateWords, movedCertificateAdvice } from '@quorate/text-formats';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import { type Result, type Step, step } from '../finding.ts';
 import { type Connection, metricsOf } from '../observations.ts';
@@ -84,6 +84,8 @@ function updateSteps({ view, command }: Context, { id, peerUrls }: ViewedMember)
   if (view.isDown) return [step(`If ${name} listens elsewhere, make it reachable at ${peerUrls.join(', ')} again.`)];
   const words = memberUpdateWords(id, advertised);
   const condition =
-    urls === undefined ? `If ${name} has other peer URLs` : `${name} advertises ${urls}. If that is right`;
+    urls === undefined
+      ? `If ${name} has other peer URLs`
+      : `${name} advertises ${urls}.${movedCertificateAdvice(advertised)} If that is right`;
   return [step(`${condition}, correct the member list:`, command(view.endpointsWithout(id), words))];
 }

@@ -3,6 +3,7 @@ import type { Gauge } from '@quorate/base';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
+import type { MemberConfig } from '../config/config.ts';
 import { featureGates } from '../config/flag-table.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';
@@ -11,7 +12,7 @@ import type { ServingState } from './serving-state.ts';
 
 interface MeasuredMember {
   readonly memberId: bigint;
-  readonly config: { readonly featureGates: ReadonlyMap<string, boolean> };
+  readonly config: Pick<MemberConfig, 'featureGates' | 'initialAuth'>;
   readonly store: MvccStore;
   readonly cluster: Pick<Cluster, 'removedIds'>;
   readonly serving: Pick<ServingState, 'kind' | 'isUnhealthy'>;
@@ -21,6 +22,7 @@ interface MeasuredMember {
   appliedIndex(): number;
   revision(): number;
   authRevision(): number;
+  isAuthEnabled(): boolean;
   clusterVersion(): string | undefined;
 }
 
@@ -116,6 +118,14 @@ function gaugesOf(
       'quorate_server_unhealthy',
       '1 while a disk of this member hangs or a write would fail, and 0 otherwise.',
       () => Number(member.serving.isUnhealthy),
+    ],
+    [
+      'quorate_auth_unexpectedly_off',
+      '1 if this member has --initial-auth but authentication is off, and 0 otherwise.',
+      () =>
+        Number(
+          member.config.initialAuth !== undefined && member.serving.kind !== 'starting' && !member.isAuthEnabled(),
+        ),
     ],
     [
       'quorate_wal_synced_index',

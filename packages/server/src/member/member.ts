@@ -145,6 +145,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   static async openOnce(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
     const space = new DiskSpace(deps, config);
+    // The doctor reads the metrics twice, and so sees a disk that has just become full.
+    deps.metrics.onScrape(() => space.refresh());
     const reports = new DamageReports(deps.clock, (error, isStateWhole) => {
       member?.halt(isStateWhole);
       // A stop has ended the wait for space, and the log has all acknowledged writes.

@@ -89,6 +89,7 @@ export class DiskSpace {
     kind: 'opening',
   };
   private waitingChanges = 0;
+  private checkedMs = 0;
   private hasAllocatedLog = false;
   /** A snapshot from the leader has not fitted into this free space. */
   private shortage: { readonly availableBytes: number; readonly sinceMs: number } | undefined;
@@ -130,6 +131,11 @@ export class DiskSpace {
     if (this.state.kind !== 'opening') return;
     this.state = { kind: 'running', sinceMs: this.deps.clock.nowMs(), files };
     void this.check();
+  }
+
+  /** Checks the space now, unless the last check is recent. The result comes later. */
+  refresh(): void {
+    if (this.timer !== undefined && this.deps.clock.nowMs() - this.checkedMs >= checkWhileFullMs) this.scheduleCheck(0);
   }
 
   /** From now on, a change fails if the reserve does not give it enough space. */
@@ -232,6 +238,7 @@ export class DiskSpace {
 
   private async check(): Promise<void> {
     this.timer = undefined;
+    this.checkedMs = this.deps.clock.nowMs();
     const wasFull = this.isFull && this.waitingChanges === 0;
     let hasRoom = true;
     for (const volume of this.volumes) {
