@@ -27,6 +27,11 @@ export interface DatabaseOptions extends FileOptions {
    * unless the checksum file has the last commit. By default a database has checksums if its last commit has a stamp.
    */
   readonly checksums?: boolean;
+  /**
+   * With `false`, a page with one flipped bit counts as damaged, so that the caller can prefer a copy. Only a scrub
+   * that asks for it then restores the bit.
+   */
+  readonly restoresBits?: boolean;
   /** The database calls it with the error for a damaged page, before it throws that error. */
   readonly onDamage?: (error: Error) => void;
   /** The database calls it after it has written a damaged page again with its right content. */

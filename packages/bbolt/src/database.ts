@@ -85,7 +85,7 @@ export class Database {
     this.meta = meta;
     this.freePages = free;
     this.freelistSlots = freelistSlots;
-    if (!this.isReadOnly) pager.onFlippedBit = (id) => this.mend(id);
+    if (!this.isReadOnly && options.restoresBits !== false) pager.onFlippedBit = (id) => this.mend(id);
     this.owner = {
       pageSize: pager.pageSize,
       page: (id) => pager.page(id),
@@ -180,14 +180,16 @@ export class Database {
 
   /**
    * Checks about 1 MiB of the device from page `fromId` on. A damaged page is written again if the memory has a good
-   * copy, or if it has only one flipped bit. Writes may continue.
+   * copy. Writes may continue.
    * @param skipsDamage only adds other damaged pages to {@link damagedPages}
+   * @param restoresBits also mends a page that has only one flipped bit. The default is the option of the database.
    * @throws CodedError bbolt/corrupt, bbolt/closed, and errors of the disk
    */
-  async scrub(fromId = 0, skipsDamage = false): Promise<ScrubStep> {
+  async scrub(fromId = 0, skipsDamage = false, restoresBits?: boolean): Promise<ScrubStep> {
     assert(this.checked !== undefined && !this.isReadOnly, 'a scrub needs checksums and a writable file');
     const transaction = this.beginRead();
-    return scrubPages(this.pager, this.checked.checksums, fromId, transaction.highWaterMark, skipsDamage).finally(() =>
+    const options = { skipsDamage, restoresBits };
+    return scrubPages(this.pager, this.checked.checksums, fromId, transaction.highWaterMark, options).finally(() =>
       transaction.close(),
     );
   }

@@ -27,7 +27,7 @@ export async function scrubPages(
   checksums: PageChecksums,
   fromId: number,
   endId: number,
-  skipsDamage: boolean,
+  { skipsDamage, restoresBits }: { readonly skipsDamage: boolean; readonly restoresBits: boolean | undefined },
 ): Promise<ScrubStep> {
   const { pageSize } = pager;
   const stepEndId = Math.min(endId, fromId + stepBytes / pageSize);
@@ -43,7 +43,7 @@ export async function scrubPages(
     // An earlier read may have failed only for a moment, or only in the cache of the system.
     if (isOnDevice && !pager.damagedSlots.has(id)) continue;
     try {
-      await rewrite(pager, checksums, id);
+      await rewrite(pager, checksums, id, restoresBits);
       rewrittenIds.push(id);
     } catch (error) {
       if (!skipsDamage || !hasCode(error, 'bbolt/corrupt')) throw error;
@@ -70,13 +70,18 @@ export async function mendSlots(pager: Pager, firstId: number, slots: Uint8Array
  * @returns the right content
  * @throws CodedError bbolt/corrupt
  */
-export async function rewrite(pager: Pager, checksums: PageChecksums, id: number): Promise<Uint8Array> {
+export async function rewrite(
+  pager: Pager,
+  checksums: PageChecksums,
+  id: number,
+  restoresBits = pager.onFlippedBit !== undefined,
+): Promise<Uint8Array> {
   const { file, pageSize } = pager;
   const inSystemCache = await readOrNothing(pageSize, (target) => file.read(target, id * pageSize));
   const stored = [inSystemCache, await readDevice(pager, id, 1)];
   const copy =
     [...stored, cachedSlot(pager, id)].find((bytes) => bytes && checksums.matches(id, bytes)) ??
-    stored.find((bytes) => checksums.flipBack(id, bytes));
+    stored.find((bytes) => restoresBits && checksums.flipBack(id, bytes));
   // A sync here could take the error of a running commit. The direct read makes the system write the page.
   if (copy !== undefined) await file.write([copy], id * pageSize);
   if (copy === undefined || !checksums.matches(id, await readDevice(pager, id, 1))) throw pager.damaged(id);

@@ -46,7 +46,13 @@ export { describeLog, type EntrySample, type LogOverview, sampleOf } from './dir
 export { checkOwnLog } from './directory/log-pair.ts';
 export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
 export { findPlacedSnapshot, placedSnapshotError } from './directory/placed-snapshot.ts';
-export { type Contents, type NewestKeys, readContents, readSavedSnapshot } from './directory/read-contents.ts';
+export {
+  type Contents,
+  damageShownBy,
+  type NewestKeys,
+  readContents,
+  readSavedSnapshot,
+} from './directory/read-contents.ts';
 export { type Join, type Progress, RecoveryFile, type Seat } from './directory/recovery-file.ts';
 export { RepairHistory, type Repairs, repairPauseMs } from './directory/repair-history.ts';
 export { changeConfState, replayMembership, simpleChangeOf, storedConfState } from './directory/replay-membership.ts';

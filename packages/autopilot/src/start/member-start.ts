@@ -100,8 +100,17 @@ export class MemberStart {
 
   /** Waits until the member may form the cluster or has a place in it, and then sets its damaged files aside. */
   findPlace({ damage, failure }: Unusable): Promise<Identity> {
+    return this.searchFor(damage).run(failure);
+  }
+
+  /** Tells whether {@link findPlace} would replace a damaged database without a wait. It changes nothing. */
+  async canReplace(): Promise<boolean> {
+    return this.mayReplace && this.searchFor({ kind: 'unusable', text: 'the database is damaged' }).canJoin();
+  }
+
+  private searchFor(damage: Damage | undefined): PlaceSearch {
     const { files, deps, options, client, diagnosis, log } = this;
-    return new PlaceSearch({ ...deps, client, diagnosis, files, log }, options, damage).run(failure);
+    return new PlaceSearch({ ...deps, client, diagnosis, files, log }, options, damage);
   }
 
   /** A time in the future comes from a wrong clock or an unreadable history, and would count as recent for ever. */

@@ -107,6 +107,16 @@ export class PlaceSearch {
     }
   }
 
+  /** Tells whether {@link run} would find a place at once. */
+  async canJoin(): Promise<boolean> {
+    const { deps, id } = this;
+    deps.serveWaiting(new WaitingPeer(deps.clock, { kind: 'damaged', id }));
+    const repairs = await deps.files.history.load();
+    const view = await this.look(repairs, []);
+    const decision = decideStart(view);
+    return decision.kind !== 'wait' && (await this.objectTo(decision, view, repairs)) === undefined;
+  }
+
   /**
    * Another program may write the directory while this member waits. The others would form an empty cluster if this
    * member went on saying that it has no data.
@@ -169,26 +179,29 @@ export class PlaceSearch {
     return isStuck ? 'the leader reports that no majority of the voters works' : undefined;
   }
 
+  /** Returns why the member must not take the place yet. */
+  private async objectTo(decision: StartDecision, view: StartView, repairs: Repairs): Promise<string | undefined> {
+    const { damage } = this;
+    const { files } = this.deps;
+    const pauseMs = damage === undefined ? 0 : files.pauseMs(repairs);
+    if (pauseMs > 0) {
+      const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${files.history.path} is deleted`;
+      return `this member has needed too many repairs, or their record is unreadable, so its disk may be failing; ${next}`;
+    }
+    const objection = damage && (await this.objectToReplacing(view));
+    // A request may remove the voter, which nothing undoes.
+    const replacesVoter = decision.kind === 'ask' && decision.replaces > 0n;
+    return objection ?? (damage !== undefined || replacesVoter ? files.findObstacle() : undefined);
+  }
+
   /** Carries out the requests that a decision needs. */
   private async decide(view: StartView, repairs: Repairs): Promise<Exclude<StartDecision, { kind: 'ask' }>> {
     const { deps, options, damage, id } = this;
     const { files } = deps;
     const decision = decideStart(view);
     if (decision.kind === 'wait' || decision.kind === 'form') return decision;
-    const pauseMs = damage === undefined ? 0 : files.pauseMs(repairs);
-    if (pauseMs > 0) {
-      const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${files.history.path} is deleted`;
-      return {
-        kind: 'wait',
-        reason: `this member has needed too many repairs, or their record is unreadable, so its disk may be failing; ${next}`,
-      };
-    }
-    const objection = damage && (await this.objectToReplacing(view));
+    const objection = await this.objectTo(decision, view, repairs);
     if (objection !== undefined) return { kind: 'wait', reason: objection };
-    // A request may remove the voter, which nothing undoes.
-    const replacesVoter = decision.kind === 'ask' && decision.replaces > 0n;
-    const obstacle = damage !== undefined || replacesVoter ? await files.findObstacle() : undefined;
-    if (obstacle !== undefined) return { kind: 'wait', reason: obstacle };
     if (decision.kind === 'resume') return decision;
     const { leader, replaces } = decision;
     const { clusterId, instance } = leader;

@@ -27,7 +27,7 @@ interface Failed {
   readonly reason: string;
 }
 
-/** What is known about files that do not open. The last three fields are the results of trials. */
+/** What is known about files that do not open. The last four fields are the results of trials. */
 export interface RepairFindings {
   readonly damage: Pick<Damage, 'kind' | 'place'>;
   /** The size of the damaged database. Its successor has about this size too. */
@@ -41,6 +41,8 @@ export interface RepairFindings {
   readonly healing?: { readonly space: Space; readonly contents?: Contents } | Failed | undefined;
   /** `intact` means that a majority works, and proves to have the history of the files. */
   readonly cluster?: 'intact' | Failed | undefined;
+  /** It is missing if no page has a wrong checksum, or if the caller restores no flipped bits. */
+  readonly bits?: 'untried' | 'restored' | 'failed' | undefined;
   readonly salvage?: SalvageTrial | Failed | undefined;
 }
 
@@ -63,9 +65,10 @@ export type RepairPlan =
   /** The files stay as they are. */
   | { readonly kind: 'give-up'; readonly reason: string };
 
-/** The plan depends on the result of this trial, which changes no file that the member needs. */
+/** The plan depends on the result of this trial, which changes no intact data. */
 export type Trial =
   | { readonly kind: 'try-healing'; readonly place: DamagedPlace }
+  | { readonly kind: 'try-bits' }
   | { readonly kind: 'try-salvage' }
   | { readonly kind: 'ask-members' };
 
@@ -77,7 +80,7 @@ const spaceFor = (databaseBytes: number): Space => ({ databaseBytes, logBytes: 0
  * case that applies decides.
  */
 export function planRepair(findings: RepairFindings, may: Permissions): RepairPlan | Trial {
-  const { damage, hasLog, healing, cluster } = findings;
+  const { damage, hasLog, healing, cluster, bits } = findings;
   // A healing keeps the history and the id of the member, so it comes first. Files of another history are not damaged.
   const place = damage.kind === 'unusable' && damage.place !== 'snapshot' ? damage.place : undefined;
   if (healing === undefined && place !== undefined && hasLog) return { kind: 'try-healing', place };
@@ -85,6 +88,9 @@ export function planRepair(findings: RepairFindings, may: Permissions): RepairPl
   // A majority has every acknowledged write.
   if (may.replaces && cluster === 'intact')
     return { kind: 'replace', losses: [], space: spaceFor(findings.databaseBytes) };
+  // A flipped bit is a deduction, so each copy comes before it. Unlike a salvage, it keeps the history.
+  if (bits === 'untried') return { kind: may.replaces && cluster === undefined ? 'ask-members' : 'try-bits' };
+  if (bits === 'restored') return { kind: 'heal', losses: [], space: spaceFor(0) };
   // A member may wait for the others without end, so one that may be alone tries its own files first.
   const salvage = planSalvage(findings, may);
   if (salvage.kind !== 'give-up' || !may.replaces || cluster === 'intact') return salvage;

@@ -19,7 +19,12 @@ interface DryRun {
 }
 
 /** A repair of damaged files, or its dry run. */
-export type Repair = (RealRepair | DryRun) & { readonly askMembers?: () => Promise<RepairFindings['cluster']> };
+export type Repair = (RealRepair | DryRun) & {
+  /** Tells whether a majority can replace the files now. */
+  readonly askMembers?: (() => Promise<boolean>) | undefined;
+  /** Restores the flipped bits in place, also in a dry run. It returns false if that has not helped. */
+  readonly restoreBits?: (() => Promise<boolean>) | undefined;
+};
 
 /**
  * Tries the repairs that the permissions allow, until the plan is final. Unless this is a dry run, the files are then
@@ -36,7 +41,8 @@ export async function driveRepair(
     const plan = planRepair(findings, may);
     let found: Partial<RepairFindings>;
     if (plan.kind === 'ask-members')
-      found = { cluster: (await repair.askMembers?.()) ?? { reason: 'no other member was asked' } };
+      found = { cluster: (await repair.askMembers?.()) ? 'intact' : { reason: 'no majority is intact' } };
+    else if (plan.kind === 'try-bits') found = { bits: (await repair.restoreBits?.()) ? 'restored' : 'failed' };
     else if (plan.kind !== 'try-healing' && plan.kind !== 'try-salvage') return { plan, findings };
     else if (!repair.isDryRun)
       found = await (plan.kind === 'try-healing' ? heal(repair, plan.place) : salvage(repair, findings, may));

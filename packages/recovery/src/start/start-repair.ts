@@ -1,18 +1,18 @@
 import { CodedError, findDamage, isUnreadable, messageOf } from '@quorate/base';
-import { type DataDirectoryLayout, hasMemberData, hasSeparateLog } from '@quorate/storage';
+import { type DataDirectoryLayout, damagedPageIn, hasMemberData, hasSeparateLog } from '@quorate/storage';
 import { recoverAdvice } from '../directory/advice.ts';
 import { sizeOf } from '../directory/check-space.ts';
 import { damageShownBy } from '../directory/read-contents.ts';
 import { RecoveryFile } from '../directory/recovery-file.ts';
 import { withLock } from '../directory/with-lock.ts';
 import type { Permissions, RepairFindings } from '../plan/plan-repair.ts';
-import { driveRepair } from '../repair/drive-repair.ts';
+import { driveRepair, type Repair } from '../repair/drive-repair.ts';
 import { automaticKeep, installSalvage, type RealRepairDeps } from '../repair/real-repair.ts';
 import type { RepairConfig } from '../repair-config.ts';
 
+export interface StartRepairDeps extends RealRepairDeps, Pick<Repair, 'askMembers' | 'restoreBits'> {}
+
 export interface StartRepairOptions extends Permissions {
-  /** The autopilot asks the other members after these repairs have failed. */
-  readonly replaces: false;
   readonly layout: DataDirectoryLayout;
   readonly config: RepairConfig;
   readonly hasOtherMembers: boolean;
@@ -24,13 +24,15 @@ export type RepairOutcome = { readonly kind: 'repaired' } | { readonly kind: 'fa
 /** A start stops at the first damage, so it may meet that of the log and that of the database one after the other. */
 const healingsMax = 2;
 
-/** Carries out the repairs that one start of a member makes with its own files alone. */
+/**
+ * Carries out the repairs that one start of a member makes with its own files. It leaves a replacement to the caller.
+ */
 export class StartRepair {
-  private readonly deps: RealRepairDeps;
+  private readonly deps: StartRepairDeps;
   private readonly options: StartRepairOptions;
-  private done = { healings: 0, hasSalvaged: false };
+  private done = { healings: 0, hasSalvaged: false, hasRestoredBits: false };
 
-  constructor(deps: RealRepairDeps, options: StartRepairOptions) {
+  constructor(deps: StartRepairDeps, options: StartRepairOptions) {
     this.deps = deps;
     this.options = options;
   }
@@ -64,8 +66,13 @@ export class StartRepair {
     if (damage === undefined) return { kind: 'failed', error: failure };
     const { config, layout } = options;
     const [cause, examine] = [findDamage(failure)?.text ?? messageOf(failure), () => this.examine(damage)];
-    const first = await examine();
-    const { plan, findings } = await driveRepair(first, options, {
+    const mayHaveBits = damagedPageIn(failure) !== undefined && !this.done.hasRestoredBits;
+    const first = { ...(await examine()), bits: mayHaveBits ? ('untried' as const) : undefined };
+    // After other damage, the autopilot waits for the other members.
+    const may = { ...options, replaces: options.replaces && mayHaveBits };
+    const { plan, findings } = await driveRepair(first, may, {
+      askMembers: deps.askMembers,
+      restoreBits: deps.restoreBits,
       isDryRun: false,
       deps,
       config,
@@ -75,7 +82,10 @@ export class StartRepair {
     });
     const healing = first.healing === undefined ? findings.healing : undefined;
     if (healing !== undefined) this.done.healings++;
-    if (plan.kind === 'salvage') this.done = { healings: 0, hasSalvaged: true };
+    if (plan.kind === 'salvage') this.done = { ...this.done, healings: 0, hasSalvaged: true };
+    // An older checkpoint may be intact now.
+    if (findings.bits === 'restored') this.done = { ...this.done, healings: 0, hasRestoredBits: true };
+    if (plan.kind === 'replace') return { kind: 'failed', error: failure };
     if (plan.kind !== 'give-up') return { kind: 'repaired' };
     if (options.losses !== 'none' || findings.salvage !== undefined)
       deps.logger.warn('cannot continue after the damage', { reason: plan.reason });

@@ -7,10 +7,18 @@ import { ServingState } from '../member/serving-state.ts';
 import { DamageMonitor } from './damage-monitor.ts';
 
 /** Returns a monitor that has found a damaged page, and the facts that it asks for. */
-async function findDamage(given: { canRepair?: boolean; canBeReplaced?: boolean; hasMajority?: boolean }) {
+async function findDamage(given: {
+  canRepair?: boolean;
+  canBeReplaced?: boolean;
+  hasMajority?: boolean;
+  hasBit?: boolean;
+}) {
   const facts = { canRepair: false, canBeReplaced: false, hasMajority: true, isFollowing: false, ...given };
   const [clock, serving, events] = [new ManualClock(), new ServingState(silentLogger), new Set<string>()];
-  const protection = { damagedPages: [7], holdKeptCommits() {}, scrub() {}, findHoles: () => Promise.reject() };
+  const scrub = (_id: number, _skips: boolean, restoresBits: boolean) => {
+    if (restoresBits && given.hasBit) protection.damagedPages = [];
+  };
+  const protection = { damagedPages: [7], holdKeptCommits() {}, scrub, findHoles: () => Promise.reject() };
   const store = { backend: { protection, commit: () => events.add('commit') } } as unknown as MvccStore;
   const monitor = new DamageMonitor(
     {
@@ -48,6 +56,14 @@ test('a member leaves for its replacement only as a follower, and only while the
   assert.deepEqual(await after(2000), ['commit,hand over', true]);
   facts.hasMajority = true;
   assert.equal((await after(2000))[0], 'commit,hand over,restart');
+});
+
+test('a member restores a flipped bit only if it cannot get a copy', async () => {
+  assert.deepEqual(await (await findDamage({ hasBit: true, canRepair: true })).after(2000), ['commit,restart', false]);
+  const { facts, protection, after } = await findDamage({ hasBit: true, canBeReplaced: true });
+  assert.deepEqual([await after(2000), protection.damagedPages], [['commit,hand over', false], [7]]);
+  facts.hasMajority = false;
+  assert.deepEqual([await after(2000), protection.damagedPages], [['commit,hand over,lead', false], []]);
 });
 
 test('a member that nothing can repair keeps running, and asks again after ten minutes', async () => {

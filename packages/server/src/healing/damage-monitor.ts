@@ -13,7 +13,7 @@ export interface DamageMonitorDeps {
   /** Returns false if the member has started again so often that its process would end. */
   readonly mayRestart: () => Promise<boolean>;
   /** Finds out how the next start would repair the files. It ends early when `stopped` resolves. */
-  readonly predictRepair: (stopped: Promise<void>) => Promise<RepairPlan['kind']>;
+  readonly predictRepair: (restoreBits: () => Promise<boolean>, stopped: Promise<void>) => Promise<RepairPlan['kind']>;
   /** Tells whether the cluster can do without this member now. */
   readonly hasWorkingMajority: () => boolean;
   readonly isFollowing: () => boolean;
@@ -101,6 +101,8 @@ export class DamageMonitor implements MemberPart {
     if (verdict === undefined || pages.length === 0) return this.end();
     const mayLeave = verdict.isReplaceable && hasWorkingMajority();
     if (mayLeave && isFollowing()) return this.restart(error);
+    // The planned repair may need a restart, room or a majority that the member lacks.
+    if (!mayLeave && !this.isReported && (await this.scrub(true))) return this.end();
     this.gauge.set(pages.length);
     avoidLeadership(true);
     serving.keepsDamage = !mayLeave;
@@ -116,13 +118,12 @@ export class DamageMonitor implements MemberPart {
     protection.holdKeptCommits(true);
     try {
       // The memory may have a good copy, and a read may have failed only once.
-      for (const id of protection.damagedPages) await protection.scrub(id, true);
-      if (this.pages.length === 0) return;
+      if (await this.scrub(false)) return;
       // Without this checkpoint, a salvage would have to apply the last entries to a state with holes. The commit waits
       // for an entry that a stop leaves unfinished.
       await Promise.race([backend.commit(), this.stopped.promise]);
       if (this.isStopped || !(await mayRestart())) return;
-      const repair = await predictRepair(this.stopped.promise);
+      const repair = await predictRepair(() => this.scrub(true), this.stopped.promise);
       if (repair === 'heal' || repair === 'salvage') this.restart(error);
       isReplaceable = repair === 'replace';
     } finally {
@@ -130,6 +131,12 @@ export class DamageMonitor implements MemberPart {
       // A failed examination must not be repeated at once either.
       [this.verdict, this.isReported] = [{ pages: this.pages, timeMs: clock.nowMs(), isReplaceable }, false];
     }
+  }
+
+  /** @returns true if no page is damaged any more */
+  private async scrub(restoresBits: boolean): Promise<boolean> {
+    for (const id of this.pages) await this.deps.store().backend.protection?.scrub(id, true, restoresBits);
+    return this.pages.length === 0;
   }
 
   private async report(error: Error, verdict: Verdict): Promise<void> {

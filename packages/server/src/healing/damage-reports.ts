@@ -1,16 +1,10 @@
 import { restartCode } from '@quorate/autopilot';
 import { type Clock, CodedError } from '@quorate/base';
-import { isDamagedPage } from '@quorate/storage';
+import { damagedPageIn } from '@quorate/storage';
 
 /** A disk that returns damaged pages this often must be replaced, and each start reads the whole database. */
 export const damagesMax = 3;
 export const damagesWithinMs = 600_000;
-
-/** Returns the error of a damaged page among the causes of an error. */
-function damagedPageIn(error: unknown): Error | undefined {
-  if (!(error instanceof Error)) return undefined;
-  return isDamagedPage(error) ? error : damagedPageIn(error.cause);
-}
 
 /** Turns the failure of a running member at a damaged page into one request to start the member again. */
 export class DamageReports {

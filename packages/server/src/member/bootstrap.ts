@@ -4,6 +4,7 @@ import { type DirectoryState, logReservePath, reservePath, StartRepair } from '@
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
+import { restoreFlippedBits } from '../membership/bootstrap/open-database.ts';
 import { beginCluster } from '../recovery/begin-cluster.ts';
 import { namesOtherMembers, permissionsOf, repairConfigOf } from '../recovery/repair-config.ts';
 import { Reserve } from '../space/reserve.ts';
@@ -15,6 +16,8 @@ export interface Pilot<Opened> {
   readonly config: MemberConfig;
   checkFiles(): Promise<Unusable | undefined>;
   open(): Promise<Opened>;
+  /** Tells whether the cluster would replace the files now. It changes nothing. */
+  readonly canReplace: () => Promise<boolean>;
   examineFailure(failure: unknown): Promise<Unusable>;
   /** Opens the member with new files, as soon as it has a place in a cluster. */
   openAnew(unusable: Unusable): Promise<Opened>;
@@ -22,7 +25,8 @@ export interface Pilot<Opened> {
 
 /**
  * Opens a member, and repairs its files on the way. Each repair runs only if the one before it cannot help: a healing,
- * the salvage of a single member, and the autopilot's replacement from the cluster.
+ * a replacement that the cluster can give at once, the restoring of flipped bits, the salvage of a single member, and
+ * a replacement for which the autopilot waits.
  */
 export async function bootstrap<Opened>(
   deps: MemberDeps,
@@ -39,7 +43,7 @@ export async function bootstrap<Opened>(
   if (pilot !== undefined && unusable !== undefined) return pilot.openAnew(unusable);
 
   // 3. Open the files. After a failure, repair them and try again. The plan of the repair limits the attempts.
-  const repair = makeRepair(deps, pilot?.config ?? config);
+  const repair = makeRepair(deps, pilot?.config ?? config, pilot?.canReplace);
   for (;;) {
     const [attempt] = await Promise.allSettled([pilot?.open() ?? open()]);
     if (attempt.status === 'fulfilled') return attempt.value;
@@ -60,19 +64,25 @@ async function inspectForPilot(deps: MemberDeps, config: MemberConfig): Promise<
   return kind === 'repaired' ? inspectMemberDirectory(deps, config) : state;
 }
 
-function makeRepair(deps: MemberDeps, config: MemberConfig): StartRepair {
+function makeRepair(deps: MemberDeps, config: MemberConfig, askMembers?: () => Promise<boolean>): StartRepair {
   const layout = layoutOf(config.dataDir, config.walDir);
   const quiet = { ...deps, logger: silentLogger, metrics: noMetrics };
   const releaseReserve = async () => {
     for (const path of [reservePath(layout), logReservePath(layout)]) await new Reserve(deps.disk, path).release();
   };
   return new StartRepair(
-    { ...deps, releaseReserve, beginCluster: (bump) => beginCluster(quiet, config, layout, bump) },
+    {
+      ...deps,
+      releaseReserve,
+      askMembers,
+      restoreBits: () => restoreFlippedBits(deps, layout.database),
+      beginCluster: (bump) => beginCluster(quiet, config, layout, bump),
+    },
     {
       layout,
       config: repairConfigOf(config),
       ...permissionsOf(config),
-      replaces: false,
+      replaces: askMembers !== undefined,
       hasOtherMembers: namesOtherMembers(config),
     },
   );

@@ -52,7 +52,7 @@ export function makeDamageMonitor(
       serving,
       store: () => state.store,
       mayRestart,
-      predictRepair: (stopped) => predictRepair(context, hasIntactMajority, stopped),
+      predictRepair: (restoreBits, stopped) => predictRepair(context, hasIntactMajority, restoreBits, stopped),
       hasWorkingMajority,
       isFollowing: () => !replica.isLeader && replica.leader !== 0n,
       avoidLeadership,

@@ -86,6 +86,7 @@ async function makePilot(
     config,
     checkFiles: () => start.checkFiles(state),
     open: () => openWatched(deps, config, start),
+    canReplace: () => start.canReplace(),
     examineFailure: (failure) => start.examineFailure(failure),
     openAnew: async (unusable) => openWatched(deps, config, start, await firstStartOf(await start.findPlace(unusable))),
   };

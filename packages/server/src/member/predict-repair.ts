@@ -17,6 +17,7 @@ import type { PartContext } from './part-context.ts';
 export async function predictRepair(
   context: PartContext,
   hasIntactMajority: () => Promise<boolean>,
+  restoreBits: () => Promise<boolean>,
   stopped: Promise<void>,
 ): Promise<RepairPlan['kind']> {
   const { deps, config, storage } = context;
@@ -44,8 +45,8 @@ export async function predictRepair(
       },
       makeStaging: async () => staged,
       makesRoom: true,
-      askMembers: async () =>
-        (await Promise.race([hasIntactMajority(), stopped])) === true ? 'intact' : { reason: 'no majority is intact' },
+      askMembers: async () => (await Promise.race([hasIntactMajority(), stopped])) === true,
+      restoreBits,
     });
     if (plan.kind === 'give-up') {
       logger.warn('cannot repair the database', { reason: plan.reason });
@@ -71,6 +72,7 @@ async function examine({ config, state: { store, cluster } }: PartContext): Prom
     damage: { kind: 'unusable', place: 'database' },
     databaseBytes: store.backend.sizeInUse(),
     hasLog: true,
+    bits: 'untried',
     hasOtherMembers,
     servesAllKeys: holes !== undefined && (await findKeysInHoles(store, holes, store.currentRevision)).length === 0,
   };

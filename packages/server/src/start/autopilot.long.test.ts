@@ -75,6 +75,37 @@ test('a member with a wrong value, or with a deleted directory, returns under a 
   assert.equal(first.member.cluster.members.length, 3);
 });
 
+test('a member takes a page with one flipped bit from the cluster, and restores the bit only without a majority', async (t) => {
+  const { folder, start, logged } = await setUp(t, 3, (folder) => ({
+    flags: { ...withToken(folder).flags, 'snapshot-count': 10, 'snapshot-catchup-entries': 5 },
+  }));
+  const members = await Promise.all([start(0), start(1), start(2)]);
+  await members[2].client().put('key', 'a value that rots');
+  for (const member of members) await member.client().get('key');
+  const flip = (i: number) => {
+    const path = join(folder, `m${i}/member/snap/db`);
+    writeFileSync(path, readFileSync(path, 'latin1').replaceAll('that rots', 'that rotS'), 'latin1');
+  };
+  // A member that has got a snapshot from the leader cannot rebuild its database from its log.
+  for (let i = 0; i < 50; i++) await members[0].client().put('other', '');
+  await members[2].stop();
+  rmSync(join(folder, 'm2'), { recursive: true });
+  const joined = await start(2);
+  await until(() => members[0].member.cluster.voters.length === 3);
+  await joined.stop();
+  flip(2);
+  const replaced = await start(2);
+  assert.deepEqual([replaced.memberId === joined.memberId, logged('wrote it again')], [false, undefined]);
+  await until(() => members[0].member.cluster.voters.length === 3);
+  await Promise.all([members[0], members[1], replaced].map((member) => member.stop()));
+  flip(2);
+  const starting = start(2);
+  await until(() => logged('wrote it again'));
+  const [restored] = await Promise.all([starting, start(0), start(1)]);
+  assert.equal(restored.memberId, replaced.memberId);
+  assert.equal((await restored.client().get('key', { serializable: true }))?.value, 'a value that rots');
+});
+
 test('a member joins with a peer certificate, and with another token it waits and says why', async (t) => {
   const certificates = new CertificateFolder();
   t.after(() => certificates.remove());

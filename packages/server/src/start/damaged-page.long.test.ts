@@ -21,11 +21,11 @@ async function startFilled(t: TestContext, flags: Record<string, string | boolea
   const logger: Logger = { ...silentLogger, warn, error: () => events.kept.resolve() };
   const member = await startQuorate({ dataDir, flags, logger, onFatal: (error) => events.failed.reject(error) });
   t.after(() => member.stop());
-  const flip = async (i: number) => {
+  const flip = async (i: number, bytes = 'yy') => {
     const path = `${dataDir}/member/snap/db`;
     const text = await readFile(path, 'latin1');
     const file = await open(path, 'r+');
-    for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) await file.write('yy', index + 20);
+    for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) await file.write(bytes, index + 20);
     await file.close();
   };
   return { client: member.client(), events, flip };
@@ -68,6 +68,13 @@ for (const [name, read] of Object.entries(readers)) {
     assert.equal((await client.get('k/100'))?.value, textOf(100));
   });
 }
+
+test('a member takes a page with one flipped bit from its log, and does not deduce it', async (t) => {
+  const { client, events, flip } = await startFilled(t);
+  await flip(100, 'y');
+  assert.equal((await client.get('k/100'))?.value, textOf(100));
+  await Promise.race([events.healed.promise, events.failed.promise]);
+});
 
 test('the scrubber finds a damaged page on a real disk, and the member does not start again for the fourth one', async (t) => {
   const { client, events, flip } = await startFilled(t, { 'scrub-interval': '100ms', autopilot: true });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { copyFile, open, readFile } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
 import { type Logger, silentLogger } from '@quorate/base';
@@ -96,6 +97,9 @@ test('a mature member restores a flipped bit at its start, in a read and in a sn
   await damage(dataDir, 40, 'y');
   await expectKeys(client);
   await damage(dataDir, 26, 'y');
+  // The member first tries to get a copy from its log.
+  await assert.rejects(saveSnapshot(client), { symbol: 'MemberStalled' });
+  await until(() => !/<value-26>x+y/.test(readFileSync(layoutOf(dataDir).database, 'latin1')));
   await saveSnapshot(client);
   assert.doesNotMatch(await readFile(layoutOf(dataDir).database, 'latin1'), /<value-(25|26)>x+y/);
 });

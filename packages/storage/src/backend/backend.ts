@@ -242,7 +242,7 @@ export interface Protection {
   /** The last request that the file contains. */
   readonly mark: CommitMark;
   /** @see Database.scrub */
-  scrub(fromId?: number, skipsDamage?: boolean): Promise<ScrubStep>;
+  scrub(fromId?: number, skipsDamage?: boolean, restoresBits?: boolean): Promise<ScrubStep>;
   /** @see Database.damagedPages */
   readonly damagedPages: readonly number[];
   /** @see Database.mendedCount */

@@ -60,6 +60,7 @@ export interface BackendOptions
       | 'checksums'
       | 'onDamage'
       | 'onMended'
+      | 'restoresBits'
     > {
   /**
    * Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has

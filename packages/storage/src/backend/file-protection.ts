@@ -14,6 +14,12 @@ const keyBucketName = bucketNameBytes[BucketId.key] as Uint8Array;
 /** Tells whether a read has failed at a damaged page. The read has changed nothing, and other pages stay readable. */
 export const isDamagedPage = (error: unknown): boolean => hasCode(error, 'bbolt/corrupt');
 
+/** Returns the error of a damaged page among the causes of an error. */
+export function damagedPageIn(error: unknown): Error | undefined {
+  if (!(error instanceof Error)) return undefined;
+  return isDamagedPage(error) ? error : damagedPageIn(error.cause);
+}
+
 /** Marks each commit of a backend with its last request, and saves the checksums of the backend's current file. */
 export class FileProtection implements Protection {
   private readonly deps: FileProtectionDeps;
@@ -51,8 +57,8 @@ export class FileProtection implements Protection {
     if (this.keep !== undefined && !this.deps.database().saveChecksums(this.path, this.keep)) this.deps.forceCommit();
   }
 
-  scrub(fromId?: number, skipsDamage?: boolean): Promise<ScrubStep> {
-    return this.deps.database().scrub(fromId, skipsDamage);
+  scrub(fromId?: number, skipsDamage?: boolean, restoresBits?: boolean): Promise<ScrubStep> {
+    return this.deps.database().scrub(fromId, skipsDamage, restoresBits);
   }
 
   get damagedPages(): readonly number[] {

@@ -4,7 +4,7 @@ export { type BackendDeps, type BackendOptions, openBackend } from './bbolt-back
 export * from './bucket-id.ts';
 export { CommittedReader, invalidRecord, readCommitted } from './committed-reader.ts';
 export { databaseSizeFields } from './database-size-fields.ts';
-export { isDamagedPage } from './file-protection.ts';
+export { damagedPageIn, isDamagedPage } from './file-protection.ts';
 export { inspectDatabase } from './inspect-database.ts';
 export * from './memory-backend.ts';
 export * from './revision-key.ts';

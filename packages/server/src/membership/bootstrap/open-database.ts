@@ -1,6 +1,6 @@
 import { type Counter, hasCode, type Metrics } from '@quorate/base';
-import { findCommits } from '@quorate/bbolt';
-import { recoverAdvice } from '@quorate/recovery';
+import { Database, findCommits } from '@quorate/bbolt';
+import { damageShownBy, recoverAdvice } from '@quorate/recovery';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.ts';
@@ -28,6 +28,30 @@ export const mendedPagesCounter = (metrics: Metrics): Counter =>
     'quorate_mended_pages_total',
     'The number of damaged pages that this member has written again with their right content.',
   );
+
+const reportMended = (deps: Pick<DatabaseDeps, 'logger' | 'metrics'>, path: string) => (page: number) => {
+  mendedPagesCounter(deps.metrics).add(1);
+  const fields = { path, page, advice: recoverAdvice.checkDisk };
+  deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', fields);
+};
+
+/** Restores the flipped bits of a database that is not open. @returns false if it has none */
+export async function restoreFlippedBits(
+  deps: Pick<DatabaseDeps, 'disk' | 'clock' | 'logger' | 'metrics'>,
+  path: string,
+): Promise<boolean> {
+  const options = { checksums: true, mustExist: true, lockTimeoutMs: 0, onMended: reportMended(deps, path) };
+  const database = await Database.open(deps, path, options).catch((error: unknown) => {
+    if (damageShownBy(error) === undefined) throw error;
+  });
+  if (database === undefined) return false;
+  try {
+    for (let id: number | undefined = 0; id !== undefined; ) id = (await database.scrub(id, true)).nextId;
+    return database.mendedCount > 0;
+  } finally {
+    await database.close();
+  }
+}
 
 /** Makes a database save its checksums, and keep older checkpoints. */
 export function protectDatabase(
@@ -96,14 +120,9 @@ export async function openDatabase(
     batchBytesMax: withinQuota(config, batchBytesMax),
     checksums: true,
     ...(deps.onDamage && { onDamage: deps.onDamage }),
-    onMended: (page) => {
-      mendedPagesCounter(deps.metrics).add(1);
-      deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', {
-        path,
-        page,
-        advice: recoverAdvice.checkDisk,
-      });
-    },
+    onMended: reportMended(deps, path),
+    // The plan of the repair decides when to do that.
+    restoresBits: false,
     shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,
     onProgress: (share) => deps.onStartStep?.('opening the database', share),
