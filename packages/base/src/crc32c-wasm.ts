@@ -84,7 +84,9 @@ export function makeBlockUpdate(tables: Int32Array): BlockUpdate | undefined {
   const compiled = compileFunction(4, ValueType.i32, assemble());
   if (compiled === undefined) return undefined;
   const { memory, run } = compiled;
-  new Int32Array(memory.buffer).set(tables);
+  // The memory of WebAssembly is little-endian on every processor.
+  const words = new DataView(memory.buffer);
+  for (let i = 0; i < tables.length; i++) words.setInt32(4 * i, tables[i] as number, true);
   const input = new Uint8Array(memory.buffer, inputStart, inputBytesMax);
   return (previous, bytes, start, end) => {
     let crc = previous;

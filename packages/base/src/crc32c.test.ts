@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { crc32c } from './crc32c.ts';
 import { joinCrc32c } from './crc32c-join.ts';
+import { plainPageChecksum } from './page-checksum.ts';
 import { SeededRandom } from './random.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -59,14 +60,23 @@ test('crc32c() returns the same value for every length as a computation bit by b
   }
 });
 
-test('crc32c() works without WebAssembly', () => {
-  const source = `
-    delete globalThis.WebAssembly;
-    const { crc32c } = await import(${JSON.stringify(new URL('./crc32c.js', import.meta.url).href)});
-    process.stdout.write(String(crc32c(0, new Uint8Array(100_000).fill(7))));`;
-  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8' });
-  assert.equal(stdout, String(simpleCrc32c(new Uint8Array(100_000).fill(7))), stderr);
-});
+const brokenEngines = {
+  'without WebAssembly': 'delete globalThis.WebAssembly',
+  'if WebAssembly computes wrong values':
+    'WebAssembly.Instance = class { exports = { memory: { buffer: new ArrayBuffer(1 << 17) }, run: () => 1 } }',
+};
+
+for (const [name, code] of Object.entries(brokenEngines)) {
+  test(`the checksums are right ${name}`, () => {
+    const source = `${code};
+      const { crc32c, pageChecksum } = await import(${JSON.stringify(new URL('./index.js', import.meta.url).href)});
+      const data = new Uint8Array(4096).fill(7);
+      process.stdout.write(String([crc32c(0, data), pageChecksum(data, 0, 4096)]));`;
+    const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], { encoding: 'utf8' });
+    const data = new Uint8Array(4096).fill(7);
+    assert.equal(stdout, String([simpleCrc32c(data), plainPageChecksum(data, 0, 4096)]), stderr);
+  });
+}
 
 test('joinCrc32c() returns the checksum of both parts', () => {
   const random = new SeededRandom(9);

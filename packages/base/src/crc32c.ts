@@ -1,4 +1,4 @@
-import { blockBytes, makeBlockUpdate } from './crc32c-wasm.ts';
+import { type BlockUpdate, blockBytes, makeBlockUpdate } from './crc32c-wasm.ts';
 
 /**
  * The tables for CRC-32C (Castagnoli, reflected polynomial 0x82F63B78; RFC 3720 B.4), stored one after the other. Table
@@ -6,9 +6,15 @@ import { blockBytes, makeBlockUpdate } from './crc32c-wasm.ts';
  */
 const tables = makeTables();
 
-const updateBlocks = makeBlockUpdate(tables);
+const updateBlocks = ifRight(makeBlockUpdate(tables));
 /** Shorter input is faster without the call. */
 const updateBytesMin = 256;
+
+/** With wrong checksums, a member would take an intact log for a damaged one. So code with a wrong answer is unused. */
+function ifRight(update: BlockUpdate | undefined): BlockUpdate | undefined {
+  const probe = new Uint8Array(1024).map((_, i) => i);
+  return update !== undefined && ~update(-1, probe, 0, probe.length) >>> 0 === 0x2cdf_6e8f ? update : undefined;
+}
 
 function makeTables(): Int32Array {
   const all = new Int32Array(blockBytes * 256);

@@ -1,5 +1,5 @@
 import { readUint32LE } from './little-endian.ts';
-import { compileFunction, Op, ValueType, Vector, varint } from './wasm-function.ts';
+import { compileFunction, Op, ValueType, Vector, varint, type WasmFunction } from './wasm-function.ts';
 
 /*
  * The checksum of a database page. CRC-32C would take longer, because JavaScript and WebAssembly cannot use
@@ -75,7 +75,17 @@ export const plainPageChecksum: PageChecksum = (bytes, start, size) => {
   return checksum >>> 0;
 };
 
-const { run, memory } = compileFunction(3 + vectors, ValueType.vector, assemble()) ?? {};
+/** Returns the compiled function only if it agrees with the plain one. */
+function compile(): WasmFunction | undefined {
+  const compiled = compileFunction(3 + vectors, ValueType.vector, assemble());
+  if (compiled === undefined) return undefined;
+  const probe = new Uint8Array(compiled.memory.buffer, rowBytes, 2 * rowBytes);
+  for (let i = 0; i < probe.length; i++) probe[i] = i;
+  const checksum = compiled.run(rowBytes, rowBytes + probe.length, factor | 0) >>> 0;
+  return checksum === plainPageChecksum(probe, 0, probe.length) ? compiled : undefined;
+}
+
+const { run, memory } = compile() ?? {};
 const input = memory && new Uint8Array(memory.buffer, rowBytes, inputBytesMax);
 /** @internal Tells whether the checksums use WebAssembly. */
 export const isCompiled: boolean = run !== undefined;
