@@ -10,10 +10,8 @@ import { SoakLoad } from './soak-load.ts';
 
 const valueBytes = 1000;
 const writers = 300;
-/**
- * On a small machine under full load, compactions can be slower than the writes. This quota lasts for the whole run.
- */
-const quotaBytes = 8e9;
+/** On a small machine under full load, compactions can be slower than the writes. So the quota grows with the time. */
+const quotaBytesPerMinute = 266e6;
 const pollMs = 1000;
 const changesMetric = 'etcd_server_leader_changes_seen_total';
 const delayMetric = 'quorate_member_delay_seconds';
@@ -33,6 +31,7 @@ function readMetrics(machines: readonly Machine[], highestMs: Map<string, number
 }
 
 async function soak(site: Site, { minutes, autopilotSoak: { liveBytes } }: Options, report: Report) {
+  const quotaBytes = Math.ceil(quotaBytesPerMinute * (minutes || 30));
   const machines = await site.addThree(['--autopilot', `--quota-backend-bytes=${quotaBytes}`]);
   await startAll(machines);
   const highestMs = new Map<string, number>();

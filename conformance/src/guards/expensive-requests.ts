@@ -9,6 +9,7 @@ import { anonymousBytes } from './memory-sampler.ts';
 import type { Measurement } from './ordinary-client.ts';
 import { type Case, planPasses, randomFor } from './plan.ts';
 import { Sender } from './sender.ts';
+import { StallProbe } from './stall-probe.ts';
 
 export const WAIT_MS_MAX = 500;
 const METRICS_BYTES_MAX = MEBIBYTE;
@@ -57,6 +58,7 @@ class ExpensiveRequests {
   private readonly options: Options;
   private readonly report: Report;
   private readonly form: Form;
+  private readonly stalls = new StallProbe();
   private readonly rows = new Map<string, Row>();
 
   constructor(member: GuardedMember, cap: MemoryCap, options: Options, report: Report) {
@@ -75,12 +77,14 @@ class ExpensiveRequests {
       await report.check(`guards, seed ${options.seed}: the memory returns`, () => this.waitForMemory());
     } finally {
       this.printTable();
+      await this.stalls.stop();
     }
   }
 
-  private async runCase(next: Case, isRepetition = false): Promise<void> {
+  private async runCase(next: Case): Promise<void> {
     const { member, options } = this;
     const beforeBytes = anonymousBytes(member.server.child.pid);
+    this.stalls.takeLongestMs();
     const errors: string[] = [];
     const attempt = (what: string, work: Promise<void>) =>
       Promise.race([work, member.server.child.exited]).catch((error: unknown) => {
@@ -100,18 +104,13 @@ class ExpensiveRequests {
     const measurement = await member.ordinary.take();
     // The connections of a member close before its exit is reported.
     if (anonymousBytes(member.server.child.pid) === 0) await member.server.child.exited;
-    const waits = waitsIn(measurement, next.kind.waitMsMax ?? WAIT_MS_MAX);
+    const waits = waitsIn(measurement, (next.kind.waitMsMax ?? WAIT_MS_MAX) + this.stalls.takeLongestMs());
     const problems = isAlive()
       ? [...errors, ...waits, ...this.problemsOf(measurement)]
       : [`the member ended (${member.server.child.exit})`, member.server.logTail(3).slice(-600)];
     const { putMs, getMs, peakBytes } = measurement;
     const waitMs = Math.max(putMs, getMs);
     const figures = `${Math.round(waitMs)} ms, from ${mebibytes(beforeBytes)} to ${mebibytes(peakBytes)}, ${outcomes}`;
-    // A disk or a machine that stalls delays the client too, but hardly twice during the same case.
-    if (!isRepetition && waits.length > 0 && isAlive() && problems.length === waits.length) {
-      this.report.note(`guards: repeating ${next.name} (${figures})`);
-      return this.runCase(next, true);
-    }
     const replay = `--suite guards --seed ${next.seed} --filter '${next.name}'${options.quick ? ' --quick' : ''}`;
     if (problems.length === 0) this.report.pass(`guards: ${next.name} (${figures})`);
     else

@@ -6,6 +6,7 @@ import type { Report } from '../support/report.ts';
 import { WAIT_MS_MAX } from './expensive-requests.ts';
 import { HONEST_CLIENT, type HonestCase, listHonestCases, type Outcome, runHonestCase } from './honest-case.ts';
 import { MemoryCap, mebibytes, SMALL_CAP_BYTES } from './memory-cap.ts';
+import { StallProbe } from './stall-probe.ts';
 
 export const HONEST = 'honest';
 /** The memory that the clients and etcd need for each byte of the responses. */
@@ -33,15 +34,11 @@ async function selectCases(options: Options): Promise<HonestCase[]> {
 }
 
 /** Runs a case on Quorate. Only Quorate has a cap, and a limit for the wait of a put. */
-async function runCapped(next: HonestCase, cap: MemoryCap, options: Options, report: Report): Promise<Outcome> {
+async function runCapped(next: HonestCase, cap: MemoryCap, options: Options): Promise<Outcome> {
   const { putMsMax = WAIT_MS_MAX } = next;
-  let outcome = await runHonestCase(planOf(next), 'quorate', cap, options);
-  // A disk or a machine that stalls delays the put too, but hardly twice during the same case.
-  if (outcome.problems.length === 0 && outcome.longestPutMs > putMsMax) {
-    report.note(`guards: repeating ${titleOf(next)} (${cellsOf(outcome).join(', ')})`);
-    outcome = await runHonestCase(planOf(next), 'quorate', cap, options);
-  }
-  if (outcome.longestPutMs <= putMsMax) return outcome;
+  const stalls = new StallProbe();
+  const outcome = await runHonestCase(planOf(next), 'quorate', cap, options).finally(() => stalls.stop());
+  if (outcome.longestPutMs <= putMsMax + stalls.takeLongestMs()) return outcome;
   return { ...outcome, problems: [...outcome.problems, `a small put waited for ${outcome.longestPutMs} ms`] };
 }
 
@@ -55,9 +52,7 @@ async function checkCase(next: HonestCase, kind: ServerKind, cap: MemoryCap, opt
   }
   let outcome: Outcome | undefined;
   await report.guard(name, async () => {
-    outcome = await (isCapped
-      ? runCapped(next, cap, options, report)
-      : runHonestCase(planOf(next), kind, undefined, options));
+    outcome = await (isCapped ? runCapped(next, cap, options) : runHonestCase(planOf(next), kind, undefined, options));
     report.verdict(name, outcome.problems);
   });
   return outcome;

@@ -13,13 +13,18 @@ import { hasStumbledOverReleases, readVerdict, type Verdict } from './verdict.ts
 // minimal request rate. A failed scenario never runs again: its history is random, so a second one proves nothing about
 // the first.
 
-/** A scenario runs at most this often while its histories are valid but the machine is too slow. */
-const attemptsMax = 3;
+/** A scenario runs at most this often while its fault does not take effect. */
+const setupsMax = 3;
 const drawsMax = 100;
 const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.js', import.meta.url))];
 
 /** Runs a scenario once. The files of a failure remain, because no seed repeats it. */
-async function runScenario(programs: TestPrograms, scenario: string, options: Options): Promise<Verdict> {
+async function runScenario(
+  programs: TestPrograms,
+  scenario: string,
+  options: Options,
+  report: Report,
+): Promise<Verdict> {
   const results = scratchDir('robustness');
   const tested = { server: options.serverUnderTest, tools: options.tools };
   // EXPECT_DEBUG adds the logs of the members to the output.
@@ -30,6 +35,8 @@ async function runScenario(programs: TestPrograms, scenario: string, options: Op
   // The scenario draws its fault, and ends at once if that is not the chosen one.
   const hasOtherFault = () => exit === 0 && !output.includes(`=== RUN   ${test}\n`);
   for (let draws = 0; draws < drawsMax && (hasOtherFault() || hasStumbledOverReleases(output)); draws++) {
+    if (hasStumbledOverReleases(output))
+      report.repeatSetup(test, "etcd's test cannot compare the logs of two releases");
     const result = await programs.run('robustness', test, tested, setup);
     output = `${result.stdout}${result.stderr}`;
     exit = result.exit;
@@ -52,12 +59,16 @@ async function checkScenario(
   report: Report,
 ): Promise<Verdict> {
   const title = `robustness: ${scenario}`;
-  let verdict = await runScenario(programs, scenario, options);
-  for (let attempts = 1; verdict.kind === 'slow' && attempts < attemptsMax; attempts++) {
-    report.note(`runs again: ${title}: ${verdict.reason}`);
-    verdict = await runScenario(programs, scenario, options);
+  let verdict = await runScenario(programs, scenario, options, report);
+  for (let setups = 1; verdict.kind === 'no-fault' && setups < setupsMax; setups++) {
+    report.repeatSetup(title, verdict.reason);
+    verdict = await runScenario(programs, scenario, options, report);
   }
+  const isSlowWithEtcd = async () =>
+    (await runScenario(programs, scenario, { ...options, serverUnderTest: options.reference }, report)).kind === 'slow';
   if (verdict.kind === 'validated') report.pass(`${title}: ${verdict.fault}`);
+  else if (verdict.kind === 'slow' && (await isSlowWithEtcd()))
+    report.skip(title, `${options.reference} is too slow here too`);
   else report.fail(title, verdict.reason);
   return verdict;
 }

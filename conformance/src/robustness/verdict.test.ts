@@ -42,7 +42,7 @@ test('a low request rate hides no other failure', () => {
   assert.equal(verdictOf('FAIL', [tooSlow, '    main_test.go:178: the hashes differ', ...log]).kind, 'failed');
 });
 
-test('a fault that times out is slow only if the blocked member has kept up with a working cluster', () => {
+test('a fault that times out is a failed setup only if the blocked member has kept up with a working cluster', () => {
   const timeout = [
     'main_test.go:142: failed triggering failpoint, err: context deadline exceeded',
     'traffic.go:149: Traffic finished before failure was injected: context canceled',
@@ -51,7 +51,7 @@ test('a fault that times out is slow only if the blocked member has kept up with
   ];
   const samples = (step: number) =>
     Array.from({ length: 30 }, (_, i) => `clusterRevision: ${9 + step * i}, blackholedMemberRevision: ${7 + step * i}`);
-  assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, ...log]).kind, 'slow');
+  assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, ...log]).kind, 'no-fault');
   assert.equal(verdictOf('FAIL', [...samples(0), ...timeout, ...log]).kind, 'failed');
   assert.equal(verdictOf('FAIL', [...timeout, ...log]).kind, 'failed');
   assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, ...log.slice(0, -1)]).kind, 'failed');

@@ -2,8 +2,10 @@ import { readOutcome } from '../upstream/outcome.ts';
 
 export type Verdict =
   | { readonly kind: 'validated'; readonly fault: string; readonly requests: number }
-  /** The history is valid, but it has fewer requests per second than etcd's tests demand or than their fault needs. */
+  /** The history is valid, but it has fewer requests per second than etcd's tests demand. */
   | { readonly kind: 'slow'; readonly reason: string }
+  /** The history is valid, but the fault has not taken effect. */
+  | { readonly kind: 'no-fault'; readonly reason: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
 /** A scenario can pass without the last two validations, when it finds no requests in the members' logs. */
@@ -55,8 +57,9 @@ export function readVerdict(scenario: string, output: string, exit: number | str
   if (results.includes('failed')) {
     const [error = '', ...others] = output.match(errorLine) ?? [];
     const lacksRate = others.length === 0 && /Requiring minimal \S+ qps/.test(error);
-    const isSlow = missing === undefined && (lacksRate || hasKeptUp([error, ...others], output));
-    return isSlow ? { kind: 'slow', reason: error.trim() } : { kind: 'failed', reason: outcome.output };
+    if (missing === undefined && (lacksRate || hasKeptUp([error, ...others], output)))
+      return { kind: lacksRate ? 'slow' : 'no-fault', reason: error.trim() };
+    return { kind: 'failed', reason: outcome.output };
   }
   if (missing !== undefined) return { kind: 'failed', reason: `the output lacks "${missing}"` };
   const fault = /Finished triggering failpoint\s+\{"failpoint": "([^"]+)"/.exec(output)?.[1];

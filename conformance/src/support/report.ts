@@ -5,6 +5,7 @@ import { errorText, indent } from './text.ts';
 export class Report {
   private passed = 0;
   private skipped = 0;
+  private repeatedSetups = 0;
   private readonly failures: string[] = [];
   private readonly verbose: boolean;
 
@@ -49,6 +50,12 @@ export class Report {
     return this.guard(name, () => work().then(() => this.pass(name)));
   }
 
+  /** Reports that a check runs again, because its setup has failed. Nothing else may be repeated. */
+  repeatSetup(name: string, reason: string): void {
+    this.repeatedSetups++;
+    console.log(`setup ${name}: ${reason}`);
+  }
+
   skip(name: string, reason: string): void {
     this.skipped++;
     console.log(`skip  ${name}: ${reason}`);
@@ -80,6 +87,7 @@ export class Report {
       console.log('failed:');
       for (const name of this.failures) console.log(`  ${name}`);
     }
+    if (this.repeatedSetups > 0) console.log(`${this.repeatedSetups} setups repeated (reasons above)`);
     if (this.skipped > 0) console.log(`${this.skipped} skipped (reasons above)`);
     if (this.passed + this.failureCount === 0) console.log('nothing was compared');
     console.log(`${this.passed} passed, ${this.failureCount} failed`);

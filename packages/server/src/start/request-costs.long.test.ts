@@ -10,21 +10,22 @@ import { scratchDir } from '@quorate/harness';
 type Counts = Readonly<Record<string, number>>;
 
 const known: Readonly<Record<string, Counts>> = {
-  'listed key': { systemCalls: 1.04, readBytes: 8260, writtenBytes: 8040, bufferBytes: 396, heapBytes: 2280 },
-  put: { systemCalls: 5.04, readBytes: 331, writtenBytes: 1100, bufferBytes: 568, heapBytes: 23500 },
-  update: { systemCalls: 7.3, readBytes: 16300, writtenBytes: 40900, bufferBytes: 24300, heapBytes: 49200 },
-  'compacted update': { systemCalls: 2.61, readBytes: 19800, writtenBytes: 46.5, bufferBytes: 326, heapBytes: 15200 },
+  'listed key': { systemCalls: 1.04, readBytes: 8260, writtenBytes: 8040, bufferBytes: 412, heapBytes: 1770 },
+  put: { systemCalls: 5.04, readBytes: 331, writtenBytes: 838, bufferBytes: 568, heapBytes: 20200 },
+  update: { systemCalls: 7.28, readBytes: 16300, writtenBytes: 41200, bufferBytes: 24300, heapBytes: 39000 },
+  'compacted update': { systemCalls: 1.41, readBytes: 10100, writtenBytes: 46.5, bufferBytes: 321, heapBytes: 12900 },
 };
-const growthMax = 1.1;
+/** A recorded count that is too high would hide a later growth. */
+const changeMax = 0.1;
 /** A slow reader makes the member take a few more buffers. */
 const slack: Counts = { bufferBytes: 300, heapBytes: 500 };
 /** The objects of V8 differ between its versions. */
-const isHeapKnown = process.version.startsWith('v20.');
+const isHeapKnown = /^v2[04]\./.test(process.version);
 const [pods, requests] = [4000, 1000];
 const pod = 'x'.repeat(8000);
 const podKey = (i: number) => `/registry/pods/${pods + ((i * 1237) % pods)}`;
 
-test('no count of a put, an update or a listed key has grown by more than a tenth', {
+test('no count of a put, an update or a listed key has changed by more than a tenth', {
   skip: process.platform !== 'linux',
   timeout: 800_000,
 }, async (t) => {
@@ -35,7 +36,7 @@ test('no count of a put, an update or a listed key has grown by more than a tent
   t.after(() => child.kill('SIGKILL'));
   await using client = connect((await once(child, 'message'))[0], { timeoutMs: 60_000, keepaliveMs: 800_000 });
   const totals = async (): Promise<Counts> => child.send('count') && (await once(child, 'message'))[0];
-  const grown: string[] = [];
+  const changed: string[] = [];
   async function measure(name: string, count: number, work: () => Promise<unknown>): Promise<void> {
     const before = await totals();
     await work();
@@ -45,8 +46,8 @@ test('no count of a put, an update or a listed key has grown by more than a tent
     console.log(`'${name}': ${JSON.stringify(Object.fromEntries(counts))},`);
     for (const [unit, value] of counts) {
       const old = known[name]?.[unit] ?? 0;
-      if (value > Math.max(old * growthMax, old + (slack[unit] ?? 0)) && (isHeapKnown || unit !== 'heapBytes'))
-        grown.push(`${name}: ${unit} ${old} → ${value}`);
+      if (Math.abs(value - old) > Math.max(old * changeMax, slack[unit] ?? 0) && (isHeapKnown || unit !== 'heapBytes'))
+        changed.push(`${name}: ${unit} ${old} → ${value}`);
     }
   }
   const repeat = (call: (i: number) => Promise<unknown>) => async () => {
@@ -79,5 +80,5 @@ test('no count of a put, an update or a listed key has grown by more than a tent
   );
   const { revision } = await client.put('last', '');
   await measure('compacted update', requests, () => client.compact(revision, { physical: true }));
-  assert.deepEqual(grown, []);
+  assert.deepEqual(changed, []);
 });
