@@ -43,12 +43,3 @@ run() {
     [ "$result" = 0 ] || exit "$result"
   done
 }
-
-# Runs a stage, and prints its output in one piece at its end.
-run_quietly() {
-  set +e
-  output=$(run "$1" 2>&1)
-  result=$?
-  printf '%s\n' "$output"
-  return "$result"
-}

@@ -11,7 +11,7 @@ const skip = process.platform === 'win32' && 'Windows has no sh';
 
 const installed = `etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock mkfs.ext4 script pgrep ip busybox
   systemd-analyze lintian go helm actionlint prometheus promtool protoc mvn cargo kube-apiserver kubectl micromamba cp
-  mmdebstrap systemd-nspawn kubelet coredns`;
+  mmdebstrap systemd-nspawn kubelet coredns weed javac cc qemu-s390x apt-get`;
 const print = 'echo "$NODE_EXTRA_CA_CERTS:$QUORATE_NO_SKIPS: $*"';
 
 /**
@@ -29,8 +29,7 @@ function runCi(stages, stubs = {}) {
     date: 'echo 0',
     id: 'echo 0',
     grep: 'echo a.test.ts',
-    nice: 'shift 2; exec "$@"',
-    npm: print,
+    npm: `[ "$1" = install ] || ${print}`,
     node: print,
     ...stubs,
   };
@@ -47,9 +46,21 @@ test('CI begins with the README, prints the time of each stage, and leaves night
   assert.equal(status, 0, stderr);
   assert.match(stdout, /^== readme\nca\.pem:: scripts\/first-commands\.mjs\n== readme passed in 0 s\n/);
   assert.doesNotMatch(stdout, /nightly/);
-  const workflow = readFileSync(join(root, '.github', 'workflows', 'ci.yml'), 'utf8');
-  for (const [, stage] of stdout.matchAll(/^== (\w+) passed/gm))
-    assert.ok(stage === 'tools' || workflow.includes(`"${stage}"`), `the workflow lacks the stage ${stage}`);
+});
+
+test('each stage has a job in the workflow, and each suite runs in a stage', { skip }, () => {
+  const nightly = runCi(['nightly']);
+  assert.equal(nightly.status, 0, nightly.stderr);
+  const output = runCi([]).stdout + nightly.stdout;
+  const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
+  const matchesOf = (/** @type {string} */ text, /** @type {RegExp} */ pattern) =>
+    [...text.matchAll(pattern)].flatMap(([, names]) => names.split(/, ?/));
+  const jobs = matchesOf(read('.github/workflows/ci.yml'), /(?:^ {10}- |stage: \[)([\w, ]+)/gm);
+  const stages = matchesOf(read('.ci/run') + read('.ci/nightly.sh'), /^stage_(\w+)/gm).sort();
+  assert.deepEqual([...jobs, 'tools', 'nightly'].sort(), stages);
+  assert.deepEqual(matchesOf(output, /^== (\w+) passed/gm).sort(), stages);
+  const suites = matchesOf(read('conformance/src/suites.ts'), /^ {2}'?([\w-]+)'?: (?:slow|byDefault)/gm);
+  assert.deepEqual([...new Set(matchesOf(nightly.stdout, /--suite (\S+)/g))].sort(), suites.sort());
 });
 
 test('the stages of a whole run share the build of the stage tools', { skip }, () => {
@@ -59,24 +70,20 @@ test('the stages of a whole run share the build of the stage tools', { skip }, (
 });
 
 test('a failed step ends CI, also if it runs in the background', { skip }, () => {
-  const steps = { '--long': 'tests', 'e2e.test': 'tools', 'main.mjs': 'packages', grpc: 'etcd' };
+  const steps = { '--long': 'tests', 'e2e.test': 'tools', replica: 'packages', grpc: 'etcd' };
   for (const [word, stage] of Object.entries(steps)) {
     const { status, stdout } = runCi([stage, 'faults'], failing(word));
     assert.equal(status, 7, word);
     assert.match(stdout, new RegExp(`^== ${stage} FAILED in 0 s\n$`, 'm'));
     assert.doesNotMatch(stdout, /partition/);
   }
-  const { status, stdout } = runCi([], failing('playground'));
-  assert.equal(status, 7);
-  assert.match(stdout, /^== random FAILED/m);
-  assert.doesNotMatch(stdout, /partition/);
   assert.match(runCi(['test']).stderr, /there is no stage test/);
 });
 
 test('the stage nightly runs all its parts before it fails', { skip }, () => {
-  const { status, stdout, stderr } = runCi(['nightly'], failing('--suite'));
-  assert.deepEqual([status, stderr], [1, 'ci: these parts have failed: suites\n']);
-  assert.match(stdout, /simulator\/scripts\/mutations/);
+  const { status, stdout, stderr } = runCi(['nightly'], failing('-soak'));
+  assert.deepEqual([status, stderr], [1, 'ci: these parts have failed: backup autopilot_soak leader_soak\n']);
+  assert.match(stdout, /--filter kubeadm/);
 });
 
 test('a stage installs its programs, builds etcd and forbids skipped tests, or fails', { skip }, () => {

@@ -12,22 +12,46 @@ permissions:
   contents: read
 
 jobs:
-  stage:
-    name: ${{ matrix.stage }}
-    runs-on: ubuntu-latest
-    # The stages install Debian's packages, and some tests create namespaces and cgroups.
-    container:
-      image: node:24-bookworm
-      options: --privileged --init
-    timeout-minutes: ${{ matrix.stage == 'nightly' && 360 || 30 }}
+  change:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     strategy:
       fail-fast: false
       matrix:
-        stage: ${{ fromJSON(contains(fromJSON('["push", "pull_request"]'), github.event_name) && '["readme", "check", "tests", "random", "packages", "etcd", "faults"]' || '["nightly"]') }}
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          # The tests of the chart upgrade from earlier commits.
-          fetch-depth: 0
-      - uses: mamba-org/setup-micromamba@v2
-      - run: git config --global --add safe.directory "$PWD" && .ci/run ${{ matrix.stage }}
+        stage: [readme, check, tests, packages, etcd, faults]
+    uses: ./.github/workflows/stage.yml
+    with:
+      stage: ${{ matrix.stage }}
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        stage:
+          - random
+          - mutations
+          - platforms
+          - interfaces
+          - clients
+          - clusters
+          - disks
+          - mistakes
+          - autopilot
+          - backup
+          - autopilot_soak
+          - leader_soak
+          - twin
+          - abusive
+          - honest
+          - monitoring
+          - upstream
+          - robustness
+          - deploy
+          - production
+          - api_server
+          - chart
+          - chart_changes
+          - kubeadm
+    uses: ./.github/workflows/stage.yml
+    with:
+      stage: ${{ matrix.stage }}

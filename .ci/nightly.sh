@@ -1,0 +1,130 @@
+# shellcheck shell=sh
+# The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
+
+nightly_parts='random mutations platforms interfaces clients clusters disks mistakes autopilot backup autopilot_soak
+  leader_soak twin abusive honest monitoring upstream robustness deploy production api_server chart chart_changes
+  kubeadm'
+
+# Takes hours, so it goes on after a failure.
+stage_nightly() {
+  failed=
+  for part in $nightly_parts; do .ci/run "$part" || failed="$failed $part"; done
+  [ -z "$failed" ] || fail "these parts have failed:$failed"
+}
+
+stage_random() {
+  need_build
+  QUORATE_ROUNDS=30 node scripts/test.mjs packages/playground/src/cluster packages/playground/src/model
+  QUORATE_ROUNDS=1500 node scripts/test.mjs packages/raft/src/testing/cluster
+  QUORATE_ROUNDS=8 node scripts/test.mjs packages/simulator/src/determinism
+  simulate --seeds 200
+  for kind in limits inexact slow replica autopilot backup disks; do simulate "--$kind" --seeds 100; done
+}
+
+stage_mutations() {
+  need_build
+  node packages/raft/scripts/mutations.mjs
+  node packages/simulator/scripts/mutations.mjs
+}
+
+stage_platforms() {
+  need_packages
+  need_debian qemu-s390x:qemu-user /usr/s390x-linux-gnu/lib/libstdc++.so.6:libstdc++6-s390x-cross \
+    /usr/aarch64-linux-gnu/lib/libstdc++.so.6:libstdc++6-arm64-cross
+  online node scripts/platforms/main.mjs --packed
+}
+
+stage_interfaces() {
+  need_etcd h2spec etcd38
+  suite etcdctl,ctl,grpc,watch,auth,gateway,metrics,proxy,flags,start,maintenance,tracing
+  suite tls --minutes 1
+  node packages/transport/scripts/h2spec.mjs
+}
+
+stage_clients() {
+  need_debian protoc:protobuf-compiler mvn:maven javac:default-jdk-headless cc:gcc \
+    /usr/share/doc/python3-venv:python3-venv
+  # The cargo of Debian is too old for the lock file.
+  need cargo rust
+  need_etcd
+  online suite etcd3,clients,lock-waiters,client,dashboard
+}
+
+stage_clusters() {
+  need_etcd etcd-3.5.5 etcd-3.5.21 etcd-3.6.0 etcd-3.6.18 etcd-3.7.0 etcd-3.7.5
+  # The Go module of etcd's server starts with 3.5.
+  if [ ! -f conformance/.bin/etcd-3.4.3 ]; then
+    micromamba create -y -q -p "$PWD/.build/etcd-3.4.3" -c conda-forge etcd=3.4.3
+    cp .build/etcd-3.4.3/bin/etcd conformance/.bin/etcd-3.4.3
+  fi
+  suite chaos,partition,mixed --minutes 2
+  suite agreement
+}
+
+with_etcd() {
+  need_etcd
+  suite "$@"
+}
+
+stage_disks() { with_etcd kill,damage,full-disk; }
+stage_mistakes() { with_etcd mistakes; }
+stage_autopilot() { with_etcd autopilot; }
+stage_autopilot_soak() { with_etcd autopilot-soak --minutes 30 --quotas 25; }
+stage_leader_soak() { with_etcd leader-soak --minutes 6; }
+stage_twin() { with_etcd twin --faults 100; }
+stage_abusive() { with_etcd guards --filter abusive; }
+
+stage_honest() {
+  with_etcd guards --filter honest
+  suite guards --filter pairs
+}
+
+stage_backup() {
+  need weed seaweedfs
+  need_packages
+  SEAWEEDFS=$(command -v weed) node scripts/test.mjs packages/backup/src/node/stores
+  online suite backup,backup-soak,replica
+}
+
+stage_monitoring() {
+  need_debian prometheus promtool:prometheus
+  with_etcd monitoring
+}
+
+stage_upstream() {
+  need_etcd_tests
+  suite upstream
+}
+
+stage_robustness() {
+  need_etcd_tests
+  suite robustness
+}
+
+stage_deploy() {
+  need_lab
+  online npm run -s deb
+  lintian --fail-on=error .build/quorate.deb
+  online suite deploy
+}
+
+stage_production() {
+  need_lab
+  online suite production
+}
+
+stage_api_server() {
+  need_kubernetes
+  for part in controllers load limit leader speed memory; do suite kubernetes --filter "$part"; done
+  suite backup-kubernetes
+}
+
+in_kubernetes() {
+  need_kubernetes
+  need_lab
+  for part; do online suite kubernetes --filter "$part"; done
+}
+
+stage_chart() { in_kubernetes 'chart manual' 'chart backups' 'chart installs'; }
+stage_chart_changes() { in_kubernetes 'chart requests' 'chart upgrades' 'chart adoption'; }
+stage_kubeadm() { in_kubernetes scenario kubeadm; }

@@ -1,0 +1,36 @@
+name: Stage
+
+on:
+  workflow_call:
+    inputs:
+      stage:
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  run:
+    name: ${{ inputs.stage }}
+    runs-on: ubuntu-latest
+    # The stages install Debian's packages, and some tests create namespaces and cgroups.
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The tests of the chart upgrade from earlier commits.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: actions/cache@v4
+        with:
+          path: conformance/.bin
+          key: etcd-${{ inputs.stage }}-${{ hashFiles('conformance/go/**', 'conformance/clients/**') }}
+      # A program counts as built if it is newer than its sources, which the checkout has just written.
+      - run: find conformance/.bin -maxdepth 1 -type f -exec touch {} + 2>/dev/null || true
+      - run: git config --global --add safe.directory "$PWD" && .ci/run "$STAGE"
+        env:
+          STAGE: ${{ inputs.stage }}
