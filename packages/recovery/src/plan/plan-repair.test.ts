@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Permissions, planRepair, type RepairFindings } from './plan-repair.ts';
+import { type Permissions, planRepair, type RepairFindings, type SalvageTrial } from './plan-repair.ts';
 
 /** By default a single member with `--continue-after-damage` has found a damaged database. */
 function planOf(change: Partial<RepairFindings & Permissions>): string {
@@ -35,6 +35,17 @@ function salvaged({
   };
   return { ...failed, salvage: { result, record: { confirmedIds: metIds }, otherRevision: 0 } as never };
 }
+
+test('a salvage continues above the revisions of other files and members', () => {
+  const { salvage, healing } = salvaged({});
+  const found = { damage: { kind: 'unusable' }, databaseBytes: 9, hasLog: true, hasOtherMembers: false } as const;
+  const bumpFor = (otherRevision: number) => {
+    const findings = { ...found, healing, salvage: { ...(salvage as SalvageTrial), otherRevision } };
+    const plan = planRepair(findings, { replaces: false, losses: 'named' });
+    return plan.kind === 'salvage' && plan.work.kind === 'restore' && plan.work.revisionBump;
+  };
+  assert.deepEqual([0, 5, 105].map(bumpFor), [1e9, 1e9, 1e9 + 100]);
+});
 
 const notAlone = /do not prove/;
 const rows: readonly (readonly [string, Partial<RepairFindings & Permissions>, RegExp])[] = [

@@ -1,4 +1,7 @@
+import { messageOf } from '@quorate/base';
 import type { DataDirectoryLayout } from '@quorate/storage';
+import { isNoSpace } from '../directory/retention.ts';
+import type { DamagedPlace } from '../healing/plan-healing.ts';
 import { tryHealing } from '../healing/prepare-healing.ts';
 import { type Permissions, planRepair, type RepairFindings, type RepairPlan } from '../plan/plan-repair.ts';
 import { trySalvage } from '../plan/try-salvage.ts';
@@ -45,7 +48,9 @@ export async function driveRepair(
     else if (plan.kind === 'try-bits') found = { bits: (await repair.restoreBits?.()) ? 'restored' : 'failed' };
     else if (plan.kind !== 'try-healing' && plan.kind !== 'try-salvage') return { plan, findings };
     else if (!repair.isDryRun)
-      found = await (plan.kind === 'try-healing' ? heal(repair, plan.place) : salvage(repair, findings, may));
+      found = await (plan.kind === 'try-healing'
+        ? healOrRestore(repair, findings, plan.place)
+        : salvage(repair, findings, may));
     else {
       const [deps, staged] = [repair.depsOfTrial(), await repair.makeStaging()];
       const remove = () => deps.disk.removeAll(staged.root);
@@ -63,4 +68,16 @@ export async function driveRepair(
     }
     findings = { ...findings, ...found };
   }
+}
+
+/** Each copy needs room, and a restored bit needs none. */
+function healOrRestore(
+  repair: Repair & RealRepair,
+  { bits }: RepairFindings,
+  place: DamagedPlace,
+): Promise<Partial<RepairFindings>> {
+  return heal(repair, place).catch(async (error: unknown) => {
+    if (!isNoSpace(error) || bits !== 'untried' || !(await repair.restoreBits?.())) throw error;
+    return { healing: { reason: messageOf(error) }, bits: 'restored' };
+  });
 }

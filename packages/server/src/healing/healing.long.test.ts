@@ -74,11 +74,11 @@ class Machine {
     await this.disk.remove((await this.segments())[0] as string);
   }
 
-  /** Flips two bits in each copy of a value. A member restores a single bit in its database without a healing. */
-  async flip(place: 'database' | 'log', i: number): Promise<void> {
+  /** Flips bits in each copy of a value. A member could deduce a single one. */
+  async flip(place: 'database' | 'log', i: number, mask = 3): Promise<void> {
     for (const path of place === 'log' ? await this.segments() : [layout.database]) {
       const text = Buffer.from(await this.disk.readFile(path)).toString('latin1');
-      for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) this.disk.rot(path, index + 20, 3);
+      for (const { index } of text.matchAll(new RegExp(`<value-${i}>`, 'g'))) this.disk.rot(path, index + 20, mask);
     }
   }
 
@@ -289,6 +289,15 @@ test('a healing that lacks room gets the space of the reserve', async () => {
   };
   await machine.flip('database', 2);
   await machine.expectHealing(/healed the database/);
+});
+
+test('a start restores a flipped bit if a healing lacks room', async () => {
+  const machine = await new Machine().write(30);
+  machine.disk.onOperation = (operation, path) =>
+    operation === 'write' && path.includes('healed') ? 'no-space' : undefined;
+  await machine.flip('database', 2, 1);
+  await machine.expectKeys();
+  assert.match(machine.lines.join('\n'), /trying to heal.*wrote it again/s);
 });
 
 test('a healing that lacks room keeps the damaged database if it is the only one', async () => {

@@ -40,6 +40,7 @@ export async function restoreFlippedBits(
   deps: Pick<DatabaseDeps, 'disk' | 'clock' | 'logger' | 'metrics'>,
   path: string,
 ): Promise<boolean> {
+  if (!(await deps.disk.exists(path))) return false;
   const options = { checksums: true, mustExist: true, lockTimeoutMs: 0, onMended: reportMended(deps, path) };
   const database = await Database.open(deps, path, options).catch((error: unknown) => {
     if (damageShownBy(error) === undefined) throw error;
