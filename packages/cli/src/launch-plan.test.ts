@@ -17,6 +17,7 @@ test('a memory limit sizes the heap, however it is spelled', () => {
   const file = join(scratchDir('launch'), 'etcd.yml');
   for (const text of [
     '# memory-limit: 2GiB\r\nmemory-limit: 256MiB # small\r\n',
+    'memory-limit: &limit !!str >-\n  256MiB\n',
     '{"name":"a","memory-limit":"256MiB"}',
     Buffer.from("\ufeffmemory-limit: '256 MiB'", 'utf16le'),
   ]) {

@@ -77,6 +77,6 @@ function givenLimitBytes(args: readonly string[], env: Environment): number {
   const file = setting('config-file', 'ETCD_CONFIG_FILE');
   const source =
     file && attempt(() => (statSync(file).isFile() ? readFileSync(file, 'latin1').replaceAll('\0', '') : ''));
-  const inFile = /^[^#\n]*?\bmemory-limit["']?\s*:\s*["']?([^"',#}\n]*)/m.exec(source ?? '')?.[1];
+  const inFile = /^[^#\n]*?\bmemory-limit["']?\s*:\s*(?:[&!>|]\S*\s+)*["']?([^"',#}\n]*)/m.exec(source ?? '')?.[1];
   return readSize(((file ? inFile : setting('memory-limit', 'ETCD_MEMORY_LIMIT')) ?? '').trim()) || Infinity;
 }
