@@ -107,6 +107,7 @@ export interface MetricsDetails {
         readonly mendedPages?: number;
         readonly healedMs: number;
         readonly salvagedMs?: number;
+        readonly replacedMs?: number;
         readonly incompleteLogMs?: number;
       }
     | undefined;

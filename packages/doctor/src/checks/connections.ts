@@ -86,6 +86,6 @@ function updateSteps({ view, command }: Context, { id, peerUrls }: ViewedMember)
   const condition =
     urls === undefined
       ? `If ${name} has other peer URLs`
-      : `${name} advertises ${urls}.${movedCertificateAdvice(advertised)} If that is right`;
+      : `${name} advertises ${urls}.${movedCertificateAdvice(advertised)} If that address is right`;
   return [step(`${condition}, correct the member list:`, command(view.endpointsWithout(id), words))];
 }

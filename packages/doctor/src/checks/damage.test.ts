@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { codes, examine, listed, responder, withThird } from '../testing/examples.ts';
+import { codes, examine, listed, responder, textOf, withThird } from '../testing/examples.ts';
 
 const withDamage = (damage: {
   scrubbedMs?: number;
@@ -8,6 +8,7 @@ const withDamage = (damage: {
   healedMs?: number;
   damagedPages?: number;
   mendedPages?: number;
+  replacedMs?: number;
 }) => withThird({ damage: { scrubbedMs: 0, findings: 0, healedMs: 0, ...damage } });
 const nowMs = Date.UTC(2030, 0, 10);
 
@@ -23,6 +24,12 @@ test('a healing is a warning for a day, and then a note', () => {
   assert.deepEqual([codesAfter(23), codesAfter(25)], [['warning disk-damaged 3'], ['note disk-damaged 3']]);
 });
 
+test('a replacement by the autopilot is a note for a day', () => {
+  const codesAfter = (hours: number) =>
+    codes(examine(withDamage({ replacedMs: nowMs - hours * 3_600_000 }), { nowMs }));
+  assert.deepEqual([codesAfter(23), codesAfter(25)], [['note disk-damaged 3'], []]);
+});
+
 test('an incomplete log is a note for a single member, and nothing in a cluster', () => {
   const damage = { scrubbedMs: 0, findings: 0, healedMs: 0, incompleteLogMs: nowMs };
   const single = examine([responder(1n, { damage, members: [listed(1n)] })], { nowMs });
@@ -33,6 +40,7 @@ test('an incomplete log is a note for a single member, and nothing in a cluster'
 
 test('a page that a member has written again is a warning, and a page that stays damaged is critical', () => {
   assert.deepEqual(codes(examine(withDamage({ mendedPages: 1 }))), ['warning disk-damaged 3']);
+  assert.match(textOf(examine(withDamage({ mendedPages: 1 }))), /replace the disk/);
   const report = examine(withDamage({ scrubbedMs: nowMs, damagedPages: 1 }));
   assert.deepEqual(codes(report), ['critical disk-damaged 3']);
   assert.doesNotMatch(report.confirmed.map(({ summary }) => summary).join(), /found no damage/);

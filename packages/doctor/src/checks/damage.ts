@@ -27,6 +27,7 @@ export function checkDamage({ view, observations }: Context): Result[] {
       damagedPages = 0,
       mendedPages = 0,
       salvagedMs = 0,
+      replacedMs = 0,
     } = member;
     if (damagedPages > 0) return [damagedPagesFinding(id, name, damagedPages, view.voters.length === 1)];
     if (salvagedMs > 0 && observations.nowMs - salvagedMs < recentHealingMs)
@@ -36,10 +37,12 @@ export function checkDamage({ view, observations }: Context): Result[] {
     const incomplete = `${name} has found the last write to its log incomplete at ${timeText(incompleteLogMs)}.`;
     const found = `The scrubber of ${name} has found ${counted(findings, 'damaged place')} on its disk.`;
     const healed = `${name} has healed damaged files at ${timeText(healedMs)}.`;
+    const isReplaced = replacedMs > 0 && observations.nowMs - replacedMs < recentHealingMs;
     const facts = [
       ...(findings > 0 ? [found] : []),
       ...(mendedPages > 0 ? [`${name} has written ${counted(mendedPages, 'damaged page')} again.`] : []),
       ...(healedMs > 0 ? [healed] : []),
+      ...(isReplaced ? [`${name} has replaced its files by the data of the cluster at ${timeText(replacedMs)}.`] : []),
       ...(mayLackWrites ? [incomplete] : []),
     ];
     if (facts.length === 0) return [];
@@ -47,7 +50,7 @@ export function checkDamage({ view, observations }: Context): Result[] {
       findings > 0 || mendedPages > 0 || (healedMs > 0 && observations.nowMs - healedMs < recentHealingMs);
     const steps = [
       step(
-        findings > 0 || healedMs > 0
+        findings > 0 || healedMs > 0 || mendedPages > 0 || isReplaced
           ? 'Unless a power cut explains the damage, replace the disk. The log of the member has the details.'
           : 'A power cut or a full disk before that time explains this, and loses no write. Otherwise check the last writes.',
       ),
