@@ -4,11 +4,16 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { prepareCluster, prepareServer, spawnServer } from '@quorate/harness';
+import { type Child, prepareCluster, prepareServer, spawnServer } from '@quorate/harness';
 
 const main = fileURLToPath(new URL('./main.js', import.meta.url));
 const newNamespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
 const noNamespaces = spawnSync('unshare', [...newNamespace, 'true']).status !== 0 && 'needs unshare and root';
+const inContainer = { command: 'unshare', commandArgs: [...newNamespace, process.execPath, main] };
+
+function terminate({ pid }: Child): void {
+  process.kill(Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10), 'SIGTERM');
+}
 
 test('a member closes its files at a SIGTERM that follows its first word of being ready', async () => {
   const member = spawnServer(await prepareServer('quorate', { command: process.execPath, commandArgs: [main] }));
@@ -18,14 +23,22 @@ test('a member closes its files at a SIGTERM that follows its first word of bein
 });
 
 test('SIGTERM ends process 1 of a container while it waits for a quorum', { skip: noNamespaces }, async (t) => {
-  const program = { command: 'unshare', commandArgs: [...newNamespace, process.execPath, main] };
-  const [own = assert.fail(), other] = await prepareCluster(['quorate', 'quorate'], program);
+  const [own = assert.fail(), other] = await prepareCluster(['quorate', 'quorate'], inContainer);
   // The other member never responds.
   const silent = createServer().listen(other?.peerPort, '127.0.0.1');
   t.after(() => silent.close());
   const container = spawnServer(own).child;
   await container.waitForLog(/now serving peer\/client/);
-  const [first] = readFileSync(`/proc/${container.pid}/task/${container.pid}/children`, 'utf8').split(' ');
-  process.kill(Number(first), 'SIGTERM');
+  terminate(container);
+  assert.equal(await container.exited, 2);
+});
+
+test('a second SIGTERM ends process 1 of a container while it stops', { skip: noNamespaces }, async () => {
+  const options = await prepareServer('quorate', { ...inContainer, extraArgs: ['--shutdown-delay=20s'] });
+  const container = spawnServer(options).child;
+  await container.waitForLog(/ready to serve client requests/);
+  terminate(container);
+  await container.waitForLog(/received signal/);
+  terminate(container);
   assert.equal(await container.exited, 2);
 });

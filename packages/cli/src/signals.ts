@@ -1,6 +1,6 @@
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import { describeError } from './describe-error.ts';
-import { endingSignals } from './end-on-signals.ts';
+import { endingSignals, endOnSignals } from './end-on-signals.ts';
 
 interface Stoppable {
   stop(): Promise<void>;
@@ -13,6 +13,7 @@ interface Stoppable {
 export function stopOnSignals(member: Stoppable, logger: ProgramLogger, exitsWithZero = false): void {
   const stop = (signal: NodeJS.Signals) => {
     for (const one of endingSignals) process.removeAllListeners(one);
+    endOnSignals();
     logger.info('received signal; shutting down', { signal: signal === 'SIGTERM' ? 'terminated' : 'interrupt' });
     // Process 1 has no default handler, and Node.js writes a profile only at a normal exit.
     const exitsOrderly =
