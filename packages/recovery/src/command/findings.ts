@@ -17,7 +17,7 @@ export interface Copy {
   /** The last change of the files, by the clock of their machine. It is shown, and decides nothing. */
   readonly modifiedMs?: number | undefined;
   /** A start would heal this damage without a loss. `contents` describes the files after that. */
-  readonly healable?: (Damage & { readonly space: Space }) | undefined;
+  readonly healable?: (Damage & { readonly space: Space; readonly hasFlippedBits?: boolean }) | undefined;
   /** Someone has copied a saved snapshot over the database. The text names the choices. */
   readonly placedSnapshot?: string | undefined;
 }

@@ -123,6 +123,24 @@ test('a member that continues at another address tells the cluster that address'
   );
 });
 
+test('a single member whose log cannot heal a flipped bit keeps its history, as at a start', async () => {
+  const machine = new Machine();
+  await machine.run((client) => client.put([['key', 'value']]));
+  // The log of a restored member lacks the earlier entries.
+  await copyFile(machine.disk, databasePath, '/saved.db');
+  await machine.recover({ keep: { kind: 'snapshot', text: '/saved.db', path: '/saved.db' } });
+  const before = await machine.read();
+  await machine.flip(databasePath, 'value');
+  const damaged = await machine.disk.readFile(databasePath);
+  const other = await machine.clone();
+  assert.match(await machine.recover(), /damaged database.*heal the files from what is intact/s);
+  assert.notDeepEqual(await machine.disk.readFile(databasePath), damaged);
+  assert.match(await machine.recover(), /The files are usable/);
+  assert.deepEqual(await machine.read(), before);
+  await other.zero(databasePath, 'key');
+  assert.doesNotMatch(await other.recover({ isDryRun: true }).catch(String), /heal the files/);
+});
+
 test('no member starts on a directory whose recovery is unfinished', async () => {
   const machine = new Machine();
   await machine.loseMajority();

@@ -1,4 +1,13 @@
-import { assert, CleanupStack, CodedError, type Damage, hasCode, messageOf, parentOf } from '@quorate/base';
+import {
+  assert,
+  CleanupStack,
+  CodedError,
+  type Damage,
+  hasCode,
+  isUnreadable,
+  messageOf,
+  parentOf,
+} from '@quorate/base';
 import type { LogReplayDeps, SalvageInput } from '@quorate/recovery';
 import {
   type Changed,
@@ -49,10 +58,12 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { restoreFlippedBits } from '../membership/bootstrap/open-database.ts';
 import { forceStorage, type StorageDeps } from '../membership/bootstrap/open-storage.ts';
 import { type AskDeps, askMembers } from './ask-members.ts';
 import { beginCluster } from './begin-cluster.ts';
 import { repairConfigOf } from './repair-config.ts';
+import { withRestoredBits } from './with-restored-bits.ts';
 
 /** The dependencies of a `MemberRecovery`. */
 export type MemberRecoveryDeps = StorageDeps &
@@ -207,12 +218,7 @@ export class MemberRecovery {
         throw new CodedError('datadir/locked', `another program has changed ${layout.root}`);
     }
     if (plan.heals === true) {
-      const reason = await healDirectory(
-        deps,
-        repairConfigOf(config),
-        layout,
-        findings.own.healable?.place === 'log' ? 'log' : 'database',
-      );
+      const reason = await this.heal(findings.own);
       if (reason !== undefined) throw new CodedError('healing/failed', `${reason}: repeat the command with --salvage`);
       if (plan.leavesFiles === true) return {};
     }
@@ -229,6 +235,14 @@ export class MemberRecovery {
 
   close(): Promise<void> {
     return this.held.close();
+  }
+
+  /** @returns why the healing has failed */
+  private async heal({ healable }: Copy): Promise<string | undefined> {
+    const { deps, config, layout } = this;
+    if (healable?.hasFlippedBits === true)
+      return (await restoreFlippedBits(deps, layout.database)) ? undefined : 'the database has no flipped bit';
+    return healDirectory(deps, repairConfigOf(config), layout, healable?.place === 'log' ? 'log' : 'database');
   }
 
   private get mayChange(): boolean {
@@ -309,21 +323,35 @@ export class MemberRecovery {
     const { state, contents } = own;
     const mayHeal = state.kind !== 'incomplete' && state.kind !== 'damaged' && state.kind !== 'empty';
     if (!mayHeal || this.wantsSalvage || contents.damage === undefined) return own;
-    const found = { ...repairFindingsOf(own), healing: undefined };
+    const found = repairFindingsOf(own);
+    // Other members have a copy, which comes before a deduction.
+    const mayHaveBits = contents.damage.place === 'database' && !found.hasOtherMembers;
+    const first = { ...found, healing: undefined, bits: mayHaveBits ? ('untried' as const) : undefined };
+    let restored: Copy | undefined;
+    const restoreBits = async () => {
+      const copy = await withRestoredBits(deps, layout, await this.makeStaging()).catch((error: unknown) => {
+        if (!isUnreadable(error)) throw error;
+      });
+      restored = copy === undefined ? undefined : await this.read(copy);
+      return restored !== undefined && restored.contents.damage === undefined;
+    };
     // The other repairs depend on the other members and on the operator's choice.
     const may = { replaces: false, losses: 'none', onlyHeals: true } as const;
     try {
-      const { findings } = await driveRepair(found, may, {
+      const { plan, findings } = await driveRepair(first, may, {
         isDryRun: true,
         config: repairConfigOf(config),
         layout,
         depsOfTrial: () => deps,
         makeStaging: () => this.makeStaging(),
         makesRoom: false,
+        restoreBits,
       });
-      const { healing } = findings;
-      if (healing === undefined || 'reason' in healing || healing.contents === undefined) return own;
-      return { ...own, contents: healing.contents, healable: { ...contents.damage, space: healing.space } };
+      const { healing, bits } = findings;
+      const healed = healing !== undefined && 'space' in healing ? healing.contents : restored?.contents;
+      if (plan.kind !== 'heal' || healed === undefined) return own;
+      const healable = { ...contents.damage, space: plan.space, hasFlippedBits: bits === 'restored' };
+      return { ...own, contents: healed, healable };
     } catch (error) {
       if (!isNoSpace(error)) throw error;
       // Without the operator's choice, the plan would be a salvage that may lose what a healing keeps.

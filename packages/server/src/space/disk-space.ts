@@ -223,7 +223,7 @@ export class DiskSpace {
     this.isFull = true;
     this.fullGauge.set(1);
     const hint =
-      'free space or inodes, or enlarge the volume; the member continues by itself as soon as 36 MiB are free';
+      'free space or inodes, or enlarge the volume; the member continues by itself at the latest when 36 MiB are free';
     this.deps.logger.error('the disk is full', { ...fields, hint });
     if (this.timer !== undefined) this.scheduleCheck();
   }
