@@ -149,3 +149,13 @@ test('a process that differs from the former member in its name or in a token ne
   ];
   for (const [i, view] of members.entries()) assert.equal(decide([leader], view).kind, 'ask', `case ${i}`);
 });
+
+test('the files of a member prove that it belongs to the cluster, whatever its flags are', () => {
+  const instance = instanceOf('a');
+  const leader = { ...running(3, 3), instance };
+  const renamed = { flags: { ...flags, name: 'other' } };
+  assert.equal(decide([leader], { ...renamed, own: { clusterId: 7n, instance } }).kind, 'ask');
+  const withoutId = { ...renamed, own: { clusterId: 7n, instance: { origin: 'unknown' } } } as const;
+  assert.equal(decide([running(3, 3)], { ...withoutId, damage }).kind, 'ask');
+  assert.equal(decide([running(3, 3)], withoutId).kind, 'wait');
+});

@@ -77,6 +77,25 @@ test('a put with a lease needs write permission for the keys of the lease, and o
   assert.equal(symbol(machine.revoke(1n)), 'ok');
 });
 
+test('a lease with several keys needs the permission for each key, but not for the keys between them', async () => {
+  const auth = await withAlice('readwrite a c', 'readwrite w');
+  const { machine } = auth.as('root');
+  const leases = [
+    [['a', 'b'], 'ok'],
+    [['aa', 'w'], 'ok'],
+    [['ab', 'c'], denied],
+    [['ac', 'm', 'w'], denied],
+  ] as const;
+  for (const [i, [keys, expected]] of leases.entries()) {
+    const lease = BigInt(i + 1);
+    auth.as('root');
+    machine.grant(lease);
+    for (const key of keys) machine.put(key, 'v', { lease });
+    auth.as('alice');
+    assert.equal(symbol(machine.revoke(lease)), expected, `${keys}`);
+  }
+});
+
 test('a request with an old auth revision is rejected, but an administrator may still revoke a lease', async () => {
   const auth = await withAlice('readwrite a c');
   const { machine } = auth;
