@@ -103,7 +103,7 @@ class Parser {
   }
 
   skipSpace(): void {
-    this.match(space);
+    if (this.text.charCodeAt(this.position) <= 0x20) this.skip(space);
   }
 
   readValue(depth: number): JsonValue {
@@ -132,17 +132,24 @@ class Parser {
   private readNumber(): JsonNumber {
     const number = this.match(numberPattern);
     const end = this.position;
-    if (this.match(numberRest) !== '' && this.position === this.text.length) throw this.unexpected();
+    if (this.skip(numberRest) && this.position === this.text.length) throw this.unexpected();
     this.position = end;
     if (number === '') throw this.unexpected();
     return new JsonNumber(number);
   }
 
-  private match(pattern: RegExp): string {
+  /** Moves past a match, and returns whether there is one. Unlike `exec`, `test` allocates nothing. */
+  private skip(pattern: RegExp): boolean {
     pattern.lastIndex = this.position;
-    const matched = pattern.exec(this.text)?.[0] ?? '';
-    this.position += matched.length;
-    return matched;
+    if (!pattern.test(this.text)) return false;
+    this.position = pattern.lastIndex;
+    return true;
+  }
+
+  private match(pattern: RegExp): string {
+    const start = this.position;
+    this.skip(pattern);
+    return this.text.slice(start, this.position);
   }
 
   unexpected(): JsonError {
@@ -209,18 +216,28 @@ class Parser {
 
   private readString(): string {
     const start = this.position++;
-    let result = this.match(plainCharacters);
-    const hasEscapes = this.text[this.position] === '\\';
-    while (this.text[this.position] === '\\') {
-      if (this.match(escapedCharacters) !== '') continue;
-      this.match(cutEscape);
-      throw this.unexpected();
-    }
+    const plain = this.match(plainCharacters);
+    const result = this.text[this.position] === '\\' ? this.readEscaped(start) : plain;
     if (this.text[this.position] !== '"') throw this.unexpected();
     this.position++;
-    if (hasEscapes) result = JSON.parse(this.text.slice(start, this.position)) as string;
     if (!this.options.allowsLoneSurrogates && /\p{Surrogate}/u.test(result))
       throw new JsonError('a lone surrogate in a JSON string');
     return result;
+  }
+
+  /** Moves to the quote that ends the string. The slow regular expression runs only to locate an error. */
+  private readEscaped(start: number): string {
+    const { text } = this;
+    let end = this.position;
+    while (end < text.length && text.charCodeAt(end) !== 0x22) end += text.charCodeAt(end) === 0x5c ? 2 : 1;
+    try {
+      const result = JSON.parse(text.slice(start, end + 1)) as string;
+      this.position = end;
+      return result;
+    } catch {
+      while (text[this.position] === '\\' && this.skip(escapedCharacters));
+      this.skip(cutEscape);
+      throw this.unexpected();
+    }
   }
 }
