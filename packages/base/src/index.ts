@@ -38,6 +38,7 @@ export * from './random.ts';
 export { RateLimitedLogger } from './rate-limited-logger.ts';
 export { RecencyMap } from './recency-map.ts';
 export { type LimitName, lastRefusalMetric, limitRemedies, Refusals, type RefusalsDeps } from './refusals.ts';
+export { RoundRobinQueue } from './round-robin-queue.ts';
 export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type WorkOptions } from './slices.ts';
 export { type SlowMember, slowMembersOf } from './slow-members.ts';

@@ -14,6 +14,7 @@ import type { KeyRemover } from './concurrency/key-remover.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
 import { Waiters } from './concurrency/waiters.ts';
+import { WriteWindow } from './concurrency/write-window.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
@@ -21,7 +22,7 @@ import { decodeRequest, failCall, replyMessage, writeMessage } from './responses
 interface Context {
   readonly member: MemberContext;
   readonly remover: KeyRemover;
-  callsFor(call: Call): LocalCalls;
+  callsFor(call: Call, isWaiter?: boolean): LocalCalls;
 }
 
 /**
@@ -31,7 +32,10 @@ interface Context {
 export function registerConcurrency(server: GrpcServer, member: MemberContext, remover: KeyRemover): void {
   const { Lock, Unlock } = services.Lock.methods;
   const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
-  const context: Context = { member, remover, callsFor: (call) => new LocalCalls(server.local, member.slices, call) };
+  const window = new WriteWindow();
+  const callsFor = (call: Call, isWaiter = false) =>
+    new LocalCalls(server.local, member.slices, call, isWaiter ? window : undefined);
+  const context: Context = { member, remover, callsFor };
   const waiters = new Waiters(member.memory.waiterBytes);
   serveUnary(server, context, Lock, lock, waiters);
   serveUnary(server, context, Unlock, unlock);
@@ -61,7 +65,10 @@ function serveUnary<Q extends object, A extends object>(
     }
     const cancellation = new Cancellation();
     call.onCancel(() => cancellation.cancel());
-    handle({ calls: callsFor(call), remover, cancellation }, request)
+    const calls = callsFor(call, waiters !== undefined);
+    calls
+      .takeTurn()
+      .then(() => handle({ calls, remover, cancellation }, request))
       .finally(leave)
       .then(
         (response) => replyMessage(call, method.response, response as A),

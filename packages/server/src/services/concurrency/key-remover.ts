@@ -7,6 +7,7 @@ import type { MemberReleases } from '../../membership/versions/member-releases.t
 import { type Proposals, proposeRequest, RequestField } from '../../replica/proposals.ts';
 import { enclosingTxn } from '../enclosing-txn.ts';
 import { hasModRevision } from './key-queue.ts';
+import { WriteWindow } from './write-window.ts';
 
 const { Compare, CompareResult, CompareTarget, DeleteRangeRequest, InternalRaftRequest, RequestOp, TxnRequest } =
   etcdserverpb;
@@ -49,6 +50,7 @@ export class KeyRemover implements MemberPart {
   private readonly stopped = new Cancellation();
   /** The create revisions of the keys with which calls have succeeded, oldest first. */
   private readonly held = new Set<number>();
+  private readonly window = new WriteWindow();
   private bytes = 0;
   /** It differs at each start, because a member that replays its log also applies the writes of successful calls. */
   private markId: bigint | undefined;
@@ -129,12 +131,14 @@ export class KeyRemover implements MemberPart {
   }
 
   /** The member acts as root, because the caller's token may have expired. Returns whether the request was applied. */
-  private async propose(txn: etcdserverpb.TxnRequest): Promise<boolean> {
+  private propose(txn: etcdserverpb.TxnRequest): Promise<boolean> {
     const { proposals, auth, mayWrite } = this.deps;
-    if (this.stopped.cancelled || !mayWrite()) return false;
-    const bytes = TxnRequest.encode(txn);
-    const request = enclosingTxn(txn, bytes, true) ?? bytes;
-    return (await proposeRequest(proposals, RequestField.txn, request, auth.rootIdentity)) === undefined;
+    return this.window.run(async () => {
+      if (this.stopped.cancelled || !mayWrite()) return false;
+      const bytes = TxnRequest.encode(txn);
+      const request = enclosingTxn(txn, bytes, true) ?? bytes;
+      return (await proposeRequest(proposals, RequestField.txn, request, auth.rootIdentity)) === undefined;
+    });
   }
 
   private pause(delayMs: number): Promise<void> {

@@ -8,6 +8,7 @@ import {
   type LocalClient,
   type LocalStream,
 } from '@quorate/transport';
+import type { WriteWindow } from './write-window.ts';
 
 /**
  * These headers describe the served call and not the caller. With `hasleader`, an outage would end the watch of a
@@ -24,9 +25,12 @@ export class LocalCalls {
   /** Thousands of waiters can arrive, wake up or leave at the same time. */
   private readonly slices: SliceScheduler;
   /** The client's call, metadata and certificate. */
-  private readonly caller: LocalCallOptions;
+  private readonly caller: LocalCallOptions & { readonly parent: Call };
+  private readonly window: WriteWindow | undefined;
 
-  constructor(client: LocalClient, slices: SliceScheduler, served: Call) {
+  /** @param window limits the transactions of a waiter */
+  constructor(client: LocalClient, slices: SliceScheduler, served: Call, window?: WriteWindow) {
+    this.window = window;
     this.slices = slices;
     this.client = client;
     const metadata = served.metadata.entries().filter(([name]) => !callHeaders.test(name));
@@ -34,15 +38,31 @@ export class LocalCalls {
   }
 
   /** Makes a unary call. @throws GrpcStatusError (as a rejection) */
-  async call<Q extends object, A extends object>(
+  call<Q extends object, A extends object>(
     method: Method<Q, A>,
     request: Init<Q>,
     cancellation?: Cancellation,
   ): Promise<A> {
+    const { window, caller } = this;
+    const send = () => this.send(method, request, cancellation);
+    if (window === undefined || method.path !== services.KV.methods.Txn.path) return send();
+    return window.run(() => (caller.parent.cancelled ? Promise.reject(cancelledError()) : send()), caller.peer);
+  }
+
+  /** Resolves when the event loop has time for one more step of a call. */
+  async takeTurn(): Promise<void> {
     const { slices } = this;
     const charge = () => slices.charge('request', callMs);
     if (slices.hasTime('request')) charge();
     else await slices.run(charge, 'request', { owner: this.caller.peer });
+  }
+
+  private async send<Q extends object, A extends object>(
+    method: Method<Q, A>,
+    request: Init<Q>,
+    cancellation?: Cancellation,
+  ): Promise<A> {
+    await this.takeTurn();
     const bytes = method.request.encode(method.request.create(request));
     const options = { ...this.caller, ...(cancellation === undefined ? {} : { cancellation }) };
     return method.response.decode(await this.client.unary(method.path, bytes, options));
