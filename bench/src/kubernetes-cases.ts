@@ -11,7 +11,7 @@ import type { Server } from './servers.ts';
 
 export const kubeload = fileURLToPath(new URL('../../conformance/.bin/kubeload', import.meta.url));
 
-type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash' | 'listers';
+type Phase = 'full' | 'light' | 'paced' | 'compact' | 'list' | 'hash' | 'listers' | 'soak';
 type PhaseResult = LoadResult & { readonly writes: number; readonly listMs: number };
 type Load = ReturnType<typeof startLoad>;
 
@@ -19,7 +19,7 @@ const sampleMs = 500;
 /** The followers get this time to finish a compaction. */
 const settleMs = 2000;
 
-export function startLoad(members: readonly Server[], flags: readonly string[]) {
+export function startLoad(members: readonly Pick<Server, 'url'>[], flags: readonly string[]) {
   const args = [`--endpoints=${members.map(({ url }) => url)}`, ...flags];
   const child = spawn(kubeload, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();

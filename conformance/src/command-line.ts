@@ -27,7 +27,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --faults n               faults of the suite twin (default 200)
   --etcd-every n           the suite damage runs etcd and bbolt surgery on every nth damage (default 10; 0 for none)
 ${soakUsage}
-  --minutes n              duration of the suites chaos, partition, client, robustness, guards, monitoring, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
+  --minutes n              duration of the suites chaos, partition, client, robustness, guards, monitoring, autopilot-soak, leader-soak and production-soak; above 0 it also selects the full form of mixed and tls
   --memory-mib n           memory cap of the member that gets the expensive requests of the suite guards (default 512)
   --no-cgroup              the suite guards caps the memory with --memory-limit, even if it can create a cgroup
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)

@@ -28,6 +28,7 @@ import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
 import { runMonitoringSuite } from './monitoring/suite.ts';
 import type { Options } from './options.ts';
+import { runProductionSoak } from './production/soak/suite.ts';
 import { runProductionSuite } from './production/suite.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
 import { runReplicaSuite } from './replica/suite.ts';
@@ -85,6 +86,7 @@ export const suites = {
   tracing: byDefault(runTracingSuite),
   dashboard: slow(runDashboardSuite),
   production: slow(runProductionSuite),
+  'production-soak': slow(runProductionSoak),
   monitoring: slow(runMonitoringSuite),
   deploy: slow(runDeploySuite),
   kubernetes: slow(runKubernetesSuite),

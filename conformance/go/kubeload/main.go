@@ -12,6 +12,7 @@ import (
 	"os"
 	"strings"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -30,7 +31,9 @@ var (
 	writers      = flag.Int("writers", 60, "the number of writers at full load")
 	rate         = flag.Int("rate", 200, "the writes in a second of a paced phase")
 	listers      = flag.Int("listers", 0, "the number of clients that keep listing in the phase listers")
-	isPatient    = flag.Bool("patient", false, "repeats a write that has timed out")
+	isPatient    = flag.Bool("patient", false, "repeats a call that a slow or failed member has not served")
+	isRoaming    = flag.Bool("roaming", false, "each client knows all members")
+	userFolder   = flag.String("user", "", "the folder of a user from quorate cert")
 )
 
 func must[Value any](value Value, err error) Value {
@@ -42,7 +45,13 @@ func must[Value any](value Value, err error) Value {
 
 func connect(endpoint string) *clientv3.Client {
 	config := clientv3.Config{Endpoints: []string{endpoint}, Logger: zap.NewNop()}
-	if strings.HasPrefix(endpoint, "https") {
+	if *isRoaming {
+		config.Endpoints = strings.Split(*endpoints, ",")
+	}
+	if folder := *userFolder; folder != "" {
+		files := transport.TLSInfo{CertFile: folder + "/client.crt", KeyFile: folder + "/client.key", TrustedCAFile: folder + "/ca.crt"}
+		config.TLS = must(files.ClientConfig())
+	} else if strings.HasPrefix(endpoint, "https") {
 		// Each member has generated its own certificate.
 		config.TLS = &tls.Config{InsecureSkipVerify: true}
 	}
@@ -56,12 +65,16 @@ func main() {
 		clients = append(clients, connect(endpoint))
 	}
 	cluster := newCluster(clients)
+	soak := soak{cluster: cluster}
 	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	must(0, output.Encode(result{}))
 	for name := ""; input.Decode(&name) == nil; {
-		if name == "listers" {
+		switch name {
+		case "listers":
 			must(0, output.Encode(cluster.runListers()))
-		} else {
+		case "soak":
+			must(0, output.Encode(soak.runRound()))
+		default:
 			must(0, output.Encode(cluster.run(name)))
 		}
 	}

@@ -9,9 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -60,15 +58,10 @@ func (r *resource) fill(client *clientv3.Client) (revision int64) {
 // write puts an object that has this mod revision, and returns the new one.
 func (r *resource) write(client *clientv3.Client, index int, revision int64, options ...clientv3.OpOption) int64 {
 	key := r.key(index)
-	txn := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision))
-	txn = txn.Then(clientv3.OpPut(key, r.text, options...)).Else(clientv3.OpGet(key))
-	response, err := txn.Commit()
-	hasTimedOut := false
-	for *isPatient && (err == rpctypes.ErrTimeout || err == rpctypes.ErrTooManyRequests) {
-		hasTimedOut = true
-		time.Sleep(time.Second)
-		response, err = txn.Commit()
-	}
+	response, isRepeated, err := attempt(func(ctx context.Context) (*clientv3.TxnResponse, error) {
+		txn := client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision))
+		return txn.Then(clientv3.OpPut(key, r.text, options...)).Else(clientv3.OpGet(key)).Commit()
+	})
 	if err != nil && *listers > 0 {
 		countFailure(err)
 		failedWrites.Add(1)
@@ -79,10 +72,11 @@ func (r *resource) write(client *clientv3.Client, index int, revision int64, opt
 		return response.Header.Revision
 	}
 	// A write that has failed may have been applied.
-	if !hasTimedOut && failedWrites.Load() == 0 {
+	stored := response.Responses[0].GetResponseRange().Kvs
+	if !isRepeated && failedWrites.Load() == 0 || len(stored) == 0 || stored[0].ModRevision < revision {
 		log.Fatalf("%s does not have the revision %d", key, revision)
 	}
-	return response.Responses[0].GetResponseRange().Kvs[0].ModRevision
+	return stored[0].ModRevision
 }
 
 func (r *resource) update(client *clientv3.Client) {
@@ -131,6 +125,10 @@ func (w *watcher) run(responses clientv3.WatchChan) {
 	for response := range responses {
 		must(0, response.Err())
 		for _, event := range response.Events {
+			// Only the objects that have a lease are deleted.
+			if event.Type == clientv3.EventTypeDelete && len(r.objects) == 0 {
+				continue
+			}
 			kv, previous := event.Kv, event.PrevKv
 			follows := kv.Version == 1 || previous != nil && previous.Version == kv.Version-1 &&
 				bytes.Equal(previous.Key, kv.Key) && bytes.Equal(previous.Value, r.value)

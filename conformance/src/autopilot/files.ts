@@ -19,11 +19,13 @@ export function copyCount({ dataDir }: Machine): number {
   return existsSync(member) ? readdirSync(member).filter((name) => name.startsWith('snap.aside')).length : 0;
 }
 
-export const walOf = ({ dataDir, hasConfigFile }: Machine): string =>
+type Files = Pick<Machine, 'dataDir' | 'hasConfigFile'>;
+
+export const walOf = ({ dataDir, hasConfigFile }: Files): string =>
   hasConfigFile ? `${dataDir}.wal` : `${dataDir}/member/wal`;
 
 /** Destroys the meta pages of the database, and the last record of the log. So the member cannot heal. */
-export function damageFiles(machine: Machine): void {
+export function damageFiles(machine: Files): void {
   writeFileSync(`${machine.dataDir}/member/snap/db`, Buffer.alloc(8192, 0xff), { flag: 'r+' });
   const path = `${walOf(machine)}/${readdirSync(walOf(machine)).findLast((name) => name.endsWith('.wal'))}`;
   const log = readFileSync(path);
