@@ -2,8 +2,8 @@
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
 nightly_parts='random mutations platforms interfaces clients clusters disks mistakes autopilot backup autopilot_soak
-  leader_soak twin abusive honest monitoring upstream robustness deploy production api_server chart chart_changes
-  kubeadm'
+  leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production production_soak api_server
+  chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -13,10 +13,11 @@ stage_nightly() {
 }
 
 stage_random() {
-  need_build
+  need_etcd
   QUORATE_ROUNDS=30 node scripts/test.mjs packages/playground/src/cluster packages/playground/src/model
   QUORATE_ROUNDS=1500 node scripts/test.mjs packages/raft/src/testing/cluster
   QUORATE_ROUNDS=8 node scripts/test.mjs packages/simulator/src/determinism
+  QUORATE_ALL_INPUTS=1 node scripts/test.mjs fuzz packages/server/src/recovery/member-recovery
   simulate --seeds 200
   for kind in limits inexact slow replica autopilot backup disks; do simulate "--$kind" --seeds 100; done
 }
@@ -28,8 +29,11 @@ stage_mutations() {
 }
 
 stage_platforms() {
-  need_packages
-  need_debian qemu-s390x:qemu-user /usr/s390x-linux-gnu/lib/libstdc++.so.6:libstdc++6-s390x-cross \
+  need_etcd
+  export QUORATE_ALL_INPUTS=1
+  online npm run -s package -- --test-runners
+  need_debian wine mmdebstrap patchelf /usr/share/doc/python3-pip:python3-pip qemu-s390x:qemu-user \
+    /usr/s390x-linux-gnu/lib/libstdc++.so.6:libstdc++6-s390x-cross \
     /usr/aarch64-linux-gnu/lib/libstdc++.so.6:libstdc++6-arm64-cross
   online node scripts/platforms/main.mjs --packed
 }
@@ -72,7 +76,17 @@ stage_autopilot() { with_etcd autopilot; }
 stage_autopilot_soak() { with_etcd autopilot-soak --minutes 30 --quotas 25; }
 stage_leader_soak() { with_etcd leader-soak --minutes 6; }
 stage_twin() { with_etcd twin --faults 100; }
-stage_abusive() { with_etcd guards --filter abusive; }
+
+# These two parts divide `guards --filter abusive`.
+stage_abusive() {
+  with_etcd guards --filter 'as a user'
+  suite guards --filter 'many keys'
+}
+
+stage_anonymous() {
+  with_etcd guards --filter 'without credentials'
+  suite guards --filter 'small container'
+}
 
 stage_honest() {
   with_etcd guards --filter honest
@@ -111,6 +125,12 @@ stage_deploy() {
 stage_production() {
   need_lab
   online suite production
+}
+
+stage_production_soak() {
+  need_etcd kubeload
+  need_packages
+  suite production-soak --minutes 30
 }
 
 stage_api_server() {

@@ -82,7 +82,10 @@ test('a failed step ends CI, also if it runs in the background', { skip }, () =>
 
 test('the stage nightly runs all its parts before it fails', { skip }, () => {
   const { status, stdout, stderr } = runCi(['nightly'], failing('-soak'));
-  assert.deepEqual([status, stderr], [1, 'ci: these parts have failed: backup autopilot_soak leader_soak\n']);
+  assert.deepEqual(
+    [status, stderr],
+    [1, 'ci: these parts have failed: backup autopilot_soak leader_soak production_soak\n'],
+  );
   assert.match(stdout, /--filter kubeadm/);
 });
 

@@ -42,12 +42,14 @@ jobs:
           - leader_soak
           - twin
           - abusive
+          - anonymous
           - honest
           - monitoring
           - upstream
           - robustness
           - deploy
           - production
+          - production_soak
           - api_server
           - chart
           - chart_changes

@@ -23,7 +23,7 @@ function fuzz(target: Target, options: Partial<FuzzOptions> = {}): Promise<Total
   }).run();
 }
 
-/** CI runs all inputs in a step of its own. */
+/** The stage nightly runs all inputs. */
 const share = process.env.QUORATE_ALL_INPUTS === undefined ? 0.2 : 1;
 
 for (const target of targets) {

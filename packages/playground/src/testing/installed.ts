@@ -76,7 +76,10 @@ async function checkScene(page: Page, { text, about }: Scene, last: Frame): Prom
 /** The lessons take turns in these windows for axe. */
 const axeWindows = [windows.laptop, windows.phone, { width: 320, height: 700 }];
 
-for (const [i, lesson] of lessons.entries()) {
+/** Without the variable, one lesson runs in each of these windows. */
+const shown = process.env.QUORATE_ALL_INPUTS === undefined ? lessons.slice(0, axeWindows.length) : lessons;
+
+for (const [i, lesson] of shown.entries()) {
   test(`the lesson "${lesson.title}" shows its scenes as in Node.js, and passes axe`, options, async () => {
     const { run, stops } = await perform(runSteps, lesson);
     const check = async (page: Page) => {

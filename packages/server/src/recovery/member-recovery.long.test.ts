@@ -6,6 +6,8 @@ import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine
 import type { MemberRecoveryOptions } from './member-recovery.ts';
 
 const own = { keep: { kind: 'directory', text: '/data', path: '/data' } } as const;
+/** The stage nightly tries all steps. An odd stride keeps both kinds of crash. */
+const sampling = process.env.QUORATE_ALL_INPUTS === undefined ? 5 : 1;
 const cases: Record<string, (machine: Machine, wal: string) => Promise<MemberRecoveryOptions>> = {
   'a lost majority': async () => ({}),
   'a lost log': async ({ disk }, wal) => disk.removeAll(wal).then(() => own),
@@ -40,7 +42,7 @@ for (const [name, prepare] of Object.entries(cases)) {
       await start.loseMajority();
       const options = await prepare(start, layoutOf('/data', walDir).wal);
       // A salvage makes many reads, and then restores like the other cases.
-      const stride = name.startsWith('a damaged') ? 11 : 1;
+      const stride = (name.startsWith('a damaged') ? 11 : 1) * sampling;
       for (let step = 0, hasCrashed = true; hasCrashed; step += stride) {
         const machine = await start.clone();
         machine.operationsLeft = step;
