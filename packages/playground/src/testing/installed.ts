@@ -76,7 +76,7 @@ async function checkScene(page: Page, { text, about }: Scene, last: Frame): Prom
 /** The lessons take turns in these windows for axe. */
 const axeWindows = [windows.laptop, windows.phone, { width: 320, height: 700 }];
 
-/** Without the variable, one lesson runs in each of these windows. */
+/** The stage nightly runs all lessons. Otherwise one lesson runs in each of these windows. */
 const shown = process.env.QUORATE_ALL_INPUTS === undefined ? lessons.slice(0, axeWindows.length) : lessons;
 
 for (const [i, lesson] of shown.entries()) {
