@@ -43,7 +43,10 @@ const withoutCold = ({ cold, cold2, ...rest }: Record<string, string>) => rest;
 test('the checksums find a flipped bit, and the plan says that nothing is lost', async () => {
   const machine = await plain.clone();
   await machine.flip(databasePath, '<cold>');
-  assert.match(await machine.recover(), /restored a flipped bit.*No write that these files had is lost/s);
+  assert.match(
+    await machine.recover({ salvages: true }),
+    /restored a flipped bit.*No write that these files had is lost/s,
+  );
   const { values, revision, compacted } = await machine.read();
   assert.deepEqual([withoutCold(values), values.cold?.slice(0, 6)], [expected, '<cold>']);
   assert.ok(revision > 1e9 && compacted === revision);
@@ -54,7 +57,7 @@ test('after a start has cut the log, a salvage says that writes may be lost', as
   const segment = (await machine.disk.list('/data/member/wal')).findLast((name) => name.endsWith('.wal'));
   await (await machine.disk.open(`/data/member/wal/${segment}.broken`, { write: true, create: true })).close();
   await machine.flip(databasePath, '<cold>');
-  assert.match(await machine.recover(), /torn record, so writes after revision \d+ may be lost/);
+  assert.match(await machine.recover({ salvages: true }), /torn record, so writes after revision \d+ may be lost/);
 });
 
 test('a page that is lost before the compaction loses its keys, and makes no other key doubtful', async () => {
