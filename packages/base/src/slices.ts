@@ -116,11 +116,14 @@ export class SliceScheduler {
     for (let isDone = false; !isDone; ) isDone = await this.run(work, share);
   }
 
-  /** Runs all steps. @returns their result */
+  /** Runs all steps, at least one in each slice. @returns their result */
   async finishSteps<Result>(steps: Steps<Result>, share?: SliceShare): Promise<Result> {
     let last = steps.next();
     await this.finish((slice) => {
-      while (!last.done && !slice.isOver()) last = steps.next();
+      while (!last.done) {
+        last = steps.next();
+        if (slice.isOver()) break;
+      }
       return last.done === true;
     }, share);
     return last.value as Result;

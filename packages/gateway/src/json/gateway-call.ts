@@ -19,5 +19,7 @@ export interface GatewayCall {
   readonly countedBodies: WeakSet<Uint8Array>;
   /** Resolves with an error unless the caller may send long requests. */
   checkCaller(): Promise<GrpcStatusError | undefined>;
+  /** Runs `parse` when the earlier long texts of all calls are parsed, so that the copies of only one are in memory. */
+  afterLongTexts<Result>(parse: () => Promise<Result>): Promise<Result>;
   reportRefusal(limit: LimitName): void;
 }

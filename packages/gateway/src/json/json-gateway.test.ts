@@ -6,13 +6,12 @@ import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type StreamCall, type UnaryCall } from '@quorate/transport';
 import { FakeExchange } from '../testing/fake-exchange.ts';
 import { JsonGateway } from './json-gateway.ts';
+import { longJsonBytes } from './json-requests.ts';
 
 const { RangeRequest, RangeResponse, WatchRequest, WatchResponse, ResponseHeader } = etcdserverpb;
-const messageBytesMax = 1000;
 
 /** Starts a server that records the requests of ranges and watches. The test responds to puts and watches. */
-function start() {
-  const clock = new NodeClock();
+function start(messageBytesMax = 1000, clock = new NodeClock()) {
   const server = createGrpcServer(
     { clock, logger: silentLogger },
     { limits: { messageBytesMax }, streamHighWaterBytes: 64 },
@@ -97,7 +96,7 @@ test('a malformed or too large request is rejected before the call', async () =>
   assert.equal(setup.rangeRequests.length, 0);
   const large = await post(setup, `{"key":"${'A'.repeat(2000)}"}`);
   assert.deepEqual([large.status, JSON.parse(large.body).code], [429, 8]);
-  const huge = await post(setup, `{"key":"${'A'.repeat(messageBytesMax * 6 + 70_000)}"}`);
+  const huge = await post(setup, `{"key":"${'A'.repeat(76_000)}"}`);
   assert.deepEqual([huge.status, JSON.parse(huge.body).code], [429, 8]);
 });
 
@@ -275,4 +274,34 @@ test('bodies and responses count against the budget of the connection, and wait 
   budgetCallbacks.shift()?.();
   await exchange.completed;
   assert.deepEqual([exchange.body, bufferedBytes], ['{"header":{},"count":"3"}', [9, 13]]);
+});
+
+/** All work takes 5 ms on this clock. */
+class SlowClock extends NodeClock {
+  private readings = 0;
+
+  override nowMs(): number {
+    return 5 * this.readings++;
+  }
+}
+
+test('a long body is read and parsed in many turns, and the next one waits for it', async () => {
+  const setup = start(2 * longJsonBytes, new SlowClock());
+  const padding = 'x'.repeat(longJsonBytes);
+  const [first, second] = [open(setup, 'POST', '/v3/kv/range'), open(setup, 'POST', '/v3/kv/range')] as const;
+  first.feed(`{"unknown":"${padding}`);
+  assert.equal(first.bodyPaused, false);
+  first.feed('","limit":1}');
+  assert.equal(first.bodyPaused, true);
+  while (first.bodyPaused) await nextTurn();
+  second.feed(`{"unknown":"${padding}","limit":2}`);
+  first.endBody();
+  second.endBody();
+  for (const count of [1, 2]) {
+    // Each of the four steps pays its time back in five turns.
+    let turns = 0;
+    for (; setup.rangeRequests.length < count; turns++) await nextTurn();
+    assert.ok(turns >= 20, `text ${count} took ${turns} turns`);
+    assert.equal(setup.rangeRequests.at(-1)?.limit, count);
+  }
 });

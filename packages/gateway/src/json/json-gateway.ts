@@ -40,6 +40,7 @@ export class JsonGateway {
   private readonly options: JsonGatewayOptions;
   private readonly methods = new Map<string, AnyMethod>();
   private readonly countedBodies = new WeakSet<Uint8Array>();
+  private lastLongText: Promise<unknown> = Promise.resolve();
 
   constructor(client: LocalClient, slices: SliceScheduler, options: JsonGatewayOptions) {
     this.client = client;
@@ -50,6 +51,13 @@ export class JsonGateway {
       for (const { path } of method.http) this.methods.set(path, withAnyWatchId(method));
     }
   }
+
+  private readonly afterLongTexts: GatewayCall['afterLongTexts'] = (parse) => {
+    const result = this.lastLongText.then(parse);
+    const forget = () => {};
+    this.lastLongText = result.then(forget, forget);
+    return result;
+  };
 
   /** @param peer the client whose certificate identifies the user of a call without a token */
   serve(request: HttpRequest, response: HttpResponse, peer: Peer = localPeer): void {
@@ -81,6 +89,7 @@ export class JsonGateway {
         jsonValuesMax,
         countedBodies,
         checkCaller,
+        afterLongTexts: this.afterLongTexts,
         reportRefusal: (limit: LimitName) => this.options.refusals?.report(limit, request.remoteAddress),
       };
       if (method.serverStreaming) serveStream(call, request, response);

@@ -1,4 +1,5 @@
-import { decodeUtf8, fromJsonText, JsonError, JsonLimitError } from '@quorate/api';
+import { decodeUtf8, fromJson, JsonError, JsonLimitError, JsonObject, parseJson } from '@quorate/api';
+import { finishSteps, type Steps } from '@quorate/base';
 import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
 import type { GatewayCall } from './gateway-call.ts';
 
@@ -11,24 +12,36 @@ export const longJsonBytes = 512 * 1024;
 export type ParsedRequest = Uint8Array | GrpcStatusError;
 
 /**
- * Encodes the first JSON value of a body as a message. An empty body is an empty message. A long text is parsed only
- * for a known caller, and in a turn of its own.
+ * Encodes the first JSON value of a body as a message. An empty body is an empty message. A text that is not short is
+ * parsed only for a known caller, and in later turns.
  */
 export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest | Promise<ParsedRequest> {
-  if (json.length <= shortJsonBytes) return encode(call, json);
+  const steps = encode(call, json);
+  if (json.length <= shortJsonBytes) return finishSteps(steps);
   return call.checkCaller().then<ParsedRequest>((error) => {
-    if (error !== undefined) call.reportRefusal('request-without-user');
-    return error ?? call.slices.run(() => encode(call, json), json.length > longJsonBytes ? 'parse' : 'other');
+    if (error !== undefined) {
+      call.reportRefusal('request-without-user');
+      return error;
+    }
+    if (json.length <= longJsonBytes) return call.slices.run(() => finishSteps(steps));
+    return call.afterLongTexts(() => call.slices.finishSteps(steps, 'parse'));
   });
 }
 
-function encode(call: GatewayCall, json: Uint8Array): ParsedRequest {
+/** Each step can make a copy that is as long as the text. */
+function* encode(call: GatewayCall, json: Uint8Array): Steps<ParsedRequest> {
   const { method, jsonValuesMax } = call;
   if (method.isJson) return json;
   try {
+    yield;
     const text = decodeUtf8(json, 0, json.length);
     if (text === undefined) throw new JsonError('invalid UTF-8 in the JSON input');
-    return method.request.encode(fromJsonText(method.request, text.trim() === '' ? '{}' : text, jsonValuesMax));
+    yield;
+    const { value } = parseJson(text, 0, jsonValuesMax) ?? { value: new JsonObject([]) };
+    yield;
+    const message = fromJson(method.request, value);
+    yield;
+    return method.request.encode(message);
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;
     if (error instanceof JsonLimitError) call.reportRefusal('request-size');

@@ -1,16 +1,9 @@
 import { toJson } from '@quorate/api';
-import { ByteQueue, type ByteSource, JoinedSource } from '@quorate/base';
-import {
-  type CallBudget,
-  Cancellation,
-  GrpcStatus,
-  GrpcStatusError,
-  whenAvailable,
-  whenCapacity,
-} from '@quorate/transport';
+import { ByteQueue, type ByteSource, JoinedSource, type SliceScheduler } from '@quorate/base';
+import { Cancellation, GrpcStatus, GrpcStatusError, whenAvailable, whenCapacity } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
-import { type ParsedRequest, parseRequest } from './json-requests.ts';
+import { longJsonBytes, type ParsedRequest, parseRequest } from './json-requests.ts';
 import { sendMessage, sendStatus } from './json-responses.ts';
 import { PacedResponse } from './paced-response.ts';
 import { unslicedBytesMax } from './sliced-json.ts';
@@ -31,8 +24,12 @@ export function readRequest(
     if (bytes > jsonBytesMax) return;
     bytes += chunk.length;
     if (bytes <= jsonBytesMax) {
-      text.append(chunk, 0, chunk.length);
-      addToBudget(response.budget, body, bytes, declaredBytes >= bytes ? declaredBytes - bytes : undefined);
+      const append = () => text.append(chunk, 0, chunk.length);
+      // A turn of the event loop would read up to 2 MB from each connection.
+      const turn = bytes > longJsonBytes ? runAndCharge(call.slices, append) : void append();
+      response.budget?.reserve(bytes);
+      const capacity = () => whenCapacity(response.budget, declaredBytes >= bytes ? declaredBytes - bytes : undefined);
+      pauseFor(body, turn?.then(capacity) ?? capacity());
       return;
     }
     text.clear();
@@ -51,18 +48,17 @@ export function readRequest(
   });
 }
 
-/** Counts the received bytes against the budget of the connection. If it is used up, the rest of the body waits. */
-function addToBudget(
-  budget: CallBudget | undefined,
-  body: RequestBody,
-  bytes: number,
-  restBytes: number | undefined,
-): void {
-  budget?.reserve(bytes);
-  const capacity = whenCapacity(budget, restBytes);
-  if (capacity === undefined) return;
+/** Runs the work at once. Returns the next turn if long texts have used up their time. */
+function runAndCharge(slices: SliceScheduler, work: () => void): Promise<void> | undefined {
+  if (slices.hasTime('parse')) return void slices.runSoon(work, 'parse');
+  work();
+  return slices.run(() => {}, 'parse');
+}
+
+function pauseFor(body: RequestBody, pause: Promise<unknown> | undefined): void {
+  if (pause === undefined) return;
   body.pause();
-  void capacity.then(() => body.resume());
+  void pause.then(() => body.resume());
 }
 
 /** Serves a method with one request and one response. */
