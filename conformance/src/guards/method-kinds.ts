@@ -128,11 +128,12 @@ const jsonShapes: Readonly<Record<string, Shape>> = {
     return { body: nestJson(path.length > 0 ? path : [{ name: 'unknown', label: 'repeated' }], elements) };
   },
   'many fields': (_, random) => {
-    const fields = Array.from(
-      { length: Math.floor(jsonBytes(random) / 10) },
-      (_, index) => `"${index.toString(36)}":0`,
-    );
-    return { body: join('{', fields.join(','), '}') };
+    // A million strings would stall the ordinary client, which shares this process.
+    const field = '"00000":0,';
+    const fields = repeatTo(field, jsonBytes(random));
+    for (let at = 0; at < fields.length; at += field.length)
+      fields.write((at / field.length).toString(36).padStart(5, '0'), at + 1);
+    return { body: join('{', fields.subarray(0, -1), '}') };
   },
   'deep value': (method, random) => {
     const [open, close] = random.pick([
