@@ -93,7 +93,8 @@ const otherCalls: readonly TracedCall[] = [
   unary('health of an unknown service', 'Health.Check', { service: 'x' }),
   { name: 'watches', run: watchTwice },
   { name: 'watch that is rejected', run: watchRejected },
-  { name: 'lock that is cancelled', run: cancelLock },
+  // Quorate marks the write of a Lock with a second comparison, so that it can remove a key that comes too late.
+  { name: 'lock that is cancelled', ignored: ['compare_len'], run: cancelLock },
   // The gateway of etcd calls the server over its own connection. Quorate makes the calls within the process.
   { name: 'put through the gateway', ignored: ['server.address', 'server.port'], run: putAsJson },
 ];
