@@ -74,8 +74,10 @@ const hasReporter = options.some((option) => option.startsWith('--test-reporter=
 const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.mjs', import.meta.url)}`];
 // Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
 const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${timeoutMs}`];
-const preload = `--import=${new URL('overwrite-released.mjs', import.meta.url)}`;
-const args = [preload, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
+const preloads = ['cache-code.mjs', 'overwrite-released.mjs'].map(
+  (name) => `--import=${new URL(name, import.meta.url)}`,
+);
+const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
 // No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts. The
 // user's settings for etcd and its tools would change the members and commands of the tests.
 const inherited = Object.entries(process.env).filter(

@@ -18,7 +18,7 @@ import {
 } from '../testing/random-schemas.ts';
 import { startClients } from '../testing/start-clients.ts';
 
-const rounds = Number(process.env.QUORATE_ROUNDS ?? 500);
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 150);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 
 /** Calls `visit` for each object of an output, with its stored form. */

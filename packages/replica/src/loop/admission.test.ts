@@ -66,8 +66,9 @@ function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) 
   };
   /** Starts a client that always has this number of requests in flight. */
   const startClient = (inFlight: number, bytes: number) => {
-    const client = { bytes: 0, latenciesMs: [] as number[] };
+    const client = { bytes: 0, latenciesMs: [] as number[], hasStopped: false };
     const next = (): void => {
+      if (client.hasStopped) return;
       const sentMs = clock.nowMs();
       const applied = () => {
         client.bytes += bytes;
@@ -98,12 +99,18 @@ function startBulk(options: Partial<ReplicaLimits> = {}) {
   setup.log.isAlone = true;
   setup.send({}, 10);
   setup.clock.advance(5);
-  setup.startClient(100, large);
+  let client = setup.startClient(100, large);
+  /** A minute of writes would copy 3 GB. */
+  const rest = (ms: number) => {
+    client.hasStopped = true;
+    setup.clock.advance(ms);
+    client = setup.startClient(100, large);
+  };
   const megabytesAfter = (ms: number) => {
     setup.clock.advance(ms);
     return Math.round(setup.admission.status.windowBytes / 1e6);
   };
-  return { ...setup, megabytesAfter };
+  return { ...setup, rest, megabytesAfter };
 }
 
 test('large writes get a window of 100 ms, but only within the memory and until another member joins', () => {
@@ -115,11 +122,13 @@ test('large writes get a window of 100 ms, but only within the memory and until 
 });
 
 test('a short write, a write without a connection and a waiting read each narrow the window for a minute', () => {
-  const { admission, send, megabytesAfter } = startBulk();
+  const { admission, send, rest, megabytesAfter } = startBulk();
   for (const call of [() => send({}, 60_000), () => send(undefined, 10), () => admission.readQueued()]) {
     assert.equal(megabytesAfter(2_000), 5);
     call();
-    assert.deepEqual([megabytesAfter(0), megabytesAfter(59_000)], [1, 1]);
+    assert.equal(megabytesAfter(0), 1);
+    rest(57_000);
+    assert.equal(megabytesAfter(2_000), 1);
   }
 });
 
