@@ -153,5 +153,24 @@ test('a long piece leaves free turns in proportion to its time, and other classe
     return turns;
   };
   assert.deepEqual(turnsAfter(10), [2, 6]);
-  assert.deepEqual(turnsAfter(500), [2, 12]);
+  assert.deepEqual(turnsAfter(19), [2, 10]);
+});
+
+test('after a very long piece, its class rests for as long again, up to a limit, and leaves the processor idle', () => {
+  for (const [tookMs, restMs] of [
+    [50, 50],
+    [500, 200],
+  ] as const) {
+    const clock = new ManualClock();
+    const slices = new SliceScheduler(clock);
+    let hasRun = false;
+    slices.charge('parse', tookMs);
+    clock.settle();
+    slices.runSoon(() => (hasRun = true), 'parse');
+    clock.advance(restMs - 1);
+    assert.equal(hasRun, false);
+    clock.advance(1);
+    clock.settle();
+    assert.equal(hasRun, true);
+  }
 });

@@ -54,12 +54,26 @@ interface Lane {
   addedMs: number;
   /** The time that indivisible pieces have taken, and that no turn has paid back yet. */
   usedMs: number;
+  isResting: boolean;
 }
 
 const backlogFactorMax = 8;
 const backgroundSliceMsMin = 0.7;
+/**
+ * After an indivisible piece of this length, its class rests for as long again. Free turns alone pass at once while a
+ * write waits for the disk, so that the write would meet several such pieces.
+ */
+const longPieceMs = 20;
+const restMsMax = 200;
 
-const laneOf = (rules: WorkClass): Lane => ({ rules, queue: new RoundRobinQueue(), factor: 1, addedMs: 0, usedMs: 0 });
+const laneOf = (rules: WorkClass): Lane => ({
+  rules,
+  queue: new RoundRobinQueue(),
+  factor: 1,
+  addedMs: 0,
+  usedMs: 0,
+  isResting: false,
+});
 
 /**
  * Divides the time of the event loop among all long work of a member, by the classes of `work-classes.ts`. All work
@@ -136,8 +150,8 @@ export class SliceScheduler {
 
   /** Tells whether {@link runSoon} would run a piece of this class at once. */
   hasTime(share: SliceShare): boolean {
-    const { queue, usedMs } = this.lanes[share];
-    return queue.length === 0 && usedMs < this.sliceMs;
+    const { queue, usedMs, isResting } = this.lanes[share];
+    return queue.length === 0 && usedMs < this.sliceMs && !isResting;
   }
 
   /** Runs an indivisible piece of work: at once if its class has time left, or else in its turn. */
@@ -186,13 +200,14 @@ export class SliceScheduler {
         this.runLane(lane, laterShare === 0 ? endMs : endMs - (endMs - clock.nowMs()) * laterShare, this.sliceMs);
       }
     } finally {
-      const needsTurn = ({ queue, usedMs }: Lane) => queue.length > 0 || usedMs >= this.sliceMs;
+      const needsTurn = ({ queue, usedMs, isResting }: Lane) =>
+        (queue.length > 0 && !isResting) || usedMs >= this.sliceMs;
       if (needsTurn(apply) || weighted.some(needsTurn)) this.schedule();
     }
   }
 
-  private isReady({ queue, usedMs }: Lane): boolean {
-    return queue.length > 0 && usedMs < this.sliceMs;
+  private isReady({ queue, usedMs, isResting }: Lane): boolean {
+    return queue.length > 0 && usedMs < this.sliceMs && !isResting;
   }
 
   /** Returns the weight of the classes that can run, from this position of the table on. */
@@ -227,5 +242,11 @@ export class SliceScheduler {
   private addUsed(lane: Lane, tookMs: number): void {
     lane.usedMs = Math.min(lane.usedMs + tookMs, (1 + (lane.rules.debtTurnsMax ?? 0)) * this.sliceMs);
     if (lane.usedMs >= this.sliceMs) this.schedule();
+    if (tookMs < longPieceMs || !lane.rules.debtTurnsMax || lane.isResting) return;
+    lane.isResting = true;
+    this.clock.setTimer(Math.min(tookMs, restMsMax), () => {
+      lane.isResting = false;
+      this.schedule();
+    });
   }
 }

@@ -1,6 +1,6 @@
 import type { AnyMethod } from '@quorate/api';
 import type { LimitName, SliceScheduler } from '@quorate/base';
-import type { GrpcStatusError, LocalClient, Peer } from '@quorate/transport';
+import type { Cancellation, GrpcStatusError, LocalClient, Peer } from '@quorate/transport';
 
 /** The gateway makes this gRPC call for a request. */
 export interface GatewayCall {
@@ -17,6 +17,8 @@ export interface GatewayCall {
   readonly jsonValuesMax: number;
   /** The bodies of shared messages that a stream has counted in its budget. */
   readonly countedBodies: WeakSet<Uint8Array>;
+  /** It is cancelled when the client leaves before the end of the response. */
+  readonly closed: Cancellation;
   /** Resolves with an error unless the caller may send long requests. */
   checkCaller(): Promise<GrpcStatusError | undefined>;
   /** Runs `parse` when the earlier long texts of all calls are parsed, so that the copies of only one are in memory. */

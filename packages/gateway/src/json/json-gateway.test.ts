@@ -305,3 +305,14 @@ test('a long body is read and parsed in many turns, and the next one waits for i
     assert.equal(setup.rangeRequests.at(-1)?.limit, count);
   }
 });
+
+test('the long text of a client that has left is not parsed', async () => {
+  const setup = start(2 * longJsonBytes);
+  const text = `{"unknown":"${'x'.repeat(longJsonBytes)}"}`;
+  const left = open(setup, 'POST', '/v3/kv/range')
+    .feed(`${text.slice(0, -1)} invalid`)
+    .endBody();
+  left.disconnect();
+  assert.equal((await post(setup, text)).status, 200);
+  assert.equal(JSON.parse(left.body).code, GrpcStatus.Canceled);
+});

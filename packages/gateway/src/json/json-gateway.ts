@@ -1,6 +1,13 @@
 import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, loadMethods, services } from '@quorate/api';
 import type { LimitName, Refusals, SliceScheduler } from '@quorate/base';
-import { GrpcStatus, type GrpcStatusError, type LocalClient, localPeer, type Peer } from '@quorate/transport';
+import {
+  Cancellation,
+  GrpcStatus,
+  type GrpcStatusError,
+  type LocalClient,
+  localPeer,
+  type Peer,
+} from '@quorate/transport';
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { sendStatus } from './json-responses.ts';
@@ -78,6 +85,8 @@ export class JsonGateway {
       const metadata = metadataOf(request).filter(([name]) => peer === localPeer || name !== 'grpcgateway-accept');
       const jsonValuesMax = (this.options.fieldsMax ?? Number.POSITIVE_INFINITY) * valuesPerField;
       const checkCaller = async () => this.options.checkCaller?.(metadata, peer);
+      const closed = new Cancellation();
+      response.onClose(() => closed.cancel());
       const call = {
         method,
         client,
@@ -88,6 +97,7 @@ export class JsonGateway {
         jsonBytesMax,
         jsonValuesMax,
         countedBodies,
+        closed,
         checkCaller,
         afterLongTexts: this.afterLongTexts,
         reportRefusal: (limit: LimitName) => this.options.refusals?.report(limit, request.remoteAddress),

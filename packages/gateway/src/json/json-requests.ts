@@ -24,7 +24,10 @@ export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest
       return error;
     }
     if (json.length <= longJsonBytes) return call.slices.run(() => finishSteps(steps));
-    return call.afterLongTexts(() => call.slices.finishSteps(steps, 'parse'));
+    return call.afterLongTexts<ParsedRequest>(async () =>
+      // The budget of a closed connection no longer counts the text.
+      call.closed.cancelled ? new GrpcStatusError(GrpcStatus.cancelled, '') : call.slices.finishSteps(steps, 'parse'),
+    );
   });
 }
 

@@ -40,7 +40,7 @@ export class ResponseLines {
       if (this.longLine === undefined) end();
       else this.longLine.then(end, () => {});
     });
-    response.onClose(() => {
+    this.call.closed.onCancel(() => {
       this.output.close();
       stream.cancel();
     });

@@ -1,6 +1,6 @@
 import { toJson } from '@quorate/api';
 import { ByteQueue, type ByteSource, JoinedSource, type SliceScheduler } from '@quorate/base';
-import { Cancellation, GrpcStatus, GrpcStatusError, whenAvailable, whenCapacity } from '@quorate/transport';
+import { GrpcStatus, GrpcStatusError, whenAvailable, whenCapacity } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { longJsonBytes, type ParsedRequest, parseRequest } from './json-requests.ts';
@@ -63,20 +63,13 @@ function pauseFor(body: RequestBody, pause: Promise<unknown> | undefined): void 
 
 /** Serves a method with one request and one response. */
 export function serveUnary(call: GatewayCall, request: HttpRequest, response: HttpResponse): void {
-  const cancellation = new Cancellation();
-  response.onClose(() => cancellation.cancel());
   readRequest(call, request, response, (message) => {
-    whenAvailable(response.budget, () => void callMethod(call, message, cancellation, response), 0);
+    whenAvailable(response.budget, () => void callMethod(call, message, response), 0);
   });
 }
 
-async function callMethod(
-  call: GatewayCall,
-  message: Uint8Array,
-  cancellation: Cancellation,
-  response: HttpResponse,
-): Promise<void> {
-  const { method, client, metadata, peer, timeoutMs } = call;
+async function callMethod(call: GatewayCall, message: Uint8Array, response: HttpResponse): Promise<void> {
+  const { method, client, metadata, peer, timeoutMs, closed: cancellation } = call;
   const { budget } = response;
   let isLong = false;
   const sendLong = (source: ByteSource, heldBytes = 0) => {
