@@ -1,9 +1,9 @@
 # shellcheck shell=sh
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
-nightly_parts='random mutations platforms interfaces clients clusters disks mistakes autopilot backup autopilot_soak
-  leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production production_soak api_server
-  chart chart_changes kubeadm'
+nightly_parts='random mutations random_mutations platforms interfaces clients clusters disks mistakes autopilot backup
+  autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production
+  production_soak api_server chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -28,6 +28,11 @@ stage_mutations() {
   need_build
   node packages/raft/scripts/mutations.mjs
   node packages/simulator/scripts/mutations.mjs
+}
+
+stage_random_mutations() {
+  need_build
+  node scripts/mutations/draw.mjs --count 50 --seed 2
 }
 
 stage_platforms() {

@@ -30,6 +30,7 @@ jobs:
         stage:
           - random
           - mutations
+          - random_mutations
           - platforms
           - interfaces
           - clients

@@ -70,7 +70,7 @@ async function check({ file, from, to, paths }) {
   for (const tests of runsOf(paths)) {
     const checks = { tests, processorMsMax, silenceMsMax: 90_000 };
     const outcome = await controls.confirm(await runMutant({ ...checks, edits: [{ file, from, to }] }), checks);
-    if (outcome.kind === 'detected') return outcome;
+    if (outcome.kind === 'detected' || 'throws' in outcome) return outcome;
     // A test that does not load the module says nothing about it.
     if (outcome.kind === 'inconclusive') result = outcome;
   }
@@ -85,14 +85,17 @@ const drawn = Array.from({ length: Number(values.count) }, (_, i) => ({
 
 const queue = drawn.values();
 let detected = 0;
+/** A mutation that throws in its own line is too easy to detect, and does not count. */
+let counted = drawn.length;
 async function work() {
   for (const { number, mutation } of queue) {
     const outcome = await check(mutation);
     if (outcome.kind === 'detected') detected++;
+    if ('throws' in outcome) counted--;
     const change = outcome.kind === 'detected' ? '' : `\n    - ${mutation.line}\n    + ${mutation.changed}`;
     console.log(`${number} ${mutation.file}: ${describeOutcome(outcome)}${change}`);
   }
 }
 await Promise.all(Array.from({ length: availableParallelism() }, work));
-console.log(`the tests have detected ${detected} of ${drawn.length} mutations`);
-process.exitCode = detected >= goal * drawn.length ? 0 : 1;
+console.log(`the tests have detected ${detected} of ${counted} mutations`);
+process.exitCode = detected >= goal * counted ? 0 : 1;

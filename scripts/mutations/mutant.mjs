@@ -18,7 +18,9 @@ process.on('mutated module', ({ url, files, source }) => {
 });
 if (edits.length > 0) {
   register('./hooks.mjs', import.meta.url, { data: { edits } });
-  watchForBrokenText(edits, sources, (text) => report({ kind: 'invalid', text: `its own text throws ${text}` }));
+  watchForBrokenText(edits, sources, (text) =>
+    report({ kind: 'invalid', text: `its own text throws ${text}`, throws: true }),
+  );
 }
 
 /** @param {string} path */

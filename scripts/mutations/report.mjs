@@ -11,7 +11,7 @@ import { writeSync } from 'node:fs';
  *
  * @typedef {{ kind: 'detected', checker: string, text: string }
  *   | { kind: 'passed' }
- *   | { kind: 'invalid' | 'inconclusive', text: string }} Verdict
+ *   | { kind: 'invalid' | 'inconclusive', text: string, throws?: true }} Verdict
  */
 
 /**

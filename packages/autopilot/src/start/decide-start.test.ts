@@ -159,3 +159,8 @@ test('the files of a member prove that it belongs to the cluster, whatever its f
   assert.equal(decide([running(3, 3)], { ...withoutId, damage }).kind, 'ask');
   assert.equal(decide([running(3, 3)], withoutId).kind, 'wait');
 });
+
+test('a member that waits tells the state of each peer', () => {
+  const decision = decide([empty, { kind: 'damaged', url: 'u3', id: 3n }]);
+  assert.match(decision.kind === 'wait' ? decision.reason : '', /; u3 has damaged data/);
+});

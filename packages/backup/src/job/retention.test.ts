@@ -119,3 +119,39 @@ test('the parts of a merged segment go a minute after it', () => {
   assert.deepEqual(removedAt(50_000), []);
   assert.deepEqual(removedAt(70_000), [segment(1, 1), segment(2, 2)]);
 });
+
+test('the snapshots of an ended timeline stay without their segments, unless another timeline continues it', () => {
+  const [job, bytes] = [hex32(1), 1];
+  const name = snapshotName(earlierId, { low: 1, high: 2, timeMs: 1, users: job, job, isEncrypted: false });
+  const earlier = timelineOf(earlierId, [{ name, bytes }], {
+    ...emptyManifest,
+    snapshots: [{ name, high: 2, runMs: 1, bytes, members: [] }],
+  });
+  const expired = (entry: Partial<Predecessor>) => {
+    const own = drawTimeline(ownId, { predecessors: [{ ...endOf(earlier), sinceRunMs: 0, pausedMs: 0, ...entry }] });
+    return planRetention(new Succession([own, earlier]), { own, runMs: own.runMs, retentionMs: stepMs })[1]?.expired;
+  };
+  assert.deepEqual([expired({}), expired({ continuedBy: ownId })], [[], [name]]);
+});
+
+test('the segments of the ten seconds before the oldest snapshot stay, by the run time or else by the wall clock', () => {
+  const [job, baseMs] = [hex32(1), 100_000];
+  const name = snapshotName(ownId, { low: 1, high: 1, timeMs: baseMs, users: job, job, isEncrypted: false });
+  const manifest = { ...emptyManifest, snapshots: [{ name, high: 1, runMs: baseMs, bytes: 1, members: [] }] };
+  for (const hasRunTime of [true, false]) {
+    const segments = [baseMs - 10_001, baseMs - 10_000, baseMs + 20_000].map((ms) => {
+      const fields = { after: 1, last: 1, fromMs: ms, untilMs: ms, job, firstNumber: ms, lastNumber: ms };
+      // The numbers of a preview build have no leading zeros.
+      return hasRunTime
+        ? segmentName(ownId, fields)
+        : segmentName(ownId, fields).replace(/-0+(\d+)-0+(\d+)\.seg$/, '-$1-$2.seg');
+    });
+    const own = timelineOf(
+      ownId,
+      [name, ...segments].map((name) => ({ name, bytes: 1 })),
+      manifest,
+    );
+    const [plan] = planRetention(new Succession([own]), { own, runMs: 10 * baseMs, retentionMs: baseMs });
+    assert.deepEqual(plan?.expired, segments.slice(0, 1));
+  }
+});

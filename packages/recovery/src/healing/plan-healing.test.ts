@@ -97,6 +97,11 @@ const rows: readonly (readonly [string, Change, RegExp])[] = [
   ],
   ['refuses checkpoints without a proof', { log: samples() }, noBase],
   ['tries a checkpoint from before the log', { commits: [damaged, commitAt(49)], log: samples() }, /^received 49/],
+  [
+    'refuses that checkpoint if the log has the request of another one',
+    { commits: [damaged, commitAt(49, { isRecorded: false })], log: samples([90, 90]) },
+    noBase,
+  ],
   ['rebuilds from a complete log', { commits: [damaged], end: { firstIndex: 1 } }, /^empty, 0 bytes$/],
   [
     'does not rebuild from the log of a restore',

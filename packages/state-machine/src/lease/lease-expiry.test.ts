@@ -201,15 +201,15 @@ test('after a pause, the primary reads the waiting renewals before it expires le
   }
 });
 
-test('the heap removes revoked leases long before their expiry', () => {
-  const { lessor, expiry } = start();
+test('the heaps remove revoked leases long before their expiry', () => {
+  const { lessor, expiry } = start({ checkpoints: true });
   expiry.promote(0);
   for (let i = 1n; i <= 10_000n; i++) {
     lessor.grant(i, 1_000_000);
     lessor.revoke(i);
   }
-  const heap = (expiry as unknown as { expiries: { size: number } }).expiries;
-  assert.ok(heap.size < 3000, `${heap.size} entries for no lease`);
+  const { expiries, checkpoints } = expiry as unknown as Record<'expiries' | 'checkpoints', { size: number }>;
+  for (const { size } of [expiries, checkpoints]) assert.ok(size < 3000, `${size} entries for no lease`);
 });
 
 test('each lease ends within one scan interval of its expiry under random grants, renewals, revocations and leader changes', () => {
