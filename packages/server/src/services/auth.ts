@@ -119,8 +119,16 @@ const routes: readonly Route[] = [
   route(methods.RoleRevokePermission, RequestField.authRoleRevokePermission),
 ];
 
+/**
+ * Other users than administrators can only ask for themselves and their roles, and no name is this long. Their longer
+ * requests would fail when they are applied, after their text has been decoded several times and has delayed the log.
+ */
+const userRequestBytesMax = 64 * 1024;
+
 function propose(call: UnaryCall, member: MemberContext, { field, reply }: Route, request: Uint8Array): void {
-  member.access.propose(call, field, request, new AuthOutcome(call, { member, reply }));
+  const { access } = member;
+  const check = request.length > userRequestBytesMax ? access.checkAdmin : undefined;
+  access.propose(call, field, request, new AuthOutcome(call, { member, reply }), check);
 }
 
 class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContext; readonly reply: Reply }> {

@@ -119,6 +119,18 @@ describe('a member in memory with authentication', { timeout: 60_000 }, () => {
     await member.stop();
   });
 
+  test('a long request about users enters the log only from an administrator', async () => {
+    const index = async () => (await client.call(Maintenance.methods.Status, {}, root)).raftIndex;
+    const ask = async (token: string | undefined) => {
+      const before = await index();
+      const text = await textOf(client.call(Auth.methods.UserGet, { name: 'é'.repeat(40_000) }, token));
+      return [text, (await index()) - before];
+    };
+    assert.deepEqual(await ask(undefined), [empty, 0]);
+    assert.deepEqual(await ask(alice), [denied, 0]);
+    assert.deepEqual(await ask(root), ['etcdserver: user name not found', 1]);
+  });
+
   test('GHSA-q8m4-xhhv-38mg: every method except the public ones rejects a missing and a forged token', async () => {
     const open = new Set(['Authenticate', 'AuthStatus']);
     const all = [KV, Lease, Cluster, Maintenance, Auth].flatMap((service) =>
