@@ -164,3 +164,14 @@ test('a member that waits tells the state of each peer', () => {
   const decision = decide([empty, { kind: 'damaged', url: 'u3', id: 3n }]);
   assert.match(decision.kind === 'wait' ? decision.reason : '', /; u3 has damaged data/);
 });
+
+test('a leader with the autopilot counts, although another member still follows one without it', () => {
+  const members = listOf(4);
+  assert.equal(decide([running(2, 4, members), running(3, 3, members), { ...plain(4), members }]).kind, 'ask');
+});
+
+test('one peer is enough to tell the instance of a cluster, and that it was restored', () => {
+  const [members, instance] = [listOf(3, 0), instanceOf('a')];
+  const decision = decide([running(2, 0, members), { ...running(3, 0, members, 32), instance }]);
+  assert.deepEqual(decision.kind === 'resume' && [decision.isForming, decision.instance], [false, instance]);
+});

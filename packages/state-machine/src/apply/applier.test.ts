@@ -175,3 +175,10 @@ test('the store counts the compactions of clients, also those that come too late
   for (const revision of [2, 4, 99]) machine.compact(revision);
   assert.equal(machine.store.clientCompactions, 2);
 });
+
+test('the attributes of a member are reported as an entry of the membership, and a lease is not', async () => {
+  const machine = await TestMachine.open(new NodeClock());
+  machine.grant(1n);
+  machine.propose({ clusterMemberAttrSet: { memberId: 1n, memberAttributes: { name: 'a', clientUrls: [] } } });
+  assert.deepEqual(machine.membershipIndexes, [2]);
+});

@@ -41,3 +41,9 @@ test('the tree of random grants is a valid red-black tree and finds each grant',
     }
   }
 });
+
+test('a grant with an empty start stands after all others, as in etcd', () => {
+  const later = { start: Uint8Array.of(5), end: Uint8Array.of(6) };
+  const tree = new GrantTree([{ start: new Uint8Array(), end: Uint8Array.of(1) }, later]);
+  assert.deepEqual((tree as unknown as { root: Node }).root.left?.interval, later);
+});

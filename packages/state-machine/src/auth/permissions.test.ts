@@ -106,7 +106,8 @@ test('a request with an old auth revision is rejected, but an administrator may 
   machine.put('z', 'v', { lease: 1n });
   machine.identity = { username: 'root', authRevision: 1 };
   assert.equal(machine.put('a', 'v'), 'ErrGRPCAuthOldRevision');
-  assert.equal(symbol(machine.revoke(1n)), 'ok');
+  const deletesKeys = () => machine.auth.permissions.revokesWithOldToken(machine.identity, 1n);
+  assert.deepEqual([deletesKeys(), symbol(machine.revoke(1n)), deletesKeys()], [true, 'ok', false]);
 });
 
 test('a change of roles changes the permissions of their users at once', async () => {

@@ -253,3 +253,34 @@ test('each lease ends within one scan interval of its expiry under random grants
     }
   }
 });
+
+test('only a leader revokes the leases whose adopted expiry has passed, and does so at once', () => {
+  for (const isLeader of [true, false]) {
+    const { clock, lessor, expiry, proposed } = start();
+    lessor.grant(1n, 10);
+    expiry.promote(0);
+    if (!isLeader) expiry.demote();
+    expiry.adoptExpiries(new Map([[1n, clock.nowMs()]]));
+    assert.equal(proposed.length, Number(isLeader));
+  }
+});
+
+test('a member that has lost the leadership keeps no lease in its heaps', () => {
+  const { lessor, expiry } = start({ checkpoints: true });
+  expiry.promote(0);
+  lessor.grant(1n, 1_000_000);
+  expiry.demote();
+  lessor.grant(2n, 1_000_000);
+  const { expiries, checkpoints } = expiry as unknown as Record<'expiries' | 'checkpoints', { size: number }>;
+  assert.deepEqual([expiries.size, checkpoints.size], [0, 0]);
+});
+
+test('a renewal that waits for a checkpoint fails if the leadership ends meanwhile', async () => {
+  const { lessor, expiry } = start({ checkpoints: true });
+  lessor.grant(1n, 1000);
+  lessor.checkpoint(1n, 500);
+  expiry.promote(0);
+  const renewal = expiry.renew(1n);
+  expiry.demote();
+  assert.equal(await renewal, renewError.notPrimary);
+});

@@ -287,3 +287,38 @@ test('a compaction logs its hash, so that an operator can compare members', asyn
   await store.whenCompacted();
   assert.equal(info.mock.calls.at(-1)?.arguments[1]?.hash, expected.hash);
 });
+
+test('a caller that waits for the deletions learns that they have ended', async () => {
+  const store = await open(new NodeClock(), 1000);
+  for (const key of ['a', 'a']) put(store, key);
+  store.compact(3);
+  assert.equal(await store.compactor.whenDeletedOrBlocked(), true);
+});
+
+test('a later compaction does not slow down one for which a caller waits', async (t) => {
+  const store = await open(new NodeClock(), 1000);
+  for (const key of ['a', 'a', 'a']) put(store, key);
+  const wait = t.mock.method(
+    store.compactor.pins,
+    'waitBelow',
+    async (_: number, { urgency }: { urgency(): string }) => {
+      assert.equal(urgency(), 'caller');
+      return 0;
+    },
+  );
+  store.compact(3);
+  store.compactor.hurry();
+  await store.compact(4).physical;
+  assert.equal(wait.mock.callCount(), 1);
+});
+
+test('a read-only transaction fails if a compaction breaks off its range at an earlier revision', async () => {
+  const store = await open(new NodeClock(), 1);
+  for (let i = 0; i < 3000; i++) put(store, `key ${i}`);
+  const requestRange = { ...all, revision: store.currentRevision - 1 };
+  const success = [etcdserverpb.RequestOp.create({ requestRange })];
+  const steps = readTxn(store, etcdserverpb.TxnRequest.create({ success }));
+  assert.equal(steps.next().done, false);
+  await store.compact(store.currentRevision).physical;
+  assert.equal(finishSteps(steps), 'ResponseAborted');
+});

@@ -36,6 +36,8 @@ export class TestMachine {
   readonly store: MvccStore;
   readonly applier: Applier;
   readonly membership: string[] = [];
+  /** The indexes of the entries that were reported as entries of the membership. */
+  readonly membershipIndexes: number[] = [];
   readonly divergences: Divergence[] = [];
   clusterVersion: string | undefined = '3.7.0';
   overQuota = 0;
@@ -64,6 +66,7 @@ export class TestMachine {
         quota,
         sharesEntryData: true,
         clusterVersion,
+        onMembershipEntry: (_, index) => this.membershipIndexes.push(index),
         onDivergence: (divergence) => this.divergences.push(divergence),
         logger: silentLogger,
         onOverQuota: () => {
