@@ -2,4 +2,6 @@
 import module from 'node:module';
 import { join } from 'node:path';
 
-module.enableCompileCache?.(join(import.meta.dirname, '../.build/compile-cache'));
+/** @type {{ enableCompileCache?(folder: string): unknown }} */ (module).enableCompileCache?.(
+  join(import.meta.dirname, '../.build/compile-cache'),
+);
