@@ -214,8 +214,9 @@ export const rows = [
     kind: 'system',
     name: 'musl',
     skip:
-      ['mmdebstrap', 'patchelf'].some((name) => spawnSync(name, ['--version']).status !== 0) &&
-      'it needs mmdebstrap and patchelf',
+      (process.getuid?.() !== 0 ||
+        ['mmdebstrap', 'patchelf'].some((name) => spawnSync(name, ['--version']).status !== 0)) &&
+      'it needs root, mmdebstrap and patchelf',
     check: async ({ installed }) =>
       runAll(installed, await nodeWithMusl(), ['commands.mjs', 'everything.mjs', 'disk.mjs']),
   },
