@@ -60,8 +60,8 @@ interface Lane {
 const backlogFactorMax = 8;
 const backgroundSliceMsMin = 0.7;
 /**
- * After an indivisible piece of this length, its class rests for as long again. Free turns alone pass at once while a
- * write waits for the disk, so that the write would meet several such pieces.
+ * If an indivisible piece takes at least this long, its class pauses for the same time. Skipping turns is not enough,
+ * because empty turns take no time: one write could then wait for several such pieces.
  */
 const longPieceMs = 20;
 const restMsMax = 200;

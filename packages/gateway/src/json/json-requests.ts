@@ -12,8 +12,8 @@ export const longJsonBytes = 512 * 1024;
 export type ParsedRequest = Uint8Array | GrpcStatusError;
 
 /**
- * Encodes the first JSON value of a body as a message. An empty body is an empty message. A text that is not short is
- * parsed only for a known caller, and in later turns.
+ * Encodes the first JSON value of a body as a message. An empty body is an empty message. A longer text than
+ * `shortJsonBytes` is parsed only for a known caller, and in later turns.
  */
 export function parseRequest(call: GatewayCall, json: Uint8Array): ParsedRequest | Promise<ParsedRequest> {
   const steps = encode(call, json);

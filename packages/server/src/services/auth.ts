@@ -120,8 +120,8 @@ const routes: readonly Route[] = [
 ];
 
 /**
- * Other users than administrators can only ask for themselves and their roles, and no name is this long. Their longer
- * requests would fail when they are applied, after their text has been decoded several times and has delayed the log.
+ * Only an administrator may send a longer request. Another user can only ask for its own name or roles, and no name is
+ * this long. Such a request would be denied when it is applied, but would delay other writes until then.
  */
 const userRequestBytesMax = 64 * 1024;
 
