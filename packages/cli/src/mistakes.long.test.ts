@@ -33,14 +33,15 @@ async function prepare(t: TestContext) {
   const folder = scratchDir('mistakes');
   for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content);
   mkdirSync(join(folder, 'backups/20261226T045127Z-cdf818194e3a8c32-0a1b2c3d'), { recursive: true });
-  const [closed, client, peer] = await freePorts(3);
+  // A message of the table sorts URLs as text.
+  const [closed, client, peer] = (await freePorts(3)).map(String).sort() as [string, string, string];
   return {
     DIR: folder,
     ID: member.memberId.toString(16),
     PORT: new URL(member.clientUrls[0] as string).port,
-    CLOSED: String(closed),
-    FREE: String(client),
-    PEER: String(peer),
+    CLOSED: closed,
+    FREE: client,
+    PEER: peer,
   };
 }
 
