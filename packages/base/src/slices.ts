@@ -156,13 +156,16 @@ export class SliceScheduler {
 
   /** Runs an indivisible piece of work: at once if its class has time left, or else in its turn. */
   runSoon(work: () => void, share: SliceShare, owner?: unknown): void {
-    if (!this.hasTime(share)) {
-      this.defer(work, share, { owner });
-      return;
-    }
+    if (this.hasTime(share)) this.runNow(work, share);
+    else this.defer(work, share, { owner });
+  }
+
+  /** Runs an indivisible piece of work at once, and counts its time for its class. */
+  runNow<Result>(work: () => Result, share: SliceShare): Result {
     const startMs = this.clock.nowMs();
-    work();
+    const result = work();
     this.charge(share, this.clock.nowMs() - startMs);
+    return result;
   }
 
   /** Counts the time of indivisible work that the scheduler cannot measure itself. */

@@ -25,7 +25,7 @@ export const workClasses = {
   hash: { weight: 1, isBackground: true },
   /** The catch-up of watchers. */
   watch: { weight: 1 },
-  /** Long JSON texts and WebSocket frames. */
+  /** Long JSON texts and WebSocket frames, and the search for the requests in a long JSON stream. */
   parse: { weight: 1, debtTurnsMax: 10 },
   /** Compressed requests, and the calls that waiters for locks make. */
   request: { weight: 1, debtTurnsMax: 0 },

@@ -316,3 +316,15 @@ test('the long text of a client that has left is not parsed', async () => {
   assert.equal((await post(setup, text)).status, 200);
   assert.equal(JSON.parse(left.body).code, GrpcStatus.Canceled);
 });
+
+test('streams with long texts share the time for reading them, and a short request passes them', async () => {
+  const setup = start(2 * longJsonBytes, new SlowClock());
+  const [first, second, short] = [0, 1, 2].map(() => open(setup, 'POST', '/v3/watch'));
+  first?.feed(`{"unknown":"${'x'.repeat(20_000)}`);
+  second?.feed(' '.repeat(20_000));
+  short?.feed('{"create_request":{}}');
+  assert.deepEqual([first?.bodyPaused, second?.bodyPaused, short?.bodyPaused], [false, true, false]);
+  second?.feed('{"cancel_request":{"watch_id":7}}');
+  while (setup.watchRequests.length < 2) await nextTurn();
+  assert.deepEqual(setup.watchRequests, ['create', 'cancel 7']);
+});

@@ -4,7 +4,7 @@ import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
 import type { GatewayCall } from './gateway-call.ts';
 
 /** A text up to this size is cheap to parse, whatever it contains. */
-const shortJsonBytes = 16 * 1024;
+export const shortJsonBytes = 16 * 1024;
 /** Parsing a longer text can block the event loop for many milliseconds. */
 export const longJsonBytes = 512 * 1024;
 

@@ -1,13 +1,14 @@
+import type { SliceScheduler } from '@quorate/base';
 import { type CallBudget, GrpcStatusError, type LocalStream, whenAvailable, whenCapacity } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
-import { parseRequest } from './json-requests.ts';
+import { parseRequest, shortJsonBytes } from './json-requests.ts';
 import { ResponseLines } from './response-lines.ts';
 import { readRequest } from './unary-exchange.ts';
-import { ValueSplitter } from './value-splitter.ts';
+import { type SplitValues, ValueSplitter } from './value-splitter.ts';
 
 /** A frame of a WebSocket can have millions of requests. */
-const bytesPerTurn = 64 * 1024;
+const partBytes = 64 * 1024;
 const requestsPerTurn = 256;
 
 /** Serves a method with a stream of responses. Each message is sent immediately as one line. */
@@ -58,6 +59,13 @@ function openStream(call: GatewayCall, response: HttpResponse, budget: CallBudge
   }
 }
 
+/** A turn of the event loop would read up to 2 MB from each connection, so long texts share a limited time. */
+function split(slices: SliceScheduler, splitter: ValueSplitter, part: Uint8Array): SplitValues | Promise<SplitValues> {
+  const push = () => splitter.push(part);
+  if (splitter.bytes + part.length <= shortJsonBytes) return push();
+  return slices.hasTime('parse') ? slices.runNow(push, 'parse') : slices.run(push, 'parse');
+}
+
 /**
  * Sends each JSON object of the body to the call when it is complete. A malformed one ends the requests without an
  * error, as in etcd.
@@ -76,9 +84,9 @@ function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream,
   };
   const sendChunks = async () => {
     for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
-      for (let start = 0; start < chunk.length; start += bytesPerTurn) {
-        if (start > 0) await pauseFor(call.slices.next());
-        const { values, isInvalid } = splitter.push(chunk.subarray(start, start + bytesPerTurn));
+      for (let start = 0; start < chunk.length; start += partBytes) {
+        const splitting = split(call.slices, splitter, chunk.subarray(start, start + partBytes));
+        const { values, isInvalid } = splitting instanceof Promise ? await pauseFor(splitting) : splitting;
         for (const value of values) {
           if (++requests % requestsPerTurn === 0) await pauseFor(call.slices.next());
           const parsing = parseRequest(call, value);
@@ -88,7 +96,7 @@ function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream,
         }
         if (splitter.bytes > call.jsonBytesMax) call.reportRefusal('request-size');
         if (isInvalid) return finish();
-        budget.reserve(splitter.bytes + (start + bytesPerTurn < chunk.length ? chunk.length : 0));
+        budget.reserve(splitter.bytes + (start + partBytes < chunk.length ? chunk.length : 0));
         const capacity = whenCapacity(budget);
         if (capacity !== undefined) await pauseFor(capacity);
       }

@@ -50,9 +50,9 @@ export function readRequest(
 
 /** Runs the work at once. Returns the next turn if long texts have used up their time. */
 function runAndCharge(slices: SliceScheduler, work: () => void): Promise<void> | undefined {
-  if (slices.hasTime('parse')) return void slices.runSoon(work, 'parse');
-  work();
-  return slices.run(() => {}, 'parse');
+  const hasTime = slices.hasTime('parse');
+  slices.runNow(work, 'parse');
+  return hasTime ? undefined : slices.run(() => {}, 'parse');
 }
 
 function pauseFor(body: RequestBody, pause: Promise<unknown> | undefined): void {
