@@ -175,3 +175,12 @@ test('one peer is enough to tell the instance of a cluster, and that it was rest
   const decision = decide([running(2, 0, members), { ...running(3, 0, members, 32), instance }]);
   assert.deepEqual(decision.kind === 'resume' && [decision.isForming, decision.instance], [false, instance]);
 });
+
+test('a member that waits remembers its cluster only if no flag leads to that cluster', () => {
+  const remembered = (view: Partial<StartView>) => {
+    const decision = decide([running(2, 0), silent], view);
+    assert.ok(decision.kind === 'wait');
+    return decision.clusterUrls;
+  };
+  assert.deepEqual([remembered({}), remembered({ namedUrls: [] })], [undefined, ['u1', 'u2', 'u3']]);
+});

@@ -155,3 +155,10 @@ test('the segments of the ten seconds before the oldest snapshot stay, by the ru
     assert.deepEqual(plan?.expired, segments.slice(0, 1));
   }
 });
+
+test('the segments of an ended timeline without any snapshot expire', () => {
+  const earlier = drawTimeline(earlierId, { steps: 2, keeps: (name) => name.endsWith('.seg') });
+  const own = drawTimeline(ownId, { predecessors: [{ ...endOf(earlier), sinceRunMs: 0, pausedMs: 0 }] });
+  const plans = planRetention(new Succession([own, earlier]), { own, runMs: own.runMs, retentionMs: stepMs });
+  assert.equal(plans[1]?.expired.filter((name) => name.endsWith('.seg')).length, 2);
+});

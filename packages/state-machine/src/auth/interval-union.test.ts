@@ -40,6 +40,8 @@ test("the start of an inverted interval decides, as far as etcd's search finds i
   // With a third grant, the second one is the root.
   const three = union(['b', 'd'], ['f', 'h'], ['k', 'm']);
   assert.deepEqual([three('l', 'f'), three('l', 'g'), three('g', 'a'), three('c', 'a')], [false, true, true, true]);
+  // An empty interval is inverted too, and an invalid grant at the root ends its search.
+  assert.equal(union(['c', 'a'], ['b', 'd'])('c', 'c'), false);
 });
 
 test('empty grants cover nothing', () => {

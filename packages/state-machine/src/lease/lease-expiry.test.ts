@@ -275,6 +275,17 @@ test('a member that has lost the leadership keeps no lease in its heaps', () => 
   assert.deepEqual([expiries.size, checkpoints.size], [0, 0]);
 });
 
+test('a member that has lost the leadership refuses and forgets the renewals of expired leases', async () => {
+  const { clock, lessor, expiry } = start({ revokes: false });
+  expiry.promote(0);
+  lessor.grant(1n, 2);
+  clock.advance(3000);
+  const renewal = expiry.renew(1n);
+  expiry.demote();
+  assert.equal(await renewal, renewError.notPrimary);
+  assert.equal((expiry as unknown as Record<'pendingRenewals', { size: number }>).pendingRenewals.size, 0);
+});
+
 test('a renewal that waits for a checkpoint fails if the leadership ends meanwhile', async () => {
   const { lessor, expiry } = start({ checkpoints: true });
   lessor.grant(1n, 1000);
