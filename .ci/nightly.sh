@@ -1,15 +1,20 @@
 # shellcheck shell=sh
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
-nightly_parts='random mutations random_mutations platforms interfaces clients clusters disks mistakes autopilot backup
-  autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production
-  production_soak api_server chart chart_changes kubeadm'
+nightly_parts='longest_tests random mutations random_mutations platforms interfaces clients clusters disks mistakes
+  autopilot backup autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy
+  production production_soak api_server chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
   failed=
   for part in $nightly_parts; do .ci/run "$part" || failed="$failed $part"; done
   [ -z "$failed" ] || fail "these parts have failed:$failed"
+}
+
+stage_longest_tests() {
+  need_etcd
+  FORCE_COLOR=1 node scripts/test.mjs --nightly
 }
 
 stage_random() {

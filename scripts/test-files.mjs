@@ -1,4 +1,4 @@
-// Finds test files by their sources. A file `NAME.long.test.ts` is a long test, which `npm test` leaves out.
+// Finds test files by their sources. `npm test` leaves out `NAME.long.test.ts` and `NAME.nightly.test.ts`.
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { builtOf, sourceOf } from './portable.mjs';
@@ -6,8 +6,11 @@ import { builtOf, sourceOf } from './portable.mjs';
 /** @param {string} path */
 const isTest = (path) => /\.test\.(?:ts|mjs)$/.test(path);
 
+/** Returns `quick`, `long` or `nightly`. @param {string} path */
+export const tierOf = (path) => /\.(long|nightly)\.test\.\w+$/.exec(path)?.[1] ?? 'quick';
+
 /** @param {string} path */
-export const isLongTest = (path) => /\.long\.test\.\w+$/.test(path);
+export const isLongTest = (path) => tierOf(path) !== 'quick';
 
 /** @param {string} folder @returns {string[]} */
 function testsIn(folder) {
@@ -20,11 +23,12 @@ function testsIn(folder) {
 }
 
 /**
- * Returns the quick and the long test of a module, or of the module that a test is named after.
+ * Returns the tests of a module, or of the module that a test is named after.
  * @param {string} path
  */
 function testsBeside(path) {
-  const stemOf = (/** @type {string} */ name) => name.replace(/(?:\.long)?(?:\.test)?(?:\.(?:tsx?|m?js))?$/, '');
+  const stemOf = (/** @type {string} */ name) =>
+    name.replace(/(?:\.long|\.nightly)?(?:\.test)?(?:\.(?:tsx?|m?js))?$/, '');
   if (!statSync(dirname(path), { throwIfNoEntry: false })?.isDirectory()) return [];
   return readdirSync(dirname(path))
     .filter((name) => isTest(name) && stemOf(name) === stemOf(basename(path)))

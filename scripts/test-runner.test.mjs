@@ -5,7 +5,7 @@ import { join, relative, sep } from 'node:path';
 import { test } from 'node:test';
 import { scratchDir } from '@quorate/harness';
 import { root } from './checkout.mjs';
-import { testFiles } from './test-files.mjs';
+import { testFiles, tierOf } from './test-files.mjs';
 
 /** @param {string} path */
 const found = (path) => testFiles(root, join(root, path)).map((file) => relative(root, file).replaceAll(sep, '/'));
@@ -18,6 +18,11 @@ test('a source, a test, their compiled forms and their folder all name the compi
   assert.ok(found('packages/server/src/salvage').includes('packages/server/dist/salvage/salvage.long.test.js'));
   assert.deepEqual(found('packages/server/dist/salvage'), found('packages/server/src/salvage'));
   assert.deepEqual([...found('packages/cli/src/run.ts'), ...found('no/such/folder')], []);
+});
+
+test('the name of a file gives its tier, and a module finds a test of any tier', () => {
+  assert.deepEqual(['a.test.js', 'a.long.test.js', 'a.nightly.test.mjs'].map(tierOf), ['quick', 'long', 'nightly']);
+  assert.deepEqual(found('packages/cli/src/process-name.ts'), ['packages/cli/dist/process-name.nightly.test.js']);
 });
 
 test('a run ends with its failures, the reasons of skipped tests and the totals', () => {

@@ -2,6 +2,7 @@
 //
 //     npm test                        the quick tests
 //     npm test -- --long              the long tests (`*.long.test.ts`)
+//     npm test -- --nightly           the longest tests (`*.nightly.test.ts`)
 //     npm test -- packages/raft/src   all tests of folders, files or modules; further options go to `node --test`
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +10,7 @@ import { availableParallelism } from 'node:os';
 import { join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './checkout.mjs';
-import { isLongTest, testFiles } from './test-files.mjs';
+import { isLongTest, testFiles, tierOf } from './test-files.mjs';
 
 const batchFilesMax = 30;
 const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
@@ -61,13 +62,13 @@ const words = process.argv.slice(2).flatMap((word, i, all) => {
   return takesValue.test(word) ? [`${word}=${all[i + 1] ?? ''}`] : [word];
 });
 const names = words.filter((word) => !word.startsWith('-'));
-const options = words.filter((word) => word.startsWith('-') && word !== '--long');
-const isLong = words.includes('--long');
+const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
+const options = words.filter((word) => word.startsWith('-') && word !== `--${tier}`);
 const workspace = ['packages', 'examples', 'bench', 'conformance/src', 'fuzz', 'scripts'];
 const files =
   names.length > 0
     ? [...new Set(names.flatMap(testsNamed))]
-    : workspace.flatMap((name) => testFiles(root, join(root, name))).filter((path) => isLongTest(path) === isLong);
+    : workspace.flatMap((name) => testFiles(root, join(root, name))).filter((path) => tierOf(path) === tier);
 mkdirSync(join(root, '.build'), { recursive: true });
 const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
 const hasReporter = options.some((option) => option.startsWith('--test-reporter='));

@@ -28,6 +28,7 @@ jobs:
       fail-fast: false
       matrix:
         stage:
+          - longest_tests
           - random
           - mutations
           - random_mutations

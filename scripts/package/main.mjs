@@ -2,7 +2,7 @@
 //
 //     npm run package                      builds them
 //     npm run package -- --test            also tries them in empty projects outside the checkout
-//     npm run package -- --test-runners    also tries them with vitest and Jest
+//     npm run package -- --test-runners    also tries them with vitest, Jest and a browser
 import { parseArgs } from 'node:util';
 import { buildOrExit, compile, install } from '../checkout.mjs';
 

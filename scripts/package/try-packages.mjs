@@ -58,7 +58,7 @@ function tryPlayground(folder) {
 
 /**
  * @param {readonly string[]} tarballs
- * @param {boolean} hasRunners whether to try the test runners vitest and Jest, which npm installs for it
+ * @param {boolean} hasRunners whether to try the playground in a browser, and vitest and Jest, which npm installs
  */
 export async function tryPackages(tarballs, hasRunners) {
   const parent = mkdtempSync(join(tmpdir(), 'quorate-package-'));
@@ -87,18 +87,18 @@ export async function tryPackages(tarballs, hasRunners) {
   await step('the code of the READMEs', tryReadmes(parent));
   await step('the links in the READMEs', checkLinks(join(folder, 'node_modules')));
   await step('the tutorial', tryTutorial(parent));
-  const lessons = await step('the lessons of the playground', tryPlayground(folder));
-  console.log(
-    lessons
-      .match(/^# (?:pass|skipped) \d+/gm)
-      ?.join(', ')
-      .replaceAll('# ', '')
-      .replace(/^/, ' '.repeat(16)),
-  );
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   await step('TypeScript without @types/node', node(tsc, '-p', '.'));
   await step('TypeScript for a bundler', node(tsc, '-p', 'tsconfig.bundler.json'));
   if (hasRunners) {
+    const lessons = await step('the lessons of the playground', tryPlayground(folder));
+    console.log(
+      lessons
+        .match(/^# (?:pass|skipped) \d+/gm)
+        ?.join(', ')
+        .replaceAll('# ', '')
+        .replace(/^/, ' '.repeat(16)),
+    );
     await step('npm install of the test runners', npmInstall(folder, 'vitest', 'jest'));
     await step('vitest', npx('vitest', 'run', '--pool=threads', 'vitest.spec.mjs'));
     await step('Jest', npx('jest', 'jest.spec.js'));

@@ -1,5 +1,5 @@
-// Tests the page of an installed package in a browser. `npm run package -- --test` runs this file with the path of the
-// installed command; without a path, it tests the checkout. With `AXE_SCENES=all`, axe checks every scene.
+// Tests the page of an installed package in a browser. `npm run package -- --test-runners` runs this file with the path
+// of the installed command; without a path, it tests the checkout. With `AXE_SCENES=all`, axe checks every scene.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -7,7 +7,7 @@ import type { MemberRecoveryOptions } from './member-recovery.ts';
 
 const own = { keep: { kind: 'directory', text: '/data', path: '/data' } } as const;
 /** The stage nightly tries all steps. An odd stride keeps both kinds of crash. */
-const sampling = process.env.QUORATE_ALL_INPUTS === undefined ? 5 : 1;
+const sampling = process.env.QUORATE_ALL_INPUTS === undefined ? 13 : 1;
 const cases: Record<string, (machine: Machine, wal: string) => Promise<MemberRecoveryOptions>> = {
   'a lost majority': async () => ({}),
   'a lost log': async ({ disk }, wal) => disk.removeAll(wal).then(() => own),

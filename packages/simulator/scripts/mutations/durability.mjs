@@ -152,7 +152,7 @@ export const durability = [
     name: 'meta page is written before its pages are synced',
     why: 'The data pages and the meta page share one sync, so the disk may store the meta page first. After a power loss, the meta page refers to pages with old content.',
     seeds: 1,
-    test: 'bbolt/dist/crash.test.js',
+    test: 'bbolt/dist/crash.long.test.js',
     edits: [edit('dist/write-pages.js', 'syncs.push(file.datasync());', '')],
   },
   {
@@ -166,7 +166,7 @@ export const durability = [
     name: 'defragmentation commits an old index',
     why: 'The commit before a defragmentation stores the consistent index of the previous commit. After a crash, the member applies some entries twice.',
     seeds: 1,
-    test: 'storage/dist/backend/defragmenter.test.js',
+    test: 'storage/dist/backend/defragmenter.long.test.js',
     edits: [
       edit(
         'backend/defragmenter.js',

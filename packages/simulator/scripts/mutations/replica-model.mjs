@@ -48,7 +48,7 @@ export const replicaModel = [
   {
     name: 'removed node is disconnected before the sync',
     why: 'After a power loss, the node counts the removed node as a voter again, although it has told that node to stop.',
-    test: 'replica/dist/simulation/slow-machines.test.js',
+    test: 'replica/dist/simulation/slow-machines.long.test.js',
     edits: [
       edit(
         'library/node-parts.js',

@@ -1,4 +1,4 @@
-// A program that uses the installed package with its own storage. pack.long.test.ts checks its types and runs it.
+// A program that uses the installed package with its own storage. pack.nightly.test.ts checks its types and runs it.
 import {
   countWithinSize,
   createConfState,

@@ -70,7 +70,7 @@ test('the stages of a whole run share the build of the stage tools', { skip }, (
 });
 
 test('a failed step ends CI, also if it runs in the background', { skip }, () => {
-  const steps = { '--long': 'tests', 'e2e.test': 'tools', replica: 'packages', grpc: 'etcd' };
+  const steps = { '--long': 'tests', 'e2e.test': 'tools', executable: 'packages', grpc: 'etcd' };
   for (const [word, stage] of Object.entries(steps)) {
     const { status, stdout } = runCi([stage, 'faults'], failing(word));
     assert.equal(status, 7, word);
