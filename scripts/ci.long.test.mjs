@@ -63,9 +63,9 @@ test('each stage has a job in the workflow, and each suite runs in a stage', { s
   assert.deepEqual([...new Set(matchesOf(nightly.stdout, /--suite (\S+)/g))].sort(), suites.sort());
 });
 
-test('the stages of a whole run share the build of the stage tools', { skip }, () => {
-  const [first, rest] = runCi([]).stdout.split('== tools passed');
-  assert.match(first, /setup\.mjs/);
+test('the stages of a whole run share the build of the stage check', { skip }, () => {
+  const [first, rest] = runCi([]).stdout.split('== check passed');
+  assert.match(first, /run -s check/);
   assert.doesNotMatch(rest, /setup\.mjs/);
 });
 
