@@ -35,6 +35,10 @@ const excluded: Readonly<Record<PackageName, readonly Exclusion[]>> = {
       reason: 'expects that the default of etcd 3.5 for --v2-deprecation ends the start; Quorate accepts old flags',
     },
     {
+      tests: ['TestBreakConsistentIndexNewerThanSnapshot'],
+      reason: 'expects that a database older than the last snapshot ends the start; Quorate heals it from the log',
+    },
+    {
       tests: ['TestEtcdPeerLocalAddr'],
       reason: 'needs a network interface with a route to the internet',
     },
