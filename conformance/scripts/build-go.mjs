@@ -76,8 +76,8 @@ function isUpToDate(program) {
 
 function build(program, cwd = moduleDirOf(program), mode = 'readonly') {
   const target = join(binDir, program.name);
-  // The build writes to another file and renames it, so that an interrupted build never looks up to date.
-  const partial = `${target}.part`;
+  // The build writes to a file of its own and renames it, so that an interrupted build never looks up to date.
+  const partial = `${target}.${process.pid}.part`;
   const command = program.test ? ['test', '-c', '-vet=off'] : ['build'];
   if (program.tags !== undefined) command.push(`-tags=${program.tags}`);
   const run = spawnSync('go', [...command, '-trimpath', '-o', partial, program.package], {
