@@ -76,8 +76,9 @@ export class Matrix implements Site {
   }
 
   /** Runs the cell until the activities have really overlapped, and checks all keys after each attempt. */
-  async run(cell: Cell): Promise<void> {
+  async run(cell: Cell, onRepeat: () => void): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      if (attempt > 0) onRepeat();
       try {
         if (await this.attempt(cell)) return;
       } catch (error) {

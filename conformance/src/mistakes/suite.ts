@@ -24,8 +24,9 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
       const matrix = await Matrix.prepare(cluster, random);
       while (cells.length > 0) {
         const cell = cells.shift() as Cell;
+        const onRepeat = () => report.repeatSetup(nameOf(cell), 'the activities have not overlapped');
         // After a failure the directory may be damaged, so that the next cell needs a new cluster.
-        if (!(await report.check(nameOf(cell), () => matrix.run(cell)))) return;
+        if (!(await report.check(nameOf(cell), () => matrix.run(cell, onRepeat)))) return;
       }
     });
   }
