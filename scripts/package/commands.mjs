@@ -6,6 +6,7 @@ import { root } from '../checkout.mjs';
 import { npmCommand } from '../portable.mjs';
 
 export const tarballFolder = join(root, '.build', 'packages');
+const timeoutMs = 240_000;
 
 /** @param {string} name such as `quorate` or `quorate-raft` */
 export function tarballOf(name) {
@@ -23,10 +24,10 @@ export function tarballOf(name) {
  */
 export function run(cwd, [program, ...args], variables = {}) {
   return new Promise((resolve, reject) => {
-    const options = { cwd, env: { ...process.env, ...variables }, timeout: 240_000 };
+    const options = { cwd, env: { ...process.env, ...variables }, timeout: timeoutMs };
     execFile(program, args, options, (error, stdout) => {
       if (error === null) resolve(stdout);
-      else reject(new Error(`${error.message}${stdout}`));
+      else reject(new Error(`${error.killed ? `No end within ${timeoutMs} ms. ` : ''}${error.message}${stdout}`));
     }).stdin?.end();
   });
 }
