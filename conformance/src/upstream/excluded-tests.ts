@@ -39,6 +39,10 @@ const excluded: Readonly<Record<PackageName, readonly Exclusion[]>> = {
       reason: 'expects that a database older than the last snapshot ends the start; Quorate heals it from the log',
     },
     {
+      tests: ['TestEtcdPeerCNAuth'],
+      reason: 'waits for a TLS alert, which Node.js cannot send; the suite `tls` checks that the peer is rejected',
+    },
+    {
       tests: ['TestEtcdPeerLocalAddr'],
       reason: 'needs a network interface with a route to the internet',
     },

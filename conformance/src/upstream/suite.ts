@@ -5,12 +5,14 @@ import { findExclusionReason, quickTests } from './excluded-tests.ts';
 import { readOutcome, type TestOutcome } from './outcome.ts';
 import { buildTestPrograms, type PackageName, packages, type TestedPrograms, TestPrograms } from './test-programs.ts';
 
-// Runs etcd's end-to-end tests with the server under test instead of etcd. Many tests give a cluster only ten seconds,
-// so a test that fails beside others runs again alone, and only that result counts. A test that also fails with the
-// real etcd on this machine is skipped.
+// Runs etcd's end-to-end tests with the server under test instead of etcd. Each test runs once. A test that also fails
+// with the real etcd on this machine is skipped.
 
 /** The tests mostly wait for their clusters, so more of them run at once than there are processors. */
 const testsPerProcessor = 1.5;
+
+/** These tests kill a member just after a write, and then edit that write in the database. */
+const testsOfCommittedWrites: readonly string[] = ['TestHTTPLivezReadyzHandler'];
 
 interface Test {
   readonly packageName: PackageName;
@@ -26,38 +28,23 @@ async function runTest(
   { packageName, name }: Test,
   tested: TestedPrograms,
 ): Promise<TestOutcome> {
-  const { stdout, stderr, exit } = await programs.run(packageName, name, tested);
+  const env = testsOfCommittedWrites.includes(name) ? { ETCD_BACKEND_BATCH_LIMIT: '1' } : {};
+  const { stdout, stderr, exit } = await programs.run(packageName, name, tested, { env });
   return readOutcome(name, `${stdout}${stderr}`, exit);
 }
 
-const testedPrograms = ({ serverUnderTest: server, tools }: Options): TestedPrograms => ({ server, tools });
-
-const titleOf = ({ packageName }: Test, name: string): string => `upstream: ${packageName}: ${name}`;
-
-/** Runs a test with nothing beside it. A failure counts only if the real etcd passes. */
-async function runAlone(programs: TestPrograms, test: Test, options: Options, report: Report): Promise<void> {
-  report.note(`runs again alone: ${titleOf(test, test.name)}`);
-  const outcome = await runTest(programs, test, testedPrograms(options));
+async function checkTest(programs: TestPrograms, test: Test, options: Options, report: Report): Promise<void> {
+  const outcome = await runTest(programs, test, { server: options.serverUnderTest, tools: options.tools });
   const hasFailed = failedOf(outcome).length > 0;
   const referenceFailures = hasFailed
     ? failedOf(await runTest(programs, test, { server: options.reference, tools: '3.7' }))
     : [];
-  reportOutcome(test, outcome, referenceFailures, options, report);
-}
-
-function reportOutcome(
-  test: Test,
-  { results, output }: TestOutcome,
-  referenceFailures: readonly string[],
-  options: Options,
-  report: Report,
-): void {
-  for (const [name, result] of results) {
-    const title = titleOf(test, name);
+  for (const [name, result] of outcome.results) {
+    const title = `upstream: ${test.packageName}: ${name}`;
     if (result === 'passed') report.pass(title);
     else if (result === 'skipped') report.skip(title, 'the test skips itself');
     else if (referenceFailures.includes(name)) report.skip(title, `fails with ${options.reference} too`);
-    else report.fail(title, output);
+    else report.fail(title, outcome.output);
   }
 }
 
@@ -84,14 +71,9 @@ export async function runUpstreamSuite(options: Options, report: Report): Promis
   const programs = new TestPrograms();
   const tests = await chooseTests(programs, options, report);
   const concurrency = programs.isolated ? Math.ceil(availableParallelism() * testsPerProcessor) : 1;
-  const again: Test[] = [];
+  const queue = tests.values();
   const work = async (): Promise<void> => {
-    for (let test = tests.shift(); test !== undefined; test = tests.shift()) {
-      const outcome = await runTest(programs, test, testedPrograms(options));
-      if (failedOf(outcome).length > 0) again.push(test);
-      else reportOutcome(test, outcome, [], options, report);
-    }
+    for (const test of queue) await checkTest(programs, test, options, report);
   };
   await Promise.all(Array.from({ length: concurrency }, work));
-  for (const test of again) await runAlone(programs, test, options, report);
 }
