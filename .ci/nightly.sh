@@ -31,7 +31,7 @@ stage_random() {
 
 stage_mutations() {
   need_build
-  node packages/raft/scripts/mutations.mjs
+  node packages/raft/scripts/mutations.mjs --fast
   node packages/simulator/scripts/mutations.mjs
 }
 

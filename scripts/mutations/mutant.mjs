@@ -35,6 +35,14 @@ async function load(path) {
 
 if (search === undefined) {
   const { beforeEach } = await import('node:test');
+  /** @type {{ name: string, signal: AbortSignal }[]} */
+  const started = [];
+  // No timer or I/O is left that could end a waiting test. Node.js 24 would let such a test wait forever.
+  process.prependListener('beforeExit', () => {
+    const waiting = started.findLast(({ signal }) => !signal.aborted);
+    if (waiting !== undefined) report({ kind: 'detected', checker: 'unit test', text: waiting.name });
+  });
+  beforeEach((context) => void started.push(context));
   // The tests wait until all files have loaded, because a failure before that could hide a file that does not load.
   beforeEach(() => loading.then(() => reportProgress({ kind: 'progress' })));
   const loading = (async () => {

@@ -36,6 +36,16 @@ const wrong = body('return a - b;');
 const cases = [
   ['a failed test detects a mutation', { tests, edits: wrong }, /^unit test: adds$/],
   ['a checker detects a mutation', { search, edits: wrong }, /^seed 7, sum: is wrong$/],
+  [
+    'a test that can never end detects a mutation',
+    { tests: testsOf("test('waits', () => new Promise((end) => add(1, 2) === 3 && end()));"), edits: wrong },
+    /^unit test: waits$/,
+  ],
+  [
+    'a skipped test detects nothing',
+    { tests: testsOf("test('skips', (t) => t.skip()); test('passes', (t) => t.test('too', () => {}));"), edits: wrong },
+    /^NOT DETECTED$/,
+  ],
   ['a harmless mutation survives', { tests, edits: body('return b + a;') }, /^NOT DETECTED$/],
   ['a mutation that does not parse is invalid', { search, edits: body(')))') }, /^INVALID.*SyntaxError/],
   ['a mutation that does not link is invalid', { tests, edits: [edit('product.mjs', 'export', '')] }, /^INVALID.*add/],

@@ -7,9 +7,7 @@ import { report } from './report.mjs';
  */
 function verdictOf({ name, details: { error } }) {
   const hasFailed = ['testCodeFailure', 'uncaughtException', 'unhandledRejection'].includes(error.failureType);
-  // The test waits for an event, and the process has no timer or I/O left that could cause the event.
-  const isDeadlock = /the event loop has already resolved/.test(error.message);
-  return hasFailed || isDeadlock
+  return hasFailed
     ? { kind: 'detected', checker: 'unit test', text: name }
     : { kind: 'inconclusive', text: `${name}: ${error.message}` };
 }
