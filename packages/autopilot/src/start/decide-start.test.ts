@@ -4,7 +4,7 @@ import type { Damage } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
 import type { Instance } from '@quorate/storage';
 import type { MemberStatus } from '../protocol.ts';
-import { decideStart, type StartView } from './decide-start.ts';
+import { decideStart, newestOf, type StartView } from './decide-start.ts';
 import type { MemberPeer, Peer } from './survey.ts';
 
 const listOf = (count: number, servedCount = count) =>
@@ -183,4 +183,24 @@ test('a member that waits remembers its cluster only if no flag leads to that cl
     return decision.clusterUrls;
   };
   assert.deepEqual([remembered({}), remembered({ namedUrls: [] })], [undefined, ['u1', 'u2', 'u3']]);
+  const instance = instanceOf('a');
+  const unlisted = { namedUrls: [], ownUrls: ['u4'], own: { clusterId: 7n, instance } };
+  assert.equal(remembered(unlisted), undefined, 'the cluster does not list the member');
+});
+
+test('the leader has the newest list, or else the member with more entries, or with more members that have served', () => {
+  const ahead = withStatus(running(2, 0, listOf(3, 1)), { appliedIndex: 10 });
+  const pairs = [
+    [running(3, 3), ahead],
+    [ahead, running(3, 0)],
+    [plain(2), { ...plain(3), members: listOf(3, 2) }],
+  ];
+  for (const pair of pairs) for (const peers of [pair, pair.toReversed()]) assert.equal(newestOf(peers), pair[0]);
+});
+
+test('a member keeps its id beside a peer without the autopilot only if that peer leads, at any of its URLs', () => {
+  const members = listOf(4).map((one) => ({ ...one, peerUrls: [`second${one.id}`, ...one.peerUrls] }));
+  const kindUnder = (leader: number) =>
+    decide([running(2, leader, members), { ...plain(3), members }], { ownUrls: ['second1', 'u1'] }).kind;
+  assert.deepEqual([3, 4, 0].map(kindUnder), ['resume', 'wait', 'wait']);
 });

@@ -6,7 +6,7 @@ import { endOf, Succession } from '../catalog/succession.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { emptyManifest, type Predecessor, type SnapshotEntry } from '../format/manifest.ts';
 import { hashName, hex32, segmentName, snapshotName, timelineName } from '../format/names.ts';
-import { planRetention } from './retention.ts';
+import { type Pruning, planRetention } from './retention.ts';
 
 const stepMs = 100_000;
 const yearMs = 365 * 86_400_000;
@@ -116,8 +116,8 @@ test('the parts of a merged segment go a minute after it', () => {
   const own = timelineOf(ownId, files);
   const removedAt = (runMs: number) =>
     planRetention(new Succession([own]), { own, runMs, retentionMs: 1e9 })[0]?.needless;
-  assert.deepEqual(removedAt(50_000), []);
-  assert.deepEqual(removedAt(70_000), [segment(1, 1), segment(2, 2)]);
+  assert.deepEqual(removedAt(60_001), []);
+  assert.deepEqual(removedAt(60_002), [segment(1, 1), segment(2, 2)]);
 });
 
 test('the snapshots of an ended timeline stay without their segments, unless another timeline continues it', () => {
@@ -161,4 +161,66 @@ test('the segments of an ended timeline without any snapshot expire', () => {
   const own = drawTimeline(ownId, { predecessors: [{ ...endOf(earlier), sinceRunMs: 0, pausedMs: 0 }] });
   const plans = planRetention(new Succession([own, earlier]), { own, runMs: own.runMs, retentionMs: stepMs });
   assert.equal(plans[1]?.expired.filter((name) => name.endsWith('.seg')).length, 2);
+});
+
+test('an ended timeline loses needless files after a minute, and expires after a retention, or two with pauses', () => {
+  const [earlier, sinceRunMs, retentionMs] = [drawTimeline(earlierId, {}), 50 * stepMs, 10 * stepMs];
+  const cases = [
+    [59_999, 0, 'nothing'],
+    [60_000, 0, 'needless'],
+    [retentionMs - 1, 0, 'needless'],
+    [retentionMs, 0, 'expired'],
+    [1, 2 * retentionMs - 2, 'nothing'],
+    [1, 2 * retentionMs - 1, 'expired'],
+  ] as const;
+  for (const [ageMs, pausedMs, expected] of cases) {
+    const own = drawTimeline(ownId, { steps: 1, predecessors: [{ ...endOf(earlier), sinceRunMs, pausedMs }] });
+    const [, plan] = planRetention(new Succession([own, earlier]), { own, runMs: sinceRunMs + ageMs, retentionMs });
+    const removed = (['expired', 'needless'] as const).find((kind) => plan?.[kind].length) ?? 'nothing';
+    assert.equal(removed, expected, `${ageMs} ms, and a pause of ${pausedMs} ms`);
+  }
+});
+
+/** The manifest lacks a snapshot without a run time. */
+type Saved = readonly [revision: number, runMs: number | undefined, timeMs?: number];
+
+/** Plans a retention of one step for a timeline in which each snapshot is from another process. */
+function planFor(saved: readonly Saved[], runMs: number, otherNames: readonly string[] = []) {
+  const all = saved.map(([high, runMs, timeMs = 0], i) => {
+    const job = hex32((i + 1) * 2 ** 24);
+    const name = snapshotName(ownId, { low: high, high, timeMs, users: job, job, isEncrypted: false });
+    return { name, high, runMs, bytes: 1, members: [] };
+  });
+  const snapshots = all.flatMap(({ runMs, ...entry }) => (runMs === undefined ? [] : { ...entry, runMs }));
+  const files = [...all, ...otherNames.map((name) => ({ name, bytes: 1 }))];
+  const own = timelineOf(ownId, files, { ...emptyManifest, snapshots });
+  return planRetention(new Succession([own]), { own, runMs, retentionMs: stepMs })[0] as Pruning;
+}
+
+test('files expire after eight long pauses, unless a later time has gone back or is unknown', () => {
+  const paused = Array.from({ length: 10 }, (_, i): Saved => [i + 1, i + 1, (i + 1) * yearMs]);
+  const oldestWith = (runMs: number | undefined, timeMs: number) =>
+    planFor([...paused, [11, runMs, timeMs]], 20).base?.high;
+  assert.equal(oldestWith(11, 11 * yearMs), 3);
+  assert.equal(oldestWith(10, 10 * yearMs), 2);
+  assert.equal(oldestWith(11, 9 * yearMs), undefined);
+  assert.equal(oldestWith(9, 11 * yearMs), undefined);
+  assert.equal(oldestWith(undefined, 11 * yearMs), undefined);
+});
+
+test('the newest hash stays, and so does the last hash up to each snapshot that stays', () => {
+  const revisions = [9, 10, 11, 19, 21, 29, 30, 31, 32];
+  const nameOf = (revision: number) => hashName(ownId, { revision, compactRevision: 0, timeMs: 0, hash: 1 });
+  const saved = [10, 20, 30].map((revision, i): Saved => [revision, i + 1]);
+  const { expired, needless } = planFor(saved, stepMs + 1, revisions.map(nameOf));
+  const kept = revisions.filter((revision) => ![...expired, ...needless].includes(nameOf(revision)));
+  assert.deepEqual(kept, [10, 19, 30, 32]);
+});
+
+test('the changes after the oldest snapshot stay, even if the job has saved them long before that snapshot', () => {
+  const segments = [1, 2, 3].map((i) =>
+    segmentName(ownId, { after: i, last: i + 1, fromMs: i, untilMs: i, job: hex32(1), firstNumber: i, lastNumber: i }),
+  );
+  const saved = [2, 4].map((revision): Saved => [revision, revision * stepMs]);
+  assert.deepEqual(planFor(saved, 4 * stepMs, segments).expired, segments.slice(0, 1));
 });

@@ -76,7 +76,10 @@ const rows: readonly (readonly [string, Change, RegExp])[] = [
   ['refuses a log that ends before a mark', { durableIndex: 101 }, lostEnd],
   ['refuses a gap that nothing explains', { log: { isEndUncertain: true }, database: undefined }, /has a gap/],
   ['accepts a gap that the database explains', { log: { isEndUncertain: true } }, fromNewest],
-  ['keeps an intact database', { place: 'log', commits: [intact] }, /^new log, 0 bytes$/],
+  ['rebuilds a damaged database if the start has failed at the log', { place: 'log' }, /^checkpoint 70, new log/],
+  ['accepts a log that ends at a mark', { durableIndex: 100 }, fromNewest],
+  ['keeps a database that ends at the snapshot', { place: 'log', commits: [intact], snapshotIndex: 90 }, /^new log/],
+  ['keeps an intact database', { place: 'log', commits: [commitAt(70), intact] }, /^new log, 0 bytes$/],
   [
     'says that a new log lacks a torn write',
     { place: 'log', commits: [intact], log: { isTorn: true } },

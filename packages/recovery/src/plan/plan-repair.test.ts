@@ -42,7 +42,7 @@ test('a salvage continues above the revisions of other files and members', () =>
   const bumpFor = (otherRevision: number) => {
     const findings = { ...found, healing, salvage: { ...(salvage as SalvageTrial), otherRevision } };
     const plan = planRepair(findings, { replaces: false, losses: 'named' });
-    return plan.kind === 'salvage' && plan.work.kind === 'restore' && plan.work.revisionBump;
+    return plan.kind === 'salvage' && plan.work.kind === 'restore' && plan.work.isSalvage && plan.work.revisionBump;
   };
   assert.deepEqual([0, 5, 105].map(bumpFor), [1e9, 1e9, 1e9 + 100]);
 });
@@ -70,6 +70,7 @@ const rows: readonly (readonly [string, Partial<RepairFindings & Permissions>, R
   ['restores a bit before a salvage', { ...failed, bits: 'untried' }, /^try-bits$/],
   ['needs no salvage after a restored bit', { ...failed, bits: 'restored' }, /^heal in 0$/],
   ['salvages after a failed healing', failed, /^try-salvage$/],
+  ['does not salvage if the caller allows only a healing', { ...failed, onlyHeals: true }, /no healing helps/],
   ['does not repeat a failed salvage', { ...failed, salvage: { reason: 'no room' } }, /no room/],
   ['needs no flag for a salvage that loses no write', { ...salvaged({}), losses: 'none' }, /^salvage in 8$/],
   ['needs the flag to lose writes', { ...salvaged({ more: { losesWrites: true } }), losses: 'none' }, /may lose/],

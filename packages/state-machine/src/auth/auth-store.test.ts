@@ -247,3 +247,43 @@ test('all tokens become invalid when a snapshot is restored, because it does not
   store.restore(createMemoryBackend({ clock }));
   assert.deepEqual(ended, ['all']);
 });
+
+test('each revocation and deletion raises the auth revision, and root has no protection while auth is disabled', async () => {
+  await play(`
+    user-add root
+    role-add root
+    user-grant root root
+    status => off at 4
+    user-revoke root root
+    status => off at 5
+    role-delete root
+    role-get root => ErrGRPCRoleNotFound
+    status => off at 6
+    user-delete root
+    user-get root => ErrGRPCUserNotFound
+    status => off at 7
+  `);
+});
+
+test('deleted users and roles stay deleted after a restart', async () => {
+  const auth = await open();
+  for (const name of 'abc') auth.setUp(`user-add ${name}`, `role-add ${name}`);
+  auth.setUp('user-delete a', 'role-delete b');
+  const { records } = new AuthStore({ backend: auth.machine.backend, leases: noLeases });
+  assert.deepEqual([records.userNames().join(), records.roleNames().join()], ['b,c', 'a,c']);
+});
+
+test('a member knows since when a user has a password, until a snapshot may have changed the password', async () => {
+  const [follower, leader] = [await open(), await open()];
+  for (const auth of [follower, leader])
+    auth.setUp('user-add same', 'user-add changed', 'user-add empty none', 'user-add gone', 'user-delete gone');
+  leader.setUp('passwd changed aGFzaA==', 'user-add new');
+  const known = () =>
+    ['same', 'changed', 'empty', 'gone', 'new'].map((name) => {
+      const password = follower.machine.auth.records.password(name);
+      return password && `${password.isExact ? 'at' : 'by'} ${password.sinceRevision}`;
+    });
+  assert.deepEqual(known(), ['at 2', 'at 3', 'at 4', undefined, undefined]);
+  follower.machine.auth.restore(leader.machine.backend);
+  assert.deepEqual(known(), ['at 2', 'by 8', 'by 8', undefined, 'by 8']);
+});

@@ -47,3 +47,11 @@ test('a grant with an empty start stands after all others, as in etcd', () => {
   const tree = new GrantTree([{ start: new Uint8Array(), end: Uint8Array.of(1) }, later]);
   assert.deepEqual((tree as unknown as { root: Node }).root.left?.interval, later);
 });
+
+test('grants with the same start are in the order of their ends, and before etcd 3.7 in the order of insertion', () => {
+  const grant = (start: number, end: number) => ({ start: Uint8Array.of(start), end: Uint8Array.of(end) });
+  const grants = [grant(2, 9), grant(2, 3), grant(4, 5)];
+  // The middle grant becomes the root, and this search ends there.
+  const finds = (tree: GrantTree) => tree.findsGrant(Uint8Array.of(8), Uint8Array.of(1));
+  assert.deepEqual([new GrantTree(grants), new GrantTree(grants, false)].map(finds), [true, false]);
+});

@@ -48,3 +48,8 @@ test('empty grants cover nothing', () => {
   const covers = union(['b', 'a'], ['c', 'c']);
   assert.deepEqual([covers('a'), covers('b'), covers('c')], [false, false, false]);
 });
+
+test('a range end that only begins with the byte 0 is an end', () => {
+  const covers = union(['\0', '\0b']);
+  assert.deepEqual([covers('\0a'), covers('\0b'), covers('a')], [true, false, false]);
+});

@@ -5,6 +5,7 @@ import { emptyBytes, latin1ToBytes, nextBelow, type Random, SeededRandom } from 
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from '../apply/testing/test-machine.ts';
 import { anonymous } from './identity.ts';
+import { Permissions } from './permissions.ts';
 import { AuthMachine, permissionTypes } from './testing/auth-machine.ts';
 import { type NaiveGrant, NaivePermissions } from './testing/naive-permissions.ts';
 
@@ -122,6 +123,63 @@ test('a change of roles changes the permissions of their users at once', async (
   assert.equal(machine.put('a', 'v'), denied);
   auth.as('root').setUp('user-delete alice').as('alice');
   assert.equal(machine.put('a', 'v'), denied);
+});
+
+test('a snapshot changes the permissions of a user at once', async () => {
+  const { machine } = await withAlice('write a');
+  assert.equal(symbol(machine.put('a', 'v')), 'ok');
+  machine.auth.restore((await withAlice('read a')).machine.backend);
+  assert.equal(machine.put('a', 'v'), denied);
+});
+
+test('root may write all keys, a user the keys of its grants, and an unknown user no key', async () => {
+  const { permissions } = (await withAlice('write a c', 'readwrite c e', 'read x')).machine.auth;
+  assert.deepEqual(permissions.writableBy('root'), [{ start: emptyBytes, end: undefined }]);
+  assert.deepEqual(permissions.writableBy('alice'), [{ start: bytes('a'), end: bytes('e') }]);
+  assert.deepEqual(permissions.writableBy('nobody'), []);
+  assert.equal(permissions.writableBy('alice'), permissions.writableBy('alice'), 'the grants are merged only once');
+});
+
+test('a list of leases needs read permission for the keys of each lease', async () => {
+  const { auth, identity } = (await withAlice('read 1', 'write 2')).machine;
+  const permissions = new Permissions(auth.records, { keysOf: (id) => [`${id}`] });
+  assert.equal(permissions.checkKeysOfLeases(identity, [1n]), undefined);
+  assert.equal(permissions.checkKeysOfLeases(identity, [1n, 2n]), denied);
+});
+
+test('the check of a transaction reads the keys of each lease only once', async () => {
+  const { auth, identity } = (await withAlice('write a z')).machine;
+  const read: bigint[] = [];
+  const keysOf = (id: bigint) => {
+    read.push(id);
+    return ['k'];
+  };
+  const success = [1n, 0n, 2n, 1n, 2n].map((lease, i) => putOp(`a${i}`, 'v', { lease }));
+  const error = new Permissions(auth.records, { keysOf }).checkTxn(
+    identity,
+    etcdserverpb.TxnRequest.create({ success }),
+  );
+  assert.deepEqual([error, read], [undefined, [1n, 2n]]);
+});
+
+test('a token counts as old only before the current auth revision, and only while auth is enabled', async () => {
+  const auth = await withAlice();
+  const { records, revision } = auth.machine.auth;
+  const permissions = new Permissions(records, { keysOf: () => ['k'] });
+  const isOld = (authRevision: number) => permissions.revokesWithOldToken({ username: 'root', authRevision }, 1n);
+  assert.deepEqual([isOld(revision - 1), isOld(revision)], [true, false]);
+  auth.as('root').setUp('disable');
+  assert.equal(isOld(revision - 1), false);
+});
+
+test('the check of an inverted range follows the order of grants in the current cluster version', async () => {
+  // The root of etcd's tree decides. It is the second grant in 3.6, and the grant with the middle end in 3.7.
+  const { machine } = await withAlice('read b c', 'read b \\0', 'read b d');
+  const results = ['3.6.0', '3.7.0', '3.6.0'].map((version) => {
+    machine.clusterVersion = version;
+    return machine.auth.permissions.checkRange(machine.identity, bytes('x'), bytes('a'));
+  });
+  assert.deepEqual(results, [undefined, denied, undefined]);
 });
 
 const letters = ['a', 'b', 'c', 'd', 'e'];

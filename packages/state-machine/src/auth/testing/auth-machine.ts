@@ -23,9 +23,7 @@ export class AuthMachine {
 
   /** Runs one request and returns its result as text, or the symbol of the error. */
   run(line: string): string {
-    const [verb = '', ...words] = line.split(' ');
-    const result = this.machine.propose(requestOf(verb, words.map(unquote)));
-    return textOf(result);
+    return textOf(this.machine.propose(parseRequest(line)));
   }
 
   /** Runs requests that must all succeed. */
@@ -36,6 +34,11 @@ export class AuthMachine {
     }
     return this;
   }
+}
+
+export function parseRequest(line: string): etcdserverpb.InternalRaftRequest {
+  const [verb = '', ...words] = line.split(' ');
+  return etcdserverpb.InternalRaftRequest.create(requestOf(verb, words.map(unquote)));
 }
 
 /** `''` means an empty text, and `\0` means the byte 0. */
