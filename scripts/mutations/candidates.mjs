@@ -24,7 +24,7 @@ const replacements = [
 ];
 
 /** Such lines decide nothing about data, access or leases. */
-const skippedLine = /^\s*(?:\/?\*|\/\/|import )|\b(?:assert|logger|metrics|log|warnings)\b|[gG]auge|[cC]ounter/;
+const skippedLine = /^\s*(?:\/?\*|\/\/|import )|\b(?:assert|logger|metrics|warnings)\b|\blog\(|[gG]auge|[cC]ounter/;
 const text = /'(?:[^'\\]|\\.)*'|`[^`]*`|"[^"]*"/g;
 
 /**
