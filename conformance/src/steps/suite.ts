@@ -7,6 +7,7 @@ import {
   scratchDir,
   serverProgram,
   toolProgram,
+  withScratchDirs,
 } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
@@ -138,7 +139,9 @@ async function runFiles(
 ): Promise<void> {
   for (const file of files) {
     if (!file.name.includes(options.filter) || !file.clients.includes(comparison.client)) continue;
-    await report.guard(`${comparison.title} ${file.name}`, () => runFile(file, comparison, report));
+    await report.guard(`${comparison.title} ${file.name}`, () =>
+      withScratchDirs(options.keep, () => runFile(file, comparison, report)),
+    );
   }
 }
 

@@ -7,6 +7,7 @@ import {
   serverProgram,
   spawnServer,
   waitUntil,
+  withScratchDirs,
 } from '@quorate/harness';
 import { makeCertificateShapes } from '@quorate/tls/testing';
 import type { Options } from '../options.ts';
@@ -51,7 +52,7 @@ export async function runPeerParts(fixture: TlsFixture, options: Options, report
       const name = `tls peers ${kinds.join(' ')}, ${part.name}`;
       if (!name.includes(options.filter)) continue;
       if (kinds.includes('etcd37') && report.lacks(name, serverProgram('etcd37'))) continue;
-      await report.check(name, () => runPeerPart(kinds, part));
+      await report.check(name, () => withScratchDirs(options.keep, () => runPeerPart(kinds, part)));
     }
   }
 }

@@ -2,7 +2,6 @@ import {
   type ClientVersion,
   type RunningServer,
   referenceOf,
-  removeScratchDir,
   scratchDir,
   serverProgram,
   toolProgram,
@@ -43,7 +42,6 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
   await runStartParts(fixture, options, report);
   await runPeerParts(fixture, options, report);
   if (!options.quick) await runShapeParts(fixture, options, report);
-  if (!options.keep) removeScratchDir(folder);
 }
 
 async function runClientPart(name: string, part: ClientPart, folder: string, run: ClientRun): Promise<void> {

@@ -33,6 +33,17 @@ export function removeScratchDir(directory: string): void {
   scratchDirs.delete(directory);
 }
 
+/**
+ * Runs `work`, and then removes the scratch directories that were created meanwhile, because each server allocates
+ * about 128 MB. No other work may run at the same time.
+ */
+export async function withScratchDirs(keepFiles: boolean, work: () => Promise<unknown>): Promise<void> {
+  const earlier = new Set(scratchDirs);
+  await work();
+  if (keepFiles) return;
+  for (const directory of scratchDirs) if (!earlier.has(directory)) removeScratchDir(directory);
+}
+
 /** Kills all child processes and removes the scratch directories. */
 export function cleanUp(keepFiles: boolean): void {
   for (const child of children) child.kill('SIGKILL');

@@ -79,3 +79,10 @@ test('free ports differ, are below those that the system assigns, and stay reser
     .unref();
   await assert.rejects(once(holder, 'listening'), { code: 'EADDRINUSE' });
 });
+
+test('the scratch directories of a part of a run are removed after that part, unless they are kept', async () => {
+  const directories = [harness.scratchDir('earlier')];
+  for (const keepFiles of [true, false])
+    await harness.withScratchDirs(keepFiles, async () => directories.push(harness.scratchDir('part')));
+  assert.deepEqual(directories.map(existsSync), [true, true, false]);
+});

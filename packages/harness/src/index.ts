@@ -1,6 +1,6 @@
 export { setTimeout as sleep } from 'node:timers/promises';
 export { PeerNetwork, waitUntil } from '@quorate/testing/network';
-export { cleanUp, removeScratchDir, scratchDir } from './clean-up.ts';
+export { cleanUp, removeScratchDir, scratchDir, withScratchDirs } from './clean-up.ts';
 export * from './faults.ts';
 export { fileDigests } from './file-digests.ts';
 export * from './launch.ts';
