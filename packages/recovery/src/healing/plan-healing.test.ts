@@ -100,8 +100,10 @@ const rows: readonly (readonly [string, Change, RegExp])[] = [
   ],
   ['refuses checkpoints without a proof', { log: samples() }, noBase],
   ['tries a checkpoint from before the log', { commits: [damaged, commitAt(49)], log: samples() }, /^received 49/],
+  ['refuses a checkpoint without a mark', { commits: [damaged, commitAt(0)], log: samples() }, noBase],
+  ['needs a proof for a checkpoint at the first entry', { commits: [damaged, commitAt(50)], log: samples() }, noBase],
   [
-    'refuses that checkpoint if the log has the request of another one',
+    'refuses a checkpoint from before the log if the log has the request of another one',
     { commits: [damaged, commitAt(49, { isRecorded: false })], log: samples([90, 90]) },
     noBase,
   ],
