@@ -136,6 +136,7 @@ test('requests of the v2 store change the membership', async () => {
     'version 3.4.0',
     'version 3.6.0',
   ]);
+  assert.deepEqual(machine.membershipIndexes, [1, 2, 3]);
 });
 
 test('a v2 key causes a warning, also if etcd 3.5 has counted its entry as applied', async (t) => {

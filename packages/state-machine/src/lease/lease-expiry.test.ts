@@ -29,6 +29,11 @@ function start({ revokes = true, checkpoints = false } = {}) {
   return { clock, lessor, expiry, proposed, saved, remainingSeconds };
 }
 
+/** No public interface shows the memory that leases hold. */
+const sizeOf = (expiry: LeaseExpiry, name: 'expiries' | 'checkpoints' | 'pendingRenewals') =>
+  (expiry as unknown as Record<typeof name, { size: number }>)[name].size;
+const heapSizes = (expiry: LeaseExpiry) => [sizeOf(expiry, 'expiries'), sizeOf(expiry, 'checkpoints')];
+
 test('a member that is not the primary neither expires nor renews leases', () => {
   const { clock, lessor, expiry, proposed, remainingSeconds } = start();
   lessor.grant(1n, 2);
@@ -76,8 +81,10 @@ test('the renewal of an expired lease waits for the revocation and does not revi
   assert.equal(remainingSeconds(1n), -2);
   const renewal = expiry.renew(1n);
   assert.ok(renewal instanceof Promise);
+  const second = expiry.renew(1n);
   lessor.revoke(1n);
-  assert.equal(await renewal, renewError.notFound);
+  assert.deepEqual([await renewal, await second], [renewError.notFound, renewError.notFound]);
+  assert.equal(sizeOf(expiry, 'pendingRenewals'), 0);
 });
 
 test('a renewal that waits for a revocation fails when the member loses leadership', async () => {
@@ -173,16 +180,16 @@ test('a long lease gets a checkpoint every five minutes, and a renewal clears it
 test('a renewal clears a checkpoint that is proposed but not applied, and a later checkpoint has its time', () => {
   const clock = new ManualClock();
   const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });
-  const proposed: number[] = [];
+  const proposed: number[][] = [];
   const checkpoint = (list: readonly LeaseCheckpoint[]) =>
-    new Promise<void>(() => proposed.push(...list.map(({ remainingTtl }) => remainingTtl)));
+    new Promise<void>(() => proposed.push(list.map(({ remainingTtl }) => remainingTtl)));
   const expiry = new LeaseExpiry({ clock, lessor, revoke() {}, checkpoint });
   expiry.promote(0);
   lessor.grant(1n, 1000);
   clock.advance(599_000);
   assert.ok(expiry.renew(1n) instanceof Promise);
   clock.advance(1_000);
-  assert.deepEqual(proposed, [700, 0, 999]);
+  assert.deepEqual(proposed, [[700], [0], [999]]);
 });
 
 test('after a pause, the primary reads the waiting renewals before it expires leases', () => {
@@ -201,15 +208,20 @@ test('after a pause, the primary reads the waiting renewals before it expires le
   }
 });
 
-test('the heaps remove revoked leases long before their expiry', () => {
-  const { lessor, expiry } = start({ checkpoints: true });
-  expiry.promote(0);
-  for (let i = 1n; i <= 10_000n; i++) {
-    lessor.grant(i, 1_000_000);
-    lessor.revoke(i);
+test('the heaps remove the revoked leases when these are more than 1024 and the majority', () => {
+  for (const [count, revokedMax] of [
+    [1100, 1024],
+    [2200, 1100],
+  ] as const) {
+    const { lessor, expiry } = start({ checkpoints: true });
+    expiry.promote(0);
+    for (let i = 1n; i <= count; i++) lessor.grant(i, 1_000_000);
+    for (let i = 1n; i <= revokedMax; i++) lessor.revoke(i);
+    assert.deepEqual(heapSizes(expiry), [count, count]);
+    lessor.revoke(BigInt(count));
+    const left = count - revokedMax - 1;
+    assert.deepEqual(heapSizes(expiry), [left, left]);
   }
-  const { expiries, checkpoints } = expiry as unknown as Record<'expiries' | 'checkpoints', { size: number }>;
-  for (const { size } of [expiries, checkpoints]) assert.ok(size < 3000, `${size} entries for no lease`);
 });
 
 test('each lease ends within one scan interval of its expiry under random grants, renewals, revocations and leader changes', () => {
@@ -265,14 +277,13 @@ test('only a leader revokes the leases whose adopted expiry has passed, and does
   }
 });
 
-test('a member that has lost the leadership keeps no lease in its heaps', () => {
-  const { lessor, expiry } = start({ checkpoints: true });
+test('a member that has lost the leadership keeps no lease in its heaps, and no timer', () => {
+  const { clock, lessor, expiry } = start({ checkpoints: true });
   expiry.promote(0);
   lessor.grant(1n, 1_000_000);
   expiry.demote();
   lessor.grant(2n, 1_000_000);
-  const { expiries, checkpoints } = expiry as unknown as Record<'expiries' | 'checkpoints', { size: number }>;
-  assert.deepEqual([expiries.size, checkpoints.size], [0, 0]);
+  assert.deepEqual([heapSizes(expiry), clock.timerCount], [[0, 0], 0]);
 });
 
 test('a member that has lost the leadership refuses and forgets the renewals of expired leases', async () => {
@@ -283,7 +294,7 @@ test('a member that has lost the leadership refuses and forgets the renewals of 
   const renewal = expiry.renew(1n);
   expiry.demote();
   assert.equal(await renewal, renewError.notPrimary);
-  assert.equal((expiry as unknown as Record<'pendingRenewals', { size: number }>).pendingRenewals.size, 0);
+  assert.equal(sizeOf(expiry, 'pendingRenewals'), 0);
 });
 
 test('a renewal that waits for a checkpoint fails if the leadership ends meanwhile', async () => {
@@ -294,4 +305,147 @@ test('a renewal that waits for a checkpoint fails if the leadership ends meanwhi
   const renewal = expiry.renew(1n);
   expiry.demote();
   assert.equal(await renewal, renewError.notPrimary);
+});
+
+test('a renewal that waits for a checkpoint fails if the lease is revoked or expires meanwhile', async () => {
+  for (const expires of [false, true]) {
+    const { clock, lessor, expiry } = start({ checkpoints: true, revokes: false });
+    lessor.grant(1n, 10);
+    lessor.checkpoint(1n, 5);
+    expiry.promote(0);
+    const renewal = expiry.renew(1n);
+    if (expires) {
+      clock.advance(10_000);
+      await clock.turnAsync();
+    }
+    lessor.revoke(1n);
+    assert.equal(await renewal, renewError.notFound);
+  }
+});
+
+test('a renewal needs no log entry if the lease has no checkpoint, or checkpoints are disabled', () => {
+  for (const checkpoints of [true, false]) {
+    const { lessor, expiry } = start({ checkpoints });
+    lessor.grant(1n, 10);
+    if (!checkpoints) lessor.checkpoint(1n, 5);
+    expiry.promote(0);
+    lessor.grant(2n, 20);
+    assert.deepEqual([expiry.renew(1n), expiry.renew(2n)], [10, 20]);
+  }
+});
+
+test('the arrival of a renewal extends only a living lease, and only on the primary', () => {
+  const { clock, lessor, expiry, remainingSeconds } = start({ revokes: false });
+  expiry.promote(0);
+  lessor.grant(1n, 10);
+  lessor.grant(2n, 2);
+  clock.advance(2000);
+  for (const id of [1n, 2n, 99n]) expiry.beginRenewal(id);
+  assert.deepEqual([1n, 2n].map(remainingSeconds), [10, 0]);
+  expiry.demote();
+  clock.advance(1000);
+  expiry.beginRenewal(1n);
+  assert.equal(lessor.get(1n)?.expiryMs, 12_000);
+});
+
+test('a lease that has expired less than a second ago has 0 seconds left', () => {
+  const { clock, lessor, expiry, remainingSeconds } = start({ revokes: false });
+  expiry.promote(0);
+  lessor.grant(1n, 2);
+  clock.advance(2999);
+  assert.equal(remainingSeconds(1n), 0);
+});
+
+test('a former primary reports the time that each lease had left when the leadership ended', () => {
+  const { clock, lessor, expiry } = start({ revokes: false });
+  expiry.promote(0);
+  lessor.grant(1n, 10);
+  lessor.grant(2n, 2);
+  clock.advance(3000);
+  expiry.demote();
+  clock.advance(1000);
+  expiry.demote();
+  lessor.grant(3n, 10);
+  assert.deepEqual(
+    [...lessor.all()].map((lease) => expiry.remainingMsAtDemotion(lease)),
+    [7000, 0, undefined],
+  );
+});
+
+test('adopted expiries extend no lease, and shorten none that was renewed or granted since the promotion', () => {
+  const { clock, lessor, expiry, proposed, remainingSeconds } = start();
+  for (const id of [1n, 2n, 3n, 4n]) lessor.grant(id, 10);
+  expiry.promote(0);
+  expiry.renew(4n);
+  lessor.grant(5n, 10);
+  expiry.adoptExpiries(new Map([1n, 4n, 5n].map((id) => [id, 3000])).set(2n, 20_000));
+  assert.deepEqual([1n, 2n, 3n, 4n, 5n].map(remainingSeconds), [3, 10, 10, 10, 10]);
+  clock.advance(30_000);
+  assert.deepEqual(proposed, [
+    { atMs: 3000, ids: [1n] },
+    { atMs: 10_000, ids: [2n, 3n, 4n, 5n] },
+  ]);
+});
+
+test('a primary that is promoted again proposes each revocation once', () => {
+  const { clock, lessor, expiry, proposed } = start();
+  lessor.grant(1n, 2);
+  expiry.promote(0);
+  expiry.promote(1000);
+  clock.advance(3000);
+  assert.deepEqual(proposed, [{ atMs: 3000, ids: [1n] }]);
+});
+
+test('a scan that is late by at most one interval does not count as a pause', () => {
+  for (const lateMs of [500, 501]) {
+    const { clock, lessor, expiry } = start();
+    expiry.promote(0);
+    lessor.grant(1n, 2);
+    clock.advance(1500);
+    clock.skip(500 + lateMs);
+    assert.equal(lessor.has(1n), lateMs > 500);
+  }
+});
+
+test('a scan continues in the next turn after 2000 leases, and still proposes at most 500 revocations', () => {
+  const { clock, lessor, expiry, proposed } = start();
+  expiry.promote(0);
+  for (let i = 1n; i <= 2500n; i++) lessor.grant(i, 2);
+  clock.advance(1500);
+  for (let i = 1n; i <= 1900n; i++) expiry.renew(i);
+  const counts = () => proposed.map(({ ids }) => ids.length);
+  clock.skip(500);
+  assert.deepEqual(counts(), [100]);
+  clock.settle();
+  assert.deepEqual(counts(), [100, 400]);
+});
+
+test('a new primary saves at most 1000 checkpoints in each scan, and none for a lease that has ended', () => {
+  const { clock, lessor, expiry, saved } = start({ checkpoints: true, revokes: false });
+  for (let i = 1n; i <= 1003n; i++) lessor.grant(i, 1000);
+  expiry.promote(0);
+  lessor.revoke(1n);
+  expiry.adoptExpiries(new Map([[2n, 300_000]]));
+  clock.advance(300_000);
+  assert.deepEqual([saved.length, saved[0]?.id], [1000, 3n]);
+  clock.advance(500);
+  assert.equal(saved.length, 1001);
+});
+
+test('a lease of at most five minutes gets no checkpoint, although it is renewed', () => {
+  const { clock, lessor, expiry, saved } = start({ checkpoints: true });
+  expiry.promote(0);
+  clock.advance(1000);
+  lessor.grant(1n, 300);
+  clock.advance(200_000);
+  expiry.renew(1n);
+  clock.advance(200_000);
+  assert.deepEqual(saved, []);
+});
+
+test('a primary without checkpoints schedules none', () => {
+  const { lessor, expiry } = start();
+  expiry.promote(0);
+  lessor.grant(1n, 1000);
+  assert.equal(sizeOf(expiry, 'checkpoints'), 0);
 });

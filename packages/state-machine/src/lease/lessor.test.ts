@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishSteps, hexFromBytes } from '@quorate/base';
+import { finishSteps, hexFromBytes, noMetrics } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
+import { MergeSort } from '../mvcc/merge-sort.ts';
 import { Lessor, leaseTtlSecondsMin } from './lessor.ts';
 
 function start() {
@@ -133,4 +134,45 @@ test('the snapshot of a leader replaces all leases', () => {
   other.lessor.grant(2n, 70);
   lessor.restore(other.backend);
   assert.deepEqual([lessor.has(1n), lessor.has(2n), lessor.size], [false, true, 1]);
+});
+
+test('the observer learns of grants, of revocations and of the leases that a snapshot replaces', () => {
+  const { lessor } = start();
+  const events: string[] = [];
+  lessor.observe({
+    granted: ({ id, isRevoked }) => events.push(`granted ${id} ${isRevoked}`),
+    revoked: ({ id, isRevoked }) => events.push(`revoked ${id} ${isRevoked}`),
+  });
+  for (const id of [1n, 2n]) lessor.grant(id, 60);
+  lessor.revoke(2n);
+  lessor.restore(start().backend);
+  assert.deepEqual(events, ['granted 1 false', 'granted 2 false', 'revoked 2 true', 'revoked 1 true']);
+});
+
+test('the lessor attaches no key to an unknown lease', () => {
+  const { lessor } = start();
+  lessor.attach(1n, 'a');
+  assert.deepEqual([lessor.has(1n), lessor.keysOf(1n)], [false, []]);
+});
+
+test('the histogram of TTLs counts the granted TTL, and no rejected grant', () => {
+  const seconds: number[] = [];
+  const metrics = { ...noMetrics, histogram: () => ({ observe: (value: number) => void seconds.push(value) }) };
+  const lessor = new Lessor({ backend: start().backend, metrics }, { ttlSecondsMin: 2 });
+  for (const ttl of [1, 60]) lessor.grant(1n, ttl);
+  assert.deepEqual(seconds, [2]);
+});
+
+test('the lessor pauses after every 1024 keys that it collects, sorts in steps or copies', (t) => {
+  const { mock } = t.mock.method(MergeSort.prototype, 'step');
+  const pausesOf = (count: number) => {
+    const { lessor } = start();
+    lessor.grant(1n, 60);
+    for (let i = 0; i < count; i++) lessor.attach(1n, `${i}`);
+    return [...lessor.keysInOrder(1n)].length;
+  };
+  assert.deepEqual([1023, 1024].map(pausesOf), [0, 1]);
+  const pauses = pausesOf(2048);
+  const sortPauses = mock.callCount() - 1;
+  assert.equal(pauses, 2 + sortPauses + 2);
 });

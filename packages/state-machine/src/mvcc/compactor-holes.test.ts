@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { CodedError, emptyBytes, latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { createMemoryBackend, type RevisionHole } from '@quorate/storage';
+import { BucketId, createMemoryBackend, MetaKey, type RevisionHole } from '@quorate/storage';
 import { PutCall } from './put-call.ts';
 import { openStore } from './restore.ts';
 
@@ -14,6 +14,7 @@ const [tombstone, compacted] = [5, 8];
 /** A damaged page with the record of one revision. */
 interface Page {
   readonly main: number;
+  readonly firstMain?: number;
   readonly lastMain?: number;
   readonly isStuck?: boolean;
 }
@@ -35,9 +36,9 @@ async function openDamaged(
     store.end();
   }
   const holes = pages.map(
-    ({ main, lastMain = main, isStuck = false }): RevisionHole => ({
+    ({ main, firstMain = main, lastMain = main, isStuck = false }): RevisionHole => ({
       pageId: main,
-      firstMain: main,
+      firstMain,
       lastMain,
       has: (other) => other === main,
       async drop() {
@@ -63,6 +64,17 @@ async function openDamaged(
 const rows: readonly (readonly [string, readonly Page[], readonly number[]])[] = [
   ['removes pages that have only compacted records', [{ main: 2 }, { main: 4 }], []],
   ['ignores a page after its revision', [{ main: 2 }, { main: 9 }], []],
+  ['removes a page that has a tombstone', [{ main: 2 }, { main: tombstone }], []],
+  ['deletes the records beside a page that stays', [{ main: 3, firstMain: 2, lastMain: 4, isStuck: true }], [3, 5]],
+  [
+    'finds the records of pages whose bounds overlap',
+    [
+      { main: 2, lastMain: 3, isStuck: true },
+      { main: 3, firstMain: 2 },
+    ],
+    [2, 3, 5],
+  ],
+  ['removes no page while one begins at its revision', [{ main: 2 }, { main: compacted }], [2, 5]],
   ['keeps the tombstones while a page stays', [{ main: 2, isStuck: true }], [2, 5]],
   ['removes no page after one that stays', [{ main: 2, isStuck: true }, { main: 5 }], [2, 5]],
   ['removes no page while one has a current value', [{ main: 3 }, { main: 7 }], [3, 5]],
@@ -74,6 +86,8 @@ for (const [name, pages, left] of rows) {
     const { store, heal } = await openDamaged(t, pages);
     await store.compact(compacted).physical;
     assert.deepEqual(heal(), [...left, 6, 7, 8, 9]);
+    const finished = store.backend.get(BucketId.meta, latin1ToBytes(MetaKey.finishedCompactRevision));
+    assert.equal(finished !== undefined, left.length === 0);
     await store.compact(9).physical;
     assert.deepEqual(heal(), [6, 7, 9]);
   });
@@ -83,4 +97,43 @@ test('a compaction deletes nothing after another error than a damaged page', asy
   const { store, heal } = await openDamaged(t, [{ main: 2 }], new CodedError('io/EIO', 'input/output error'));
   await assert.rejects(store.compact(compacted).physical, { code: 'io/EIO' });
   assert.equal(heal().length, writes.length);
+});
+
+test('a compaction fails at a damaged page if the backend cannot locate damage', async (t) => {
+  const { store } = await openDamaged(t, []);
+  Object.assign(store.backend, { protection: undefined });
+  await assert.rejects(store.compact(compacted).physical, { code: 'bbolt/corrupt' });
+});
+
+test('a compaction that computes no hash also avoids damaged pages, and commits its deletions', async (t) => {
+  const { store, heal } = await openDamaged(t, [{ main: 2, isStuck: true }]);
+  await store.compact(3).physical;
+  const deletions = t.mock.method(store.backend, 'deleteRevision').mock;
+  let committed = 0;
+  t.mock.method(store.backend, 'commit', async () => {
+    committed = deletions.callCount();
+  });
+  await store.compact(compacted).physical;
+  assert.deepEqual([heal(), committed], [[2, 5, 6, 7, 8, 9], 2]);
+});
+
+test('a compaction deletes each record once, also if a removed page had it', async (t) => {
+  const { store } = await openDamaged(t, [{ main: 2 }, { main: tombstone }]);
+  const { mock } = t.mock.method(store.backend, 'deleteRevision');
+  await store.compact(compacted).physical;
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[0]),
+    [3, 4, 2, 5],
+  );
+});
+
+test('a compaction removes no page and commits nothing after the store is closed', async (t) => {
+  const { store, heal } = await openDamaged(t, [{ main: 2 }]);
+  const commits = t.mock.method(store.backend, 'commit').mock;
+  t.mock.method(store.backend, 'deleteRevision').mock.mockImplementationOnce(() => {
+    store.close();
+    commits.resetCalls();
+  });
+  await store.compact(compacted).physical;
+  assert.deepEqual([heal().includes(2), commits.callCount()], [true, 0]);
 });

@@ -15,12 +15,20 @@ import { openStore } from '../../mvcc/restore.ts';
 import type { MvccStore } from '../../mvcc/store.ts';
 import { readTxn } from '../../mvcc/txn.ts';
 import { AlarmStore } from '../alarm-store.ts';
-import { Applier } from '../applier.ts';
+import { Applier, type ApplierDeps } from '../applier.ts';
 import type { Divergence } from '../divergence.ts';
 import { Quota } from '../quota.ts';
 import type { ApplyResult } from '../types.ts';
 
 type Init<T> = { [Key in keyof T]?: T[Key] | undefined };
+
+interface TestMachineOptions {
+  readonly backend?: Backend;
+  readonly quotaBytes?: number;
+  readonly size?: () => number;
+  readonly auth?: AuthStore;
+  readonly applier?: Pick<ApplierDeps, 'isAwaited' | 'responseBytesMax'>;
+}
 
 /**
  * Runs the whole state machine on a backend in memory. Like the RPC layer, it checks a request first and then applies
@@ -43,14 +51,14 @@ export class TestMachine {
   overQuota = 0;
   private lastId = 0n;
 
-  private constructor(backend: Backend, lessor: Lessor, store: MvccStore, quota: Quota, auth?: AuthStore) {
+  private constructor(backend: Backend, lessor: Lessor, store: MvccStore, quota: Quota, options: TestMachineOptions) {
     this.backend = backend;
     this.lessor = lessor;
     this.store = store;
     this.alarms = new AlarmStore(backend);
     const clusterVersion = () => this.clusterVersion;
     const hashPassword = (password: string) => `hash of ${password}`;
-    this.auth = auth ?? new AuthStore({ backend, leases: lessor, clusterVersion, hashPassword });
+    this.auth = options.auth ?? new AuthStore({ backend, leases: lessor, clusterVersion, hashPassword });
     const { membership } = this;
     this.applier = new Applier(
       {
@@ -64,6 +72,7 @@ export class TestMachine {
           setDowngrade: (enabled, version) => membership.push(`downgrade ${enabled} ${version}`),
         },
         quota,
+        ...options.applier,
         sharesEntryData: true,
         clusterVersion,
         onMembershipEntry: (_, index) => this.membershipIndexes.push(index),
@@ -77,16 +86,13 @@ export class TestMachine {
     );
   }
 
-  static async open(
-    clock: Clock,
-    options: { backend?: Backend; quotaBytes?: number; size?: () => number; auth?: AuthStore } = {},
-  ) {
+  static async open(clock: Clock, options: TestMachineOptions = {}) {
     const backend = options.backend ?? createMemoryBackend({ clock });
     const lessor = new Lessor({ backend }, { ttlSecondsMin: 2 });
     const random = new SeededRandom(1);
     const store = await openStore({ backend, clock, random, logger: silentLogger, leases: lessor });
     const size = options.size ?? (() => backend.size());
-    return new TestMachine(backend, lessor, store, new Quota(size, options.quotaBytes ?? 0), options.auth);
+    return new TestMachine(backend, lessor, store, new Quota(size, options.quotaBytes ?? 0), options);
   }
 
   /** Applies one request as the next entry. */
