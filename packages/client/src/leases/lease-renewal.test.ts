@@ -88,16 +88,30 @@ test('a client keeps its lease on a slow cluster, and leaves a silent member qui
 });
 
 test('a lease that nobody renews is lost when its time to live is over, and not later', () => {
-  const { clock, lease, member } = setUp({ isSilent: true });
-  clock.advance(8_990);
+  const { clock, lease, member } = setUp({ ttl: 5, isSilent: true });
+  clock.advance(4_999);
   assert.deepEqual([lease.isAlive, lease.signal.aborted], [true, false]);
-  clock.advance(20);
-  assert.equal(lease.isAlive, false);
-  clock.advance(1_000);
-  assert.equal(lease.signal.aborted, true);
+  clock.advance(1);
+  assert.deepEqual([lease.isAlive, lease.signal.aborted], [false, true]);
   member.isSilent = false;
   clock.advance(10_000);
   assert.equal(member.renewals, 0, 'a lost lease is not renewed');
+});
+
+test('a lease whose grant was slow is lost in time, even before its first renewal is due', () => {
+  const { clock, renewal, owner } = setUp({ isSilent: true });
+  const lease = new Lease(owner, 8n, 5, clock.nowMs() - 4_950);
+  renewal.add(lease);
+  clock.advance(50);
+  assert.equal(lease.signal.aborted, true);
+});
+
+test('a lease whose grant was slow is renewed before it expires', () => {
+  const { clock, renewal, owner } = setUp();
+  const lease = new Lease(owner, 8n, 5, clock.nowMs() - 4_000);
+  renewal.add(lease);
+  clock.advance(10_000);
+  assert.equal(lease.isAlive, true);
 });
 
 test('a lease that the cluster does not know is lost at once', () => {

@@ -7,7 +7,7 @@ import type { Lease } from './lease.ts';
 const { LeaseKeepAliveRequest, LeaseKeepAliveResponse } = etcdserverpb;
 const { path } = services.Lease.methods.LeaseKeepAlive;
 
-/** The client checks its leases at least this often, and at most ten times a second. */
+/** The client checks its leases at least this often. Only an expiry causes more than ten checks in a second. */
 const checkMsMax = 1_000;
 const checkMsMin = 100;
 /** The time after which the client asks another member, if this is shorter than a quarter of the time to live. */
@@ -54,9 +54,10 @@ export class LeaseRenewal {
   }
 
   add(lease: Lease): void {
-    const dueMs = this.clock.nowMs() + intervalMs(lease);
-    this.renewals.set(lease.id, { lease, dueMs, sentMs: undefined, wallClockExpiredMs: undefined });
-    this.checkBy(dueMs);
+    const dueMs = lease.renewedAtMs + intervalMs(lease);
+    const renewal = { lease, dueMs, sentMs: undefined, wallClockExpiredMs: undefined };
+    this.renewals.set(lease.id, renewal);
+    this.schedule([renewal]);
   }
 
   remove(lease: Lease): void {
@@ -69,17 +70,16 @@ export class LeaseRenewal {
     this.forgetStream();
   }
 
-  private schedule(): void {
-    if (this.renewals.size === 0) return;
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (const { dueMs } of this.renewals.values()) nextMs = Math.min(nextMs, dueMs);
-    this.checkBy(nextMs);
-  }
-
   /** Never postpones the next check. Otherwise a program that grants leases all the time would renew none. */
-  private checkBy(dueMs: number): void {
+  private schedule(renewals: Iterable<Renewal> = this.renewals.values()): void {
+    if (this.renewals.size === 0) return;
     const nowMs = this.clock.nowMs();
-    const delayMs = Math.min(checkMsMax, Math.max(checkMsMin, dueMs - nowMs));
+    let delayMs = checkMsMax;
+    for (const { lease, dueMs } of renewals) {
+      // A renewal may be late, but an expiry may not: the cluster can then give a lock to another client.
+      const leftMs = lease.renewedAtMs + lease.ttlSeconds * 1000 - nowMs;
+      delayMs = Math.min(delayMs, Math.max(checkMsMin, dueMs - nowMs), Math.max(1, leftMs));
+    }
     if (this.timer !== undefined && this.timerDueMs <= nowMs + delayMs) return;
     this.timer?.cancel();
     this.timerDueMs = nowMs + delayMs;
