@@ -23,6 +23,8 @@ async function uninstall({ site, kubectl }: Namespace): Promise<string> {
 
 async function checkObjects({ site, kubectl }: Namespace): Promise<void> {
   await step('kube-apiserver accepts the objects of all values, without an unknown field or a warning', async () => {
+    // The record of the requests for a recovery outlasts an uninstall.
+    await kubectl('delete', 'configmap', 'etcd-quorate-recovery-attempts');
     for (const values of [allValues, { ...valuesWithoutTls, backup: { ...enabled, to: 's3://backups' } }]) {
       writeFileSync(site.path('objects.yaml'), await site.run('helm', ...templateWords(), valuesFlag(site, values)));
       await kubectl(
