@@ -37,7 +37,7 @@ stage_mutations() {
 
 stage_random_mutations() {
   need_build
-  node scripts/mutations/draw.mjs --count 50 --seed 3
+  node scripts/mutations/draw.mjs --count 50 --seed 4
 }
 
 stage_platforms() {
