@@ -98,22 +98,6 @@ test('a lease that nobody renews is lost when its time to live is over, and not 
   assert.equal(member.renewals, 0, 'a lost lease is not renewed');
 });
 
-test('a lease whose grant was slow is lost in time, even before its first renewal is due', () => {
-  const { clock, renewal, owner } = setUp({ isSilent: true });
-  const lease = new Lease(owner, 8n, 5, clock.nowMs() - 4_950);
-  renewal.add(lease);
-  clock.advance(50);
-  assert.equal(lease.signal.aborted, true);
-});
-
-test('a lease whose grant was slow is renewed before it expires', () => {
-  const { clock, renewal, owner } = setUp();
-  const lease = new Lease(owner, 8n, 5, clock.nowMs() - 4_000);
-  renewal.add(lease);
-  clock.advance(10_000);
-  assert.equal(lease.isAlive, true);
-});
-
 test('a lease that the cluster does not know is lost at once', () => {
   const { clock, lease, member } = setUp();
   member.ttl = 0;

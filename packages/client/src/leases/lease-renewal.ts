@@ -54,7 +54,7 @@ export class LeaseRenewal {
   }
 
   add(lease: Lease): void {
-    const dueMs = lease.renewedAtMs + intervalMs(lease);
+    const dueMs = this.clock.nowMs() + intervalMs(lease);
     const renewal = { lease, dueMs, sentMs: undefined, wallClockExpiredMs: undefined };
     this.renewals.set(lease.id, renewal);
     this.schedule([renewal]);
