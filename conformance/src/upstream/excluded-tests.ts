@@ -39,7 +39,7 @@ const excluded: Readonly<Record<PackageName, readonly Exclusion[]>> = {
       reason: 'expects that a database older than the last snapshot ends the start; Quorate heals it from the log',
     },
     {
-      tests: ['TestEtcdPeerCNAuth'],
+      tests: ['TestEtcdPeerCNAuth', 'TestEtcdPeerMultiCNAuth'],
       reason: 'waits for a TLS alert, which Node.js cannot send; the suite `tls` checks that the peer is rejected',
     },
     {

@@ -11,6 +11,9 @@ import { buildTestPrograms, type PackageName, packages, type TestedPrograms, Tes
 /** The tests mostly wait for their clusters, so more of them run at once than there are processors. */
 const testsPerProcessor = 1.5;
 
+/** These tests load all processors, so they run alone. The time limits of etcd's tests assume one test at a time. */
+const loadTest = /^Test(?:WatchDelay|EtcdHealthyWithTinySnapshot|CtlV3AuthCertCNWithWithConcurrent)/;
+
 /** These tests kill a member just after a write, and then edit that write in the database. */
 const testsOfCommittedWrites: readonly string[] = ['TestHTTPLivezReadyzHandler'];
 
@@ -71,9 +74,10 @@ export async function runUpstreamSuite(options: Options, report: Report): Promis
   const programs = new TestPrograms();
   const tests = await chooseTests(programs, options, report);
   const concurrency = programs.isolated ? Math.ceil(availableParallelism() * testsPerProcessor) : 1;
-  const queue = tests.values();
+  const queue = tests.filter(({ name }) => !loadTest.test(name)).values();
   const work = async (): Promise<void> => {
     for (const test of queue) await checkTest(programs, test, options, report);
   };
   await Promise.all(Array.from({ length: concurrency }, work));
+  for (const test of tests) if (loadTest.test(test.name)) await checkTest(programs, test, options, report);
 }
