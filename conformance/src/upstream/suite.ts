@@ -8,9 +8,6 @@ import { buildTestPrograms, type PackageName, packages, type TestedPrograms, Tes
 // Runs etcd's end-to-end tests with the server under test instead of etcd. Each test runs once. A test that also fails
 // with the real etcd on this machine is skipped.
 
-/** The tests mostly wait for their clusters, so more of them run at once than there are processors. */
-const testsPerProcessor = 1.5;
-
 /** These tests load all processors, so they run alone. The time limits of etcd's tests assume one test at a time. */
 const loadTest = /^Test(?:WatchDelay|EtcdHealthyWithTinySnapshot|CtlV3AuthCertCNWithWithConcurrent)/;
 
@@ -73,7 +70,8 @@ export async function runUpstreamSuite(options: Options, report: Report): Promis
   }
   const programs = new TestPrograms();
   const tests = await chooseTests(programs, options, report);
-  const concurrency = programs.isolated ? Math.ceil(availableParallelism() * testsPerProcessor) : 1;
+  // Many tests must start three members and end within ten seconds, so each test gets a processor.
+  const concurrency = programs.isolated ? availableParallelism() : 1;
   const queue = tests.filter(({ name }) => !loadTest.test(name)).values();
   const work = async (): Promise<void> => {
     for (const test of queue) await checkTest(programs, test, options, report);
