@@ -4,4 +4,5 @@ import { readFileSync } from 'node:fs';
 const path = process.env.CLOCK_OFFSET_FILE as string;
 const { now } = Date;
 
-Date.now = () => now() + Number(readFileSync(path, 'utf8'));
+// Quorate ignores a `Date.now` that does not look native, because of fake timers. A bound function looks native.
+Date.now = (() => now() + Number(readFileSync(path, 'utf8'))).bind(Date);
