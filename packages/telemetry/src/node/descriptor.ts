@@ -55,14 +55,13 @@ export function openStandardStream(name: 'stdout' | 'stderr'): BackgroundTarget 
 
 function openNonBlocking(name: 'stdout' | 'stderr'): { readonly descriptor: number; readonly isFile: boolean } {
   const descriptor = name === 'stdout' ? 1 : 2;
-  try {
-    if (fstatSync(descriptor).isFile()) return { descriptor, isFile: true };
-    // Other processes share the mode of an inherited descriptor, and may change it. Linux can open a private one.
-    return { descriptor: openSync(`/proc/self/fd/${descriptor}`, nonBlockingFlags), isFile: false };
-  } catch {
-    // This is a socket, a pipe of another user, or another system. Node.js makes a socket or a pipe non-blocking when
-    // it opens the stream.
-    void process[name];
-    return { descriptor, isFile: false };
-  }
+  if (attempt(() => fstatSync(descriptor).isFile())) return { descriptor, isFile: true };
+  // Other processes share the mode of an inherited descriptor, and may change it. Linux can open a private one.
+  const reopen = () => openSync(`/proc/self/fd/${descriptor}`, nonBlockingFlags);
+  const own = process.platform === 'linux' ? attempt(reopen) : undefined;
+  if (own !== undefined) return { descriptor: own, isFile: false };
+  // This is a socket, a pipe of another user, or another system. Node.js makes a socket or a pipe non-blocking when it
+  // opens the stream.
+  void process[name];
+  return { descriptor, isFile: false };
 }
