@@ -177,7 +177,7 @@ export async function lastSnapshotEntries(
       if (view.type === RecordType.snapshot) snapshots.push(decodeWalSnapshot(dataOf(view)));
       else if (view.type === RecordType.state) state = decodeHardState(dataOf(view));
     };
-    throwIfDamaged(await new RecordReader(files, deps.clock).readAll(visit));
+    throwIfDamaged(await new RecordReader(files, deps.clock).borrowAll(visit));
     const valid = snapshots.filter(({ index }) => index <= state.commit);
     return { snapshots: valid, isWhole: last.length === segments.length };
   } finally {

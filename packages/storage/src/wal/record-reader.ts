@@ -1,10 +1,22 @@
 import { cursor, DecodeError, readLength, readUint, readUint32 } from '@quorate/api';
-import { allocateUnsafe, attempt, type Clock, crc32c, type DiskFile, nextTurn, readUint32LE } from '@quorate/base';
+import {
+  allocateUnsafe,
+  attempt,
+  BufferPool,
+  type Clock,
+  crc32c,
+  type DiskFile,
+  emptyBytes,
+  nextTurn,
+  readUint32LE,
+} from '@quorate/base';
 import { decodeHardState, skipUnknownField } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type WalError, type WalErrorCode, walError } from './wal-error.ts';
 
 const sliceBytes = 256 * 1024;
+/** Limits the buffers that {@link RecordReader.borrowAll} reuses. */
+const pooledBytesMax = 16 * 1024 * 1024;
 /** Limits how long decoding may block the event loop. */
 const sliceMs = 3;
 /** A power failure tears a write between sectors of this size, at absolute positions in the file. */
@@ -77,6 +89,9 @@ export class RecordReader {
   private readonly abandoned: Promise<unknown>[] = [];
   /** The read of the bytes after `buffer`, started before they are needed. */
   private readAhead: SliceRead | undefined;
+  private pool: BufferPool | undefined;
+  /** The whole allocation that contains `buffer`. */
+  private memory = emptyBytes;
 
   /** @param start the place in the first file at which the reader begins */
   constructor(files: readonly DiskFile[], clock: Clock, start?: ReadStart) {
@@ -121,6 +136,12 @@ export class RecordReader {
       await Promise.allSettled(this.abandoned);
     }
     return { error, position: this.base + this.next, crc: this.crc, fileIndex: this.fileIndex };
+  }
+
+  /** Does the same as {@link readAll} in less time, but `view.bytes` is valid only until `visit` returns. */
+  borrowAll(visit: (view: RecordView) => void): Promise<ReadEnd> {
+    this.pool = new BufferPool(pooledBytesMax);
+    return this.readAll(visit);
   }
 
   private visit(visit: (view: RecordView) => void): void {
@@ -239,8 +260,8 @@ export class RecordReader {
   }
 
   /**
-   * Reads the next slice into a new buffer, after the unread bytes of the old one. It is a new buffer because records
-   * are views of it.
+   * Reads the next slice into another buffer, after the unread bytes of the old one. It is another buffer because
+   * records are views of it.
    */
   private async fill(): Promise<void> {
     const file = this.files[this.fileIndex] as DiskFile;
@@ -249,8 +270,12 @@ export class RecordReader {
     const ahead = this.readAhead ?? this.readSlice(file, end);
     const count = await ahead.count;
     const missing = Math.max(0, Math.min(this.frameBytes - unread, this.fileSize - end) - count);
-    const buffer = allocateUnsafe(unread + count + missing);
+    const size = unread + count + missing;
+    const memory = this.pool?.acquire(size) ?? allocateUnsafe(size);
+    const buffer = memory.subarray(0, size);
     buffer.set(this.buffer.subarray(this.next, this.filled), 0);
+    this.pool?.release(this.memory);
+    this.memory = memory;
     buffer.set(ahead.bytes.subarray(0, count), unread);
     let filled = unread + count;
     if (missing > 0) filled += await file.read(buffer.subarray(filled), end + count);

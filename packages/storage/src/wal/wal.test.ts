@@ -253,6 +253,19 @@ test('release() and purge() keep the segment with the index and all later ones',
   await assert.rejects(readWal(deps, directory, zeroSnapshot), withCode('wal/not-found'));
 });
 
+test('the snapshots are found between records that span several slices of the reader', async () => {
+  const { deps, wal } = await newWal({ segmentBytes: 2_000_000 });
+  const snapshots = [];
+  for (let index = 1; index <= 20; index++) {
+    wal.append({ term: 1, vote: 1n, commit: index }, [entry(index, 1, index % 5 === 0 ? 700_000 : 100_000)]);
+    const snapshot = { index, term: 1 };
+    await wal.saveSnapshot(snapshot);
+    snapshots.push(snapshot);
+  }
+  await wal.close();
+  assert.deepEqual(await validSnapshotEntries(deps, directory), [{ index: 0, term: 0 }, ...snapshots]);
+});
+
 test('purge() stops at a segment that cannot be removed, so that the log has no gap', async () => {
   const { disk, deps, wal } = await newWal();
   for (let i = 1; i < 60; i++) wal.append({ term: 1, vote: 1n, commit: i }, [entry(i, 1, 1000)]);
