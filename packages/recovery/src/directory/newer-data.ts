@@ -5,6 +5,7 @@ import { type Entry, EntryType } from '@quorate/raft';
 import { applyMembershipEntry } from '@quorate/state-machine';
 import { type BackendView, BucketId, MetaKey } from '@quorate/storage';
 import { isNewer, versionTooHighError } from './cluster-version-check.ts';
+import { unlessDamaged } from './ignore-damage.ts';
 
 // A newer release of etcd may store data that this release does not know, and that would look like damage. So these
 // checks come before other checks, and before the first write.
@@ -28,12 +29,20 @@ export function downgradeAdvice(version: string): string {
 }
 
 /**
- * Rejects a database that a newer release of etcd has written.
- * @throws CodedError member/version-too-high
+ * Rejects a database that a newer release of etcd has written, or whose revision is too high.
+ * @throws CodedError member/version-too-high, member/revision-too-high
  */
-export function checkDatabaseVersion(content: Pick<BackendView, 'get'>): void {
+export function checkDatabaseVersion(content: Pick<BackendView, 'get' | 'unsafeRevision'>): void {
   const version = newerVersionOf(content);
   if (version !== undefined) throw versionTooHighError(version, downgradeAdvice(version));
+  // The later checks report a damaged page.
+  const revision = unlessDamaged(() => content.unsafeRevision?.());
+  if (revision === undefined) return;
+  throw new CodedError(
+    'member/revision-too-high',
+    `the database has the revision ${revision}, and Quorate supports only revisions below 2^53. ` +
+      'Keep this data on etcd, or copy its keys to a new cluster with `etcdctl make-mirror`',
+  );
 }
 
 /**

@@ -1,4 +1,4 @@
-import { copyBytes, findDamage } from '@quorate/base';
+import { copyBytes } from '@quorate/base';
 import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import {
@@ -12,6 +12,7 @@ import {
 } from '@quorate/storage';
 import { lastRevisionOf } from '../directory/database-overview.ts';
 import { brokenPathOf, listHealings } from '../directory/file-names.ts';
+import { ignoreDamage, unlessDamaged } from '../directory/ignore-damage.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { readRequiredIndex } from '../directory/required-index.ts';
 import type { TolerantDisk } from '../directory/tolerant-disk.ts';
@@ -95,11 +96,6 @@ export async function examineFiles(
   };
 }
 
-export function ignoreDamage(error: unknown): undefined {
-  if (findDamage(error) === undefined) throw error;
-  return undefined;
-}
-
 async function readState(deps: InspectionDeps, path: string, current: FoundCommit | undefined): Promise<DatabaseState> {
   const checksums = current?.isRecorded === true;
   const database = await Database.open(deps, path, { readOnly: true, checksums, lockTimeoutMs: 0 });
@@ -120,14 +116,6 @@ async function readState(deps: InspectionDeps, path: string, current: FoundCommi
   } finally {
     transaction.close();
     await database.close();
-  }
-}
-
-function unlessDamaged<Result>(read: () => Result): Result | undefined {
-  try {
-    return read();
-  } catch (error) {
-    return ignoreDamage(error);
   }
 }
 

@@ -53,6 +53,8 @@ export interface BackendView extends BackendReader {
   /** It is 0 when the content has no index. */
   readonly consistentIndex: number;
   readonly consistentTerm: number;
+  /** Returns the revision of content that etcd has written, if that revision is too high for a `number`. */
+  unsafeRevision?(): bigint | undefined;
   close(): void;
 }
 

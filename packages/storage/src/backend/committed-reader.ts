@@ -10,6 +10,7 @@ import type {
 } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import {
+  confirmedUnsafeRevision,
   encodeRevisionKey,
   hasRevisionShape,
   isRevisionKey,
@@ -45,6 +46,19 @@ export class CommittedReader implements BackendView {
 
   get consistentTerm(): number {
     return this.metaNumber(termKey);
+  }
+
+  unsafeRevision(): bigint | undefined {
+    // Only Quorate stamps a commit, and Quorate writes no such revision.
+    if (this.transaction.meta.stamp !== undefined) return undefined;
+    const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision];
+    const keys = compactions.map((name) => this.get(BucketId.meta, latin1ToBytes(name)));
+    const cursor = this.keyBucket?.cursor();
+    if (cursor?.last()) {
+      keys.push(cursor.key);
+      if (cursor.prev()) keys.push(cursor.key);
+    }
+    return confirmedUnsafeRevision(keys.filter((key) => key !== undefined));
   }
 
   get(bucket: PlainBucketId, key: Uint8Array): Uint8Array | undefined {

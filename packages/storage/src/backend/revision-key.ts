@@ -50,3 +50,15 @@ export function isRevisionKey(bytes: Uint8Array, position: number, length: numbe
     readUint64BE(bytes, position + 9) <= subMax
   );
 }
+
+/**
+ * Returns a revision of these keys that is above 2^53 - 1, if another key has the same or an adjacent revision. A single
+ * high number is more likely damage.
+ */
+export function confirmedUnsafeRevision(keys: readonly Uint8Array[]): bigint | undefined {
+  const revisions = keys
+    .filter((key) => hasRevisionShape(key, 0, key.length))
+    .map((key) => new DataView(key.buffer, key.byteOffset).getBigUint64(0))
+    .sort((a, b) => Number(b - a));
+  return revisions.find((main, i) => main > Number.MAX_SAFE_INTEGER && (revisions[i + 1] ?? 0n) >= main - 1n);
+}

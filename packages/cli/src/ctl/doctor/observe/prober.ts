@@ -1,4 +1,4 @@
-import { type Method, services } from '@quorate/api';
+import { DecodeError, type Method, services } from '@quorate/api';
 import { advice, type Clock } from '@quorate/base';
 import { type CallPolicy, type Client, type Credentials, callPolicies, UnknownOutcomeError } from '@quorate/client';
 import { type Failure, isFailure, type Reading, readingOf } from '@quorate/doctor';
@@ -142,6 +142,11 @@ export class Prober {
   }
 
   private problemOf(error: unknown): CallProblem {
+    if (error instanceof DecodeError && error.code === 'out-of-range')
+      return {
+        problem: 'a revision or an index has reached 2^53',
+        hint: 'Quorate cannot serve this data. Keep it on etcd.',
+      };
     const failure = describeFailure(error);
     const { text, hint, symbol, isTimeout, outage } = failure;
     if (outage?.isUnreachable) return connectionFailure(failure);
