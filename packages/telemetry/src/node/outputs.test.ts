@@ -200,6 +200,21 @@ describe('a process', { skip, concurrency: true }, () => {
     assert.deepEqual(messagesIn(path), ['first', 'second', 'third']);
   });
 
+  test('keeps the lines of stderr and of its paths in one file', async (t) => {
+    const path = join(scratchDir('log'), 'x.log');
+    const file = fs.openSync(path, 'w');
+    t.after(() => fs.closeSync(file));
+    const code = `${imports}
+      const logTo = (output) => createLogger({ level: 'info', format: 'json', outputs: [output] });
+      const audit = openBackgroundOutput('/proc/self/fd/2', { queuedBytesMax: 100 });
+      logTo('/dev/stderr').info('first');
+      audit.write('{"msg":"second"}\\n');
+      await audit.close();
+      logTo('stderr').info('third');`;
+    await once(start(code, file), 'exit');
+    assert.deepEqual(messagesIn(path), ['first', 'second', 'third']);
+  });
+
   test('writes the lines of an output in the background when it crashes', async () => {
     const path = join(scratchDir('log'), 'x.log');
     const code = `${imports}

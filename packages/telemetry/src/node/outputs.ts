@@ -18,20 +18,11 @@ export function openOutput(
   gapLine: (lines: number, reason: string) => string,
 ): LogOutput {
   const options = { queuedBytesMax, gapLine };
-  switch (name) {
-    case 'stdout':
-      return standardOutput('stdout', options);
-    case 'default':
-    case 'stderr':
-      return standardOutput('stderr', options);
-    case 'systemd/journal':
-      return openJournal();
-    default:
-      return new LineQueue(
-        { background: rotation === undefined ? new LogFile(name, 0o666) : new RotatingFile(name, rotation) },
-        options,
-      );
-  }
+  const stream = name === 'default' ? 'stderr' : standardStreamOf(name);
+  if (stream !== undefined) return standardOutput(stream, options);
+  if (name === 'systemd/journal') return openJournal();
+  const background = rotation === undefined ? new LogFile(name, 0o666) : new RotatingFile(name, rotation);
+  return new LineQueue({ background }, options);
 }
 
 /**
@@ -39,10 +30,20 @@ export function openOutput(
  * @throws the file system's error if the file cannot be opened
  */
 export function openBackgroundOutput(name: string, options: LineQueueOptions): LineQueue {
-  const background = name === 'stdout' || name === 'stderr' ? openStandardStream(name) : new LogFile(name, 0o600);
+  const stream = standardStreamOf(name);
+  const background = stream === undefined ? new LogFile(name, 0o600) : openStandardStream(stream);
   const queue = new LineQueue({ background }, options);
   queue.stopBlocking();
   return queue;
+}
+
+/**
+ * Returns the stream that a name or a path stands for. Opening such a path would fail for a socket. For a file, it would
+ * give a second position, so that two logs overwrite each other.
+ */
+function standardStreamOf(name: string): 'stdout' | 'stderr' | undefined {
+  if (['stdout', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'].includes(name)) return 'stdout';
+  return ['stderr', '/dev/stderr', '/dev/fd/2', '/proc/self/fd/2'].includes(name) ? 'stderr' : undefined;
 }
 
 /** A pipe never blocks, so it always gets each line at once. */
