@@ -5,10 +5,12 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './checkout.mjs';
+import { billOfMaterials } from './package/licenses.mjs';
 import { npmCommand } from './portable.mjs';
 import { changelogOf, withVersion } from './release-text.mjs';
 
 const packages = join(root, '.build', 'packages');
+const dist = join(root, '.build', 'libraries', 'quorate', 'dist');
 
 /** @param {string} message @returns {never} */
 function fail(message) {
@@ -61,8 +63,11 @@ for (const path of run('git', 'ls-files', ...versioned)
 writeRepository();
 run('npm', 'install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund');
 process.stdout.write(run('npm', 'run', '--silent', 'package', '--', '--test'));
-const materials = run('npm', 'sbom', '--sbom-format=cyclonedx', '--omit=dev', '--workspace=@quorate/cli');
-writeFileSync(join(packages, `quorate-${version}.cdx.json`), materials);
+const lists = readdirSync(dist, { recursive: true, encoding: 'utf8' })
+  .filter((path) => path.endsWith('third-party-licenses.txt'))
+  .map((path) => readFileSync(join(dist, path), 'utf8'));
+const materials = JSON.stringify(billOfMaterials(version, lists), null, 2);
+writeFileSync(join(packages, `quorate-${version}.cdx.json`), `${materials}\n`);
 const sums = readdirSync(packages)
   .filter((name) => name !== 'SHA256SUMS')
   .map(

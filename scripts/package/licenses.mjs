@@ -3,6 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../checkout.mjs';
 
+const heading = 'This package contains these packages:\n\n';
+const separator = `\n${'-'.repeat(80)}\n\n`;
+
 /**
  * Returns the name, version and licence text of each bundled package from outside the workspace.
  * @param {readonly string[]} inputs the bundled files, relative to the root
@@ -19,5 +22,29 @@ export function bundledLicenses(inputs) {
     const text = file === undefined ? '' : readFileSync(join(root, folder, file), 'utf8').trim();
     return `${name} ${version} (${license})\n\n${text}\n`;
   });
-  return `This package contains these packages:\n\n${texts.join(`\n${'-'.repeat(80)}\n\n`)}`;
+  return heading + texts.join(separator);
+}
+
+/**
+ * Returns a software bill of materials in the CycloneDX format. `npm sbom` does not know what the bundles contain.
+ * @param {string} version the version of Quorate
+ * @param {readonly string[]} lists the results of {@link bundledLicenses} for all bundles
+ */
+export function billOfMaterials(version, lists) {
+  const firstLines = lists
+    .flatMap((list) => list.slice(heading.length).split(separator))
+    .map((text) => text.split('\n')[0]);
+  const components = [...new Set(firstLines)].sort().map((line = '') => {
+    const [, name, version, license] = /^(\S+) (\S+) \((.+)\)$/.exec(line) ?? [];
+    if (name === undefined) throw new Error(`this line of a list of licences names no package: ${line}`);
+    return componentOf(name, version, license);
+  });
+  const metadata = { component: componentOf('quorate', version, 'Apache-2.0') };
+  return { bomFormat: 'CycloneDX', specVersion: '1.5', version: 1, metadata, components };
+}
+
+/** @param {string} name @param {string} version @param {string} expression the licence */
+function componentOf(name, version, expression) {
+  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
+  return { 'bom-ref': purl, type: 'library', name, version, purl, licenses: [{ expression }] };
 }
