@@ -48,7 +48,7 @@ const originTexts = {
   founded: 'founded empty',
   restored: 'restored',
   forced: 'begun by --force-new-cluster',
-  upgraded: 'older than its id',
+  upgraded: 'founded before it got this id',
   joined: 'copied from other members',
   unknown: 'its directory has no valid file quorate.instance, as after etcd',
 };
