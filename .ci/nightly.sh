@@ -1,9 +1,9 @@
 # shellcheck shell=sh
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
-nightly_parts='longest_tests random mutations random_mutations platforms interfaces clients clusters disks mistakes
-  autopilot backup autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy
-  production production_soak api_server chart chart_changes kubeadm'
+nightly_parts='longest_tests random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations platforms
+  interfaces clients clusters disks mistakes autopilot backup autopilot_soak leader_soak twin abusive anonymous honest
+  monitoring upstream robustness deploy production production_soak api_server chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -29,11 +29,20 @@ stage_random() {
   for kind in limits inexact slow replica autopilot backup disks; do simulate "--$kind" --seeds 100; done
 }
 
-stage_mutations() {
+stage_raft_mutations() {
   need_build
   node packages/raft/scripts/mutations.mjs --fast
-  node packages/simulator/scripts/mutations.mjs
 }
+
+# A change of the product can shift all recorded seeds. One part could then not finish the searches in time.
+mutate_simulator() {
+  need_build
+  node packages/simulator/scripts/mutations.mjs --shard "$1/3"
+}
+
+stage_mutations_1() { mutate_simulator 1; }
+stage_mutations_2() { mutate_simulator 2; }
+stage_mutations_3() { mutate_simulator 3; }
 
 stage_random_mutations() {
   need_build

@@ -30,7 +30,10 @@ jobs:
         stage:
           - longest_tests
           - random
-          - mutations
+          - raft_mutations
+          - mutations_1
+          - mutations_2
+          - mutations_3
           - random_mutations
           - platforms
           - interfaces

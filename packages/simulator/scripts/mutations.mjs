@@ -2,6 +2,7 @@
 //
 //     npm run sim:mutations                  runs each with its seed `detectedAt`, then with seeds from 1 on
 //     npm run sim:mutations -- lease watch   only those with one of these words in their name
+//     npm run sim:mutations -- --shard 2/3   only every third, from the second on
 //     npm run sim:mutations -- --from 1000   starts with another seed
 //     npm run sim:mutations -- --scenarios   with the scenarios of ../scenarios, each with the mutation that it names
 //     npm run sim:mutations -- --out FOLDER  shrinks each failing scenario and writes it there
@@ -24,6 +25,7 @@ const { values, positionals } = parseArgs({
     from: { type: 'string', default: '1' },
     operations: { type: 'string', default: '400' },
     jobs: { type: 'string', default: '2' },
+    shard: { type: 'string', default: '1/1' },
     scenarios: { type: 'boolean', default: false },
     out: { type: 'string' },
     markdown: { type: 'boolean', default: false },
@@ -48,12 +50,13 @@ function scenarioTasks() {
 
 /** @type {Task[]} */
 const tasks = values.scenarios ? scenarioTasks() : mutations.map((mutation) => ({ mutation }));
-const chosen = tasks.filter(
-  ({ mutation: { name } }) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
-);
+const [shard, shards] = values.shard.split('/').map(Number);
+const chosen = tasks
+  .filter(({ mutation: { name } }) => positionals.length === 0 || positionals.some((word) => name.includes(word)))
+  .filter((_, index) => index % shards === shard - 1);
 const jobs = Number(values.jobs);
 if (chosen.length === 0 || !(jobs >= 1)) {
-  console.error(`sim:mutations: ${chosen.length === 0 ? 'no mutation has such a name' : '--jobs must be 1 or more'}`);
+  console.error(`sim:mutations: ${chosen.length === 0 ? 'no mutation is selected' : '--jobs must be 1 or more'}`);
   process.exit(1);
 }
 
