@@ -33,11 +33,17 @@ const authErrors = new Set<ErrorSymbol>([
 ]);
 
 /**
- * A member whose database exceeds the quota applies a write and still returns `ErrGRPCNoSpace`. Database sizes differ
- * between members, so this error does not count as a difference.
+ * A member applies a write and still returns one of these errors, because of the size of its own database, its own
+ * memory or its own disk. So they do not count as a difference.
  */
+const errorsAfterWrite = new Set<ErrorSymbol | undefined>([
+  'ErrGRPCNoSpace',
+  'AppliedResponseTooLarge',
+  'AppliedResponseDamaged',
+]);
+
 function comparableError(error: ErrorSymbol | undefined): ErrorSymbol | undefined {
-  return error === 'ErrGRPCNoSpace' ? undefined : error;
+  return errorsAfterWrite.has(error) ? undefined : error;
 }
 
 /**

@@ -44,6 +44,13 @@ describe('agreement', () => {
     );
   });
 
+  test('accepts a member that applies a write, but cannot read its response from a damaged page', () => {
+    const agreement = new Agreement();
+    agreement.applied('a', 1, entryOf(1), outcome(2), initial);
+    agreement.applied('b', 2, entryOf(1), outcome(2, 'AppliedResponseDamaged'), initial);
+    assert.deepEqual(agreement.violations, []);
+  });
+
   test('keeps no data of v2 member attributes in the log', () => {
     const agreement = new Agreement();
     const attributes = encodeV2Attributes(7n, 2n, 'm2', ['http://localhost:1']);
