@@ -2,8 +2,9 @@
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
 nightly_parts='longest_tests random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations platforms
-  interfaces clients clusters disks mistakes autopilot backup autopilot_soak leader_soak twin abusive anonymous honest
-  monitoring upstream robustness deploy production production_soak api_server chart chart_changes kubeadm'
+  interfaces clients clusters agreement disks mistakes autopilot backup autopilot_soak leader_soak twin abusive
+  anonymous honest monitoring upstream robustness deploy production production_soak api_server chart chart_changes
+  kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -75,14 +76,13 @@ stage_clients() {
   online suite etcd3,clients,lock-waiters,client,dashboard
 }
 
-stage_clusters() {
+stage_agreement() {
   need_etcd etcd-3.5.5 etcd-3.5.21 etcd-3.6.0 etcd-3.6.18 etcd-3.7.0 etcd-3.7.5
   # The Go module of etcd's server starts with 3.5.
   if [ ! -f conformance/.bin/etcd-3.4.3 ]; then
     micromamba create -y -q -p "$PWD/.build/etcd-3.4.3" -c conda-forge etcd=3.4.3
     cp .build/etcd-3.4.3/bin/etcd conformance/.bin/etcd-3.4.3
   fi
-  suite chaos,partition,mixed --minutes 2
   suite agreement
 }
 
@@ -91,6 +91,7 @@ with_etcd() {
   suite "$@"
 }
 
+stage_clusters() { with_etcd chaos,partition,mixed --minutes 2; }
 stage_disks() { with_etcd kill,damage,full-disk; }
 stage_mistakes() { with_etcd mistakes; }
 stage_autopilot() { with_etcd autopilot; }

@@ -39,6 +39,7 @@ jobs:
           - interfaces
           - clients
           - clusters
+          - agreement
           - disks
           - mistakes
           - autopilot
