@@ -52,8 +52,8 @@ export function isRevisionKey(bytes: Uint8Array, position: number, length: numbe
 }
 
 /**
- * Returns a revision of these keys that is above 2^53 - 1, if another key has the same or an adjacent revision. A single
- * high number is more likely damage.
+ * Returns a revision of these keys that is above 2^53 - 1, if another key has the same or an adjacent revision. A
+ * single high number is more likely damage.
  */
 export function confirmedUnsafeRevision(keys: readonly Uint8Array[]): bigint | undefined {
   const revisions = keys

@@ -38,8 +38,8 @@ export function openBackgroundOutput(name: string, options: LineQueueOptions): L
 }
 
 /**
- * Returns the stream that a name or a path stands for. Opening such a path would fail for a socket. For a file, it would
- * give a second position, so that two logs overwrite each other.
+ * Returns the stream that a name or a path stands for. Opening such a path would fail for a socket. For a file, it
+ * would give a second position, so that two logs overwrite each other.
  */
 function standardStreamOf(name: string): 'stdout' | 'stderr' | undefined {
   if (['stdout', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'].includes(name)) return 'stdout';
