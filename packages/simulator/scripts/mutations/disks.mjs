@@ -178,7 +178,7 @@ export const disks = [
   {
     name: 'log of a checkpoint is purged',
     why: 'The older checkpoint is intact, but the entries after it are gone.',
-    detectedAt: 17,
+    detectedAt: 3,
     edits: [edit('member/database-snapshots.js', 'this.deps.state.backend.protection?.keptIndex', 'undefined')],
   },
   {

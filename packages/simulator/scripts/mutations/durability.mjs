@@ -45,8 +45,8 @@ export const durability = [
   {
     name: 'failed fsync is retried',
     why: 'After a failed fsync the kernel has discarded the pages: the retry succeeds, but the data is lost.',
-    seeds: 50,
-    detectedAt: 2,
+    seeds: 1,
+    test: 'storage/dist/wal/wal.test.js',
     edits: [
       edit(
         'wal/segment-writer.js',
@@ -184,7 +184,7 @@ export const durability = [
     name: 'defragmentation loses the running batch',
     why: 'The new file lacks writes that are committed to the old file during the copy.',
     seeds: 100,
-    detectedAt: 55,
+    detectedAt: 6,
     edits: [edit('backend/bbolt-backend.js', 'await this.frozenCommitted();\n            this.writable();', '')],
   },
   {

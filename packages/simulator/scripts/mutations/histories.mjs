@@ -74,7 +74,7 @@ export const histories = [
   {
     name: 'name is not compared',
     why: 'A process with another name replaces a member that is down.',
-    detectedAt: 30,
+    detectedAt: 21,
     edits: [edit(recognize, 'listed.name === flags.name', 'true')],
   },
   {

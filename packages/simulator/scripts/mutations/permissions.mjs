@@ -14,7 +14,7 @@ export const permissions = [
     name: 'permissions are stale after a snapshot',
     why: 'The member uses old users and roles. So it accepts or rejects different requests than the other members.',
     seeds: 1000,
-    detectedAt: 2,
+    detectedAt: 3,
     edits: [edit('auth/auth-store.js', 'this.permissions.clearCache();', '')],
   },
   {

@@ -12,7 +12,7 @@ export const replicaModel = [
   {
     name: 'batch overtakes a lost one',
     why: 'A batch is lost, and the next batch is applied. The commands of the lost batch then count as applied.',
-    detectedAt: 14,
+    detectedAt: 3,
     edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
   },
   {

@@ -128,7 +128,7 @@ export const snapshots = [
     name: 'interrupted compaction is hashed',
     why: 'A snapshot or a crash interrupts a compaction. The hash then lacks the revisions that are already deleted, so a correct member counts as corrupt.',
     seeds: 250,
-    detectedAt: 59,
+    detectedAt: 75,
     edits: [
       edit('mvcc/store.js', 'this.compactor.schedule(scheduled);', 'this.compactor.schedule(scheduled, compacted);'),
     ],

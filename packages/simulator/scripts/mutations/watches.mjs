@@ -60,7 +60,7 @@ export const watches = [
     name: 'slow watch loses an event',
     why: 'When the stream of a watch is full, the watch resumes one revision too late.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 1,
     edits: [
       edit(
         'watch/watch-hub.js',
@@ -93,7 +93,7 @@ export const watches = [
     name: 'watch skips the events of a snapshot',
     why: 'After the member has installed a snapshot, a watch that was up to date misses the events in that snapshot.',
     seeds: 50,
-    detectedAt: 15,
+    detectedAt: 11,
     edits: [
       edit(
         'watch/watch-hub.js',
