@@ -39,7 +39,7 @@ export const readers = [
     name: 'reader of a watch has no pin',
     why: 'A compaction cancels a watcher that is briefly behind.',
     seeds: 0,
-    test,
+    test: 'state-machine/dist/watch/watch-stream.test.js',
     edits: [edit('watch/watch-hub.js', 'this.kept.compacted(previousRevision);', 'this.kept.release();')],
   },
 ];

@@ -9,7 +9,8 @@ export const store = [
     seeds: 20,
     detectedAt: 1,
     edits: [
-      edit('mvcc/store.js', 'return call.prevKv ? prevKv : undefined;', 'return call.prevKv ? record : undefined;'),
+      edit('apply/applier.js', 'call.prevKv = false;\n        store.put(call);', ''),
+      edit('apply/applier.js', 'const previous = draft &&', 'store.put(call);\n        const previous = draft &&'),
     ],
   },
   {
