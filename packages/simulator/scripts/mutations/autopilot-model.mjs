@@ -22,7 +22,7 @@ export const autopilotModel = [
   {
     name: 'token is not checked',
     why: 'Anyone who reaches the peer port gets all data.',
-    detectedAt: 8,
+    detectedAt: 89,
     edits: [edit('members/credentials.js', 'deps.joinToken.verify(signedText(request), request.signature)', 'true')],
   },
   {
@@ -46,7 +46,7 @@ export const autopilotModel = [
   {
     name: 'disputed member sends a snapshot',
     why: 'A damaged member sends a snapshot while no majority agrees on the keys. A majority then has the damaged data.',
-    detectedAt: 58,
+    detectedAt: 42,
     edits: [edit('member/outgoing-snapshot.js', 'autopilot?.isDisputed === true', 'false')],
   },
   {

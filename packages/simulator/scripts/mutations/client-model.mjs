@@ -23,7 +23,7 @@ const bugs = [
   {
     name: 'mirror keeps the revision of the old cluster',
     why: 'The revision of the mirror is too high, so the mirror seems to contain writes that it lacks.',
-    detectedAt: 4,
+    detectedAt: 10,
     edits: [edit('mirror/mirror.js', 'this.appliedRevision = revision;', '')],
   },
   {

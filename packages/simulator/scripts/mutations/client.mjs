@@ -14,7 +14,7 @@ export const client = [
     name: 'client overlooks the client before it in a queue',
     why: 'Two clients have the lock if they joined the queue at successive revisions.',
     seeds: 60,
-    detectedAt: 2,
+    detectedAt: 12,
     edits: [
       edit('locks/owner-queue.js', 'maxCreateRevision: createRevision - 1', 'maxCreateRevision: createRevision - 2'),
     ],

@@ -13,7 +13,7 @@ export const disks = [
   {
     name: 'page is not checked',
     why: 'A read returns a damaged value.',
-    detectedAt: 4,
+    detectedAt: 21,
     edits: [edit('dist/pager.js', 'this.verify(id, target);', '')],
   },
   {
@@ -52,7 +52,7 @@ export const disks = [
   {
     name: 'pages of a checkpoint are reused',
     why: 'After damage to a new page, no older commit is intact.',
-    detectedAt: 77,
+    detectedAt: 31,
     edits: [edit('dist/free-pages.js', 'if (!this.isKept(id))', 'if (true)')],
   },
   {
@@ -184,7 +184,7 @@ export const disks = [
   {
     name: 'scrubber does not write a page again',
     why: 'The damage stays on the disk until the good copy is gone.',
-    detectedAt: 236,
+    detectedAt: 126,
     edits: [edit('dist/scrub-pages.js', '// A sync here', 'return copy; //')],
   },
   {

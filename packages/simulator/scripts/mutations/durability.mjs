@@ -59,7 +59,7 @@ export const durability = [
     name: 'consistent index is stored without its data',
     why: 'The member commits the index of an entry in one transaction, and the writes of the entry in the next transaction. A crash between the two loses the writes.',
     seeds: 100,
-    detectedAt: 40,
+    detectedAt: 64,
     edits: [
       edit(
         'apply/applier.js',

@@ -33,7 +33,7 @@ export const membership = [
     name: 'snapshot contains a later membership',
     why: 'The member list of the snapshot is newer than its database. So the receiver applies some membership changes twice.',
     seeds: 200,
-    detectedAt: 50,
+    detectedAt: 45,
     edits: [
       edit(
         'member/outgoing-snapshot.js',

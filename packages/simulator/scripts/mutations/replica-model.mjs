@@ -36,7 +36,7 @@ export const replicaModel = [
   {
     name: 'wiped node counts as complete',
     why: 'The node votes and acknowledges entries, although it has lost its log.',
-    detectedAt: 10,
+    detectedAt: 2,
     edits: [edit('library/open-files.js', "? 'unverified' :", "? 'complete' :")],
   },
   {
@@ -60,7 +60,7 @@ export const replicaModel = [
   {
     name: 'machine with a stored position applies before the sync',
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
-    detectedAt: 28,
+    detectedAt: 74,
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'true')],
   },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));

@@ -111,7 +111,7 @@ export const slowMembers = [
   {
     name: 'former leader tells the times while it renews',
     why: 'The new leader does not learn of a later renewal, so the lease ends early.',
-    detectedAt: 29,
+    detectedAt: 70,
     edits: [
       edit(handover, 'expiry.isPrimary || this.appliedTerm <= term', 'false'),
       edit(

@@ -175,7 +175,7 @@ export const snapshots = [
     name: 'scheduled compaction of a restored database is skipped',
     why: 'A watch of the old cluster receives events of the restored cluster instead of a compaction error.',
     seeds: 40,
-    detectedAt: 14,
+    detectedAt: 20,
     edits: [
       edit(
         'mvcc/restore.js',

@@ -7,7 +7,7 @@ export const watches = [
     name: 'progress notice overtakes events',
     why: 'A client that resumes after the notice never receives the events that were still pending.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 1,
     edits: [
       edit(
         'watch/watch-stream.js',
@@ -106,7 +106,7 @@ export const watches = [
     name: 'watch ignores the compaction of a snapshot',
     why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
-    detectedAt: 15,
+    detectedAt: 120,
     edits: [edit('watch/watch-hub.js', 'this.cancelBelow(history.compactRevision);', '')],
   },
   {
