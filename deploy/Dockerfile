@@ -14,11 +14,14 @@ COPY --from=build /quorate /usr/lib/quorate
 # A new volume gets the owner of its mount point, so the usual data directories of etcd exist too.
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && for folder in /var/lib/quorate /var/lib/etcd /etcd-data /default.etcd; do mkdir $folder && chown 65532:65532 $folder; done
-# The first start of a member keeps its compiled code for later starts, which cannot write to the image.
-RUN /usr/lib/quorate/dist/bin/quorate --data-dir=/tmp/first --log-level=error --listen-peer-urls=http://127.0.0.1:0 \
-  --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 & member=$! \
-  && until ls /usr/lib/quorate/code-cache/serve-* > /dev/null 2>&1; do kill -0 $member && sleep 1 || exit 1; done \
-  && kill $member && wait && rm -r /tmp/first
+# The first start of a member keeps its compiled code for later starts, which cannot write to the image. A member with a
+# memory limit needs other code than one without.
+RUN for limit in '' --memory-limit=1GiB; do : > /tmp/first.log; \
+    /usr/lib/quorate/dist/bin/quorate $limit --data-dir=/tmp/first --listen-peer-urls=http://127.0.0.1:0 \
+      --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 2>> /tmp/first.log & member=$!; \
+    until grep -q 'serving client traffic' /tmp/first.log; do kill -0 $member && sleep 1 || { cat /tmp/first.log; exit 1; }; done; \
+    kill $member && wait && rm -r /tmp/first /tmp/first.log || exit 1; \
+  done && ls /usr/lib/quorate/code-cache/serve-*-gc
 USER 65532:65532
 VOLUME /var/lib/quorate
 EXPOSE 2379 2380

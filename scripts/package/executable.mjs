@@ -34,8 +34,8 @@ function run(command, ...args) {
 }
 
 async function buildExecutable() {
-  const { fixedOptions } = await import('../../packages/cli/dist/launch-plan.js');
-  const options = keepsOptions ? fixedOptions(process.versions.v8) : [];
+  // The guard of the heap calls the collector.
+  const options = keepsOptions ? ['--expose-gc'] : [];
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));

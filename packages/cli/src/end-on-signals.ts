@@ -1,5 +1,3 @@
-import { exitCodes } from './command-line/command.ts';
-
 /** The signals that end a program. */
 export const endingSignals = ['SIGINT', 'SIGTERM'] as const;
 
@@ -15,24 +13,4 @@ export function endOnSignals(): void {
   for (const signal of endingSignals) process.once(signal, exitAtOnce);
 }
 
-const exitAtOnce = (): void => process.exit(unhandledSignalCode);
-
-/**
- * Runs `cleanUp` at the first signal and then ends the process by that signal. A second signal does not wait for it.
- * @returns a function that cancels this
- */
-export function cleanUpOnSignal(cleanUp: () => void | Promise<void>): () => void {
-  const stopListening = (): void => {
-    for (const signal of endingSignals) process.off(signal, onSignal);
-    endOnSignals();
-  };
-  const onSignal = async (signal: NodeJS.Signals): Promise<void> => {
-    stopListening();
-    await cleanUp();
-    process.kill(process.pid, signal);
-    // Process 1 of a container survives a signal without a handler.
-    process.exit(exitCodes.interrupted);
-  };
-  for (const signal of endingSignals) process.on(signal, onSignal).off(signal, exitAtOnce);
-  return stopListening;
-}
+export const exitAtOnce = (): void => process.exit(unhandledSignalCode);

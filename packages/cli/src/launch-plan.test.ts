@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratchDir } from '@quorate/harness';
+import { containerLimitBytes } from 'quorate/parts';
 import { planLaunch } from './launch-plan.ts';
 
 const node24 = { v8: '13.6.233.10-node.28' };
@@ -33,10 +34,14 @@ test('a limit that the member will refuse does not stop the launcher', () => {
     assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
 });
 
-test('only a known version of V8 gets the options of the compiler, and the user may replace them', () => {
-  const has = (versions: Record<string, string>, env = {}) =>
-    planLaunch([], env, versions).nodeOptions.includes('--no-allocation-site-pretenuring');
-  assert.deepEqual([has(node24), has({ v8: '11.3.244' }), has({ v8: '15.0.1' })], [true, false, false]);
-  assert.equal(has(node24, { QUORATE_NODE_OPTIONS: '--no-opt' }), false);
+test('a member without a memory limit gets only the size of its heap, because other options slow down its start', {
+  skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
+}, () => {
+  assert.deepEqual(planLaunch([], {}, node24).nodeOptions, ['--max-semi-space-size=16']);
+});
+
+test('a member with a limit can call the collector, and the options of the user come last', () => {
+  const { nodeOptions } = planLaunch(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' }, node24);
+  assert.deepEqual(nodeOptions.slice(1), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
   assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
 });

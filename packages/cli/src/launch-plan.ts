@@ -17,23 +17,11 @@ const mebibyte = 1024 * 1024;
 /** These commands start faster and need less memory without options. */
 const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 
-/** These options save processor time (docs/decisions/0039-plain-node.md). */
-const compilerOptions = [
-  '--invocation-count-for-maglev=100',
-  '--minimum-invocations-after-ic-update=20',
-  '--invocation-count-for-turbofan=8000',
-  '--max-valid-polymorphic-map-count=10',
-  '--no-allocation-site-pretenuring',
-];
-
 /**
- * Returns the options that do not depend on a memory limit. V8 accepts compiled code only with the same ones. Node.js
- * refuses an unknown option, so only the versions 24 to 26 get those of the compiler.
+ * The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. With
+ * the first option, V8 rejects the compiled code of Node.js itself, so a member without a limit starts faster.
  */
-export const fixedOptions = (v8Version: string): string[] => [
-  '--expose-gc',
-  ...(/^1[34]\./.test(v8Version) ? compilerOptions : []),
-];
+const guardOptions = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
 
 /** Node.js cannot open a datagram socket by its path, but it can write to one that it inherits. */
 const openNotifySocket = `use Socket; $^F = 1023; my ($socket, $path) = (undef, $ENV{NOTIFY_SOCKET} =~ s/^@/\\0/r);
@@ -55,9 +43,8 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
-    // Otherwise the guard of the heap would count buffers that a collection has already found dead.
-    ...(Number.isFinite(memoryLimitBytes) ? ['--no-concurrent-array-buffer-sweeping'] : []),
-    ...(own.length > 0 ? own : fixedOptions(versions.v8 ?? '')),
+    ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
+    ...own,
   ];
   // Each thread of V8's compiler would keep its own free memory.
   const variables: Record<string, string> = { MALLOC_ARENA_MAX: env.MALLOC_ARENA_MAX || '1' };

@@ -11,10 +11,10 @@ test('a module runs with the code of an earlier process, and without a place for
   const folder = scratchDir('compiled');
   const path = join(folder, 'module.cjs');
   const cacheFolder = join(folder, 'cache');
-  const run = (tag: string, place = cacheFolder): string => {
+  const run = (tag: string, place = cacheFolder, flags: string[] = []): string => {
     const options = JSON.stringify({ path, tag, cacheFolder: place });
     const program = `import { loadCompiled } from ${JSON.stringify(loader)}; const loaded = loadCompiled(${options}); console.log(loaded.exports.run('x')); loaded.saveCode();`;
-    return execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
+    return execFileSync(process.execPath, [...flags, '--input-type=module', '-e', program], { encoding: 'utf8' });
   };
   writeFileSync(path, "exports.run = (text) => text + require('node:path').basename(__filename) + 1;");
   assert.equal(run('first'), 'xmodule.cjs1\n');
@@ -22,6 +22,8 @@ test('a module runs with the code of an earlier process, and without a place for
   const { mtimeMs } = statSync(join(cacheFolder, name));
   assert.equal(run('first'), 'xmodule.cjs1\n');
   assert.deepEqual([readdirSync(cacheFolder), statSync(join(cacheFolder, name)).mtimeMs], [[name], mtimeMs]);
+  run('first', cacheFolder, ['--expose-gc']);
+  assert.deepEqual([readdirSync(cacheFolder).length, statSync(join(cacheFolder, name)).mtimeMs], [2, mtimeMs]);
   // V8 itself does not notice this damage.
   const code = readFileSync(join(cacheFolder, name), 'latin1');
   assert.match(code, /basename/);

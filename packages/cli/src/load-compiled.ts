@@ -32,7 +32,8 @@ const checksumOf = (path: string, code: Buffer): number => crc32(code, crc32(pat
  * module each time. The cache of Node.js itself exists only from version 22.8 on, and lacks the code of functions.
  */
 export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedModule<unknown> {
-  const cacheFile = join(cacheFolder, `${tag}-${process.version}-${process.arch}`);
+  // Only a member with a memory limit has `--expose-gc`. It must not replace the code of other members.
+  const cacheFile = join(cacheFolder, `${tag}-${process.version}-${process.arch}${globalThis.gc ? '-gc' : ''}`);
   const cachedData = readCode(cacheFile, path);
   const source = `(function (exports, require, module, __filename, __dirname) {'use strict';${readFileSync(path, 'utf8')}\n})`;
   const script = new Script(source, { filename: pathToFileURL(path).href, ...(cachedData && { cachedData }) });

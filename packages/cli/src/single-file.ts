@@ -13,7 +13,7 @@ export function runSingleFile(): void {
   const name = basename(argv0, '.exe');
   const args = /^etcd(ctl|utl)?$/.test(name) && !isRelaunched ? [name, ...ownArguments()] : ownArguments();
   const plan = isRelaunched ? undefined : planLaunch(args, { ...env, QUORATE_NODE_OPTIONS: undefined }, versions);
-  // The file contains the fixed options. It accepts the size of the heap only from a variable.
+  // The file contains its other options. It accepts the size of the heap only from a variable.
   const heapOption = plan?.nodeOptions.find((option) => option.startsWith('--max-semi-space-size'));
   if (plan !== undefined && heapOption !== undefined && canRelaunch(args)) {
     const own = { NODE_OPTIONS: `${heapOption} ${env.NODE_OPTIONS ?? ''}`, QUORATE_RELAUNCHED_PID: String(pid) };

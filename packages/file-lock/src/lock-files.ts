@@ -1,9 +1,10 @@
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import type { LockTarget } from './lock-target.ts';
 
 /** Returns `.INODE-RANDOM`, which begins the name of a marker or a socket. No name is used twice. */
 export function uniqueLockPrefix(target: LockTarget): string {
-  return `.${target.ino}-${crypto.getRandomValues(new BigUint64Array(1))[0]?.toString(16)}`;
+  return `.${target.ino}-${randomBytes(8).toString('hex')}`;
 }
 
 export async function removeLockFile(path: string): Promise<void> {

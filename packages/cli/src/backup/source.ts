@@ -13,11 +13,11 @@ import {
 } from '@quorate/backup/parts';
 import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { cleanUpOnSignal } from '../clean-up-on-signal.ts';
 import { badFeature, ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
-import { cleanUpOnSignal } from '../end-on-signals.ts';
 import { localTime } from '../local-time.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readKeyFile } from './keys.ts';

@@ -1,12 +1,12 @@
 import { pipeline } from 'node:stream/promises';
 import { shellWord } from '@quorate/text-formats';
 import { Exporter, type ExportFormat, type LeaseOrigin, type LeaseTtls, type StoredKey } from '@quorate/transfer';
+import { cleanUpOnSignal } from '../../clean-up-on-signal.ts';
 import { badFeature, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { terminalText } from '../../command-line/output.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { OutputFile } from './output-file.ts';
 import { warn } from './write-keys.ts';
 

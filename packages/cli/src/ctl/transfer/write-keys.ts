@@ -1,9 +1,9 @@
 import { type Client, UnknownOutcomeError } from '@quorate/client';
 import { printable } from '@quorate/text-formats';
 import { Importer, type KeyRecord, type OriginalLeasePolicy, type Warnings } from '@quorate/transfer';
+import { cleanUpOnSignal } from '../../clean-up-on-signal.ts';
 import type { Program } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
-import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import type { Session } from '../session.ts';
 import { destinationOf } from './cluster.ts';
 
