@@ -28,7 +28,7 @@ export const autopilotModel = [
   {
     name: 'one other hash outvotes a member',
     why: 'Healthy members stop because one damaged member has a different hash.',
-    detectedAt: 36,
+    detectedAt: 4,
     edits: [
       edit(
         'members/judge-hashes.js',
@@ -76,7 +76,7 @@ export const autopilotModel = [
   {
     name: 'files are moved without a majority',
     why: 'A damaged member moves its files aside while the cluster has no majority. A recovery may need these files.',
-    detectedAt: 14,
+    detectedAt: 12,
     edits: [
       edit('start/place-search.js', '!(await this.deps.diagnosis.hasMajority(running))', 'false'),
       edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),

@@ -53,7 +53,7 @@ const bugs = [
   {
     name: 'aborted watch delivers its queue',
     why: 'A program gets events after it has aborted its watch. For example, it continues to work after it has lost an election.',
-    detectedAt: 7,
+    detectedAt: 3,
     edits: [edit('watch/watch.js', 'this.stop(reason)', 'this.finish(reason)')],
   },
   {

@@ -19,7 +19,7 @@ export const disks = [
   {
     name: 'page of a scan is not checked',
     why: 'A start or a defragmentation takes over a damaged value.',
-    detectedAt: 2,
+    detectedAt: 21,
     edits: [edit('dist/read-ahead-pages.js', '!pager.isIntact(id, bytes)', 'false')],
   },
   {
@@ -37,7 +37,7 @@ export const disks = [
   {
     name: 'digest is not checked',
     why: 'Without the checksum file, a damaged page gets a new checksum.',
-    detectedAt: 32,
+    detectedAt: 270,
     edits: [edit('dist/load-checksums.js', 'stamp !== undefined && stamp.digest !== digest', 'false')],
   },
   {

@@ -205,7 +205,7 @@ export const durability = [
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
     seeds: 50,
-    detectedAt: 1,
+    detectedAt: 6,
     edits: [edit('backend/bbolt-backend.js', 'this.pause = done.promise;', '')],
   },
 ];

@@ -32,7 +32,7 @@ export const histories = [
   {
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its instance id waits forever, although its log matches the logs of its peers.',
-    detectedAt: 10,
+    detectedAt: 6,
     edits: [edit(judge, "log === 'same'", 'false')],
   },
   {
@@ -68,7 +68,7 @@ export const histories = [
   {
     name: 'refused join token keeps the id',
     why: 'A process whose join token was refused still takes the id of a member that is down.',
-    detectedAt: 41,
+    detectedAt: 20,
     edits: [edit(recognize, 'statuses.length > 0 &&', 'false &&')],
   },
   {

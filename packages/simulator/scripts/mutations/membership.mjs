@@ -13,7 +13,7 @@ export const membership = [
     name: 'membership comes from two sources',
     why: 'After a restart, Raft has the voters of the last snapshot, but the database also contains later membership changes.',
     seeds: 200,
-    detectedAt: 12,
+    detectedAt: 55,
     edits: [
       edit(
         'bootstrap/start-point.js',

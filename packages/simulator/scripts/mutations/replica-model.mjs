@@ -42,7 +42,7 @@ export const replicaModel = [
   {
     name: 'applied index does not wait for the log',
     why: 'After a power loss, the stored index is ahead of the log, and the node refuses to start.',
-    detectedAt: 5,
+    detectedAt: 40,
     edits: [edit('library/node-parts.js', 'await this.loop.whenLogDurable();', '')],
   },
   {

@@ -14,7 +14,7 @@ export const slowMembers = [
   {
     name: 'vote does not wait for the sync',
     why: 'After a power loss, the member can vote for a second candidate in the same term.',
-    detectedAt: 41,
+    detectedAt: 51,
     edits: [sendsAtOnce('MsgVoteResp')],
   },
   {
@@ -163,7 +163,7 @@ export const slowMembers = [
   {
     name: 'proposal is not bound to its term',
     why: 'A delayed copy of a proposal is applied after the copy that was proposed again.',
-    detectedAt: 10,
+    detectedAt: 68,
     edits: [edit('loop/raft-node.js', 'bindProposalsToTerm: true', 'bindProposalsToTerm: false')],
   },
   {

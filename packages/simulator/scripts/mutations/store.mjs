@@ -76,7 +76,7 @@ export const store = [
     name: 'compaction is lost in a crash',
     why: 'After a restart, the member serves revisions whose data it has partly deleted.',
     seeds: 50,
-    detectedAt: 14,
+    detectedAt: 1,
     edits: [
       edit(
         'mvcc/store.js',
