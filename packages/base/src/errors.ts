@@ -48,6 +48,12 @@ export function findDamage(error: unknown): Damage | undefined {
   return error.damage === undefined ? findDamage(error.cause) : { text: error.message, ...error.damage };
 }
 
+/** Throws the error again, unless it shows damaged files. */
+export function ignoreDamage(error: unknown): undefined {
+  if (findDamage(error) === undefined) throw error;
+  return undefined;
+}
+
 /** Tells whether `error` is a {@link CodedError} with this code. */
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof CodedError && error.code === code;

@@ -1,4 +1,4 @@
-import { attempt, type DiskFile, findDamage, SequentialWriter } from '@quorate/base';
+import { attempt, type DiskFile, ignoreDamage, SequentialWriter } from '@quorate/base';
 import { type ChecksumRecord, findRecord, readChecksumRecords, visitSlots } from './checksum-records.ts';
 import { encodeMetaPages } from './compact.ts';
 import { openFile, readMeta } from './database-file.ts';
@@ -53,11 +53,6 @@ export async function findCommits(deps: DatabaseDeps, path: string): Promise<Fou
   } finally {
     await file.close();
   }
-}
-
-function ignoreDamage(error: unknown): undefined {
-  if (findDamage(error) === undefined) throw error;
-  return undefined;
 }
 
 /** Without a stamp, nothing shows whether an unfinished commit has reused the pages of the older meta page. */

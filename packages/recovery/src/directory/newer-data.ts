@@ -5,7 +5,7 @@ import { type Entry, EntryType } from '@quorate/raft';
 import { applyMembershipEntry } from '@quorate/state-machine';
 import { type BackendView, BucketId, MetaKey } from '@quorate/storage';
 import { isNewer, versionTooHighError } from './cluster-version-check.ts';
-import { unlessDamaged } from './ignore-damage.ts';
+import { unlessDamaged } from './unless-damaged.ts';
 
 // A newer release of etcd may store data that this release does not know, and that would look like damage. So these
 // checks come before other checks, and before the first write.

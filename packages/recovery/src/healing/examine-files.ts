@@ -1,4 +1,4 @@
-import { copyBytes } from '@quorate/base';
+import { copyBytes, ignoreDamage } from '@quorate/base';
 import { Database, type FoundCommit, findCommits } from '@quorate/bbolt';
 import { isAuthEnabledIn } from '@quorate/state-machine';
 import {
@@ -12,10 +12,10 @@ import {
 } from '@quorate/storage';
 import { lastRevisionOf } from '../directory/database-overview.ts';
 import { brokenPathOf, listHealings } from '../directory/file-names.ts';
-import { ignoreDamage, unlessDamaged } from '../directory/ignore-damage.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
 import { readRequiredIndex } from '../directory/required-index.ts';
 import type { TolerantDisk } from '../directory/tolerant-disk.ts';
+import { unlessDamaged } from '../directory/unless-damaged.ts';
 
 /** A record of a database, which any replay of its history must produce too. */
 export interface WitnessRecord {

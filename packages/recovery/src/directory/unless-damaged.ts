@@ -1,10 +1,4 @@
-import { findDamage } from '@quorate/base';
-
-/** Throws the error again, unless it shows damaged files. */
-export function ignoreDamage(error: unknown): undefined {
-  if (findDamage(error) === undefined) throw error;
-  return undefined;
-}
+import { ignoreDamage } from '@quorate/base';
 
 /** Returns the result of `read`, or undefined if it finds damaged files. */
 export function unlessDamaged<Result>(read: () => Result): Result | undefined {
