@@ -48,7 +48,7 @@ const originTexts = {
   founded: 'founded empty',
   restored: 'restored',
   forced: 'begun by --force-new-cluster',
-  upgraded: 'founded before it got this id',
+  upgraded: 'older than its id',
   joined: 'copied from other members',
   unknown: 'its directory has no valid file quorate.instance, as after etcd',
 };
