@@ -21,6 +21,10 @@ async function startFilled(t: TestContext, flags: Record<string, string | boolea
   const logger: Logger = { ...silentLogger, warn, error: () => events.kept.resolve() };
   const member = await startQuorate({ dataDir, flags, logger, onFatal: (error) => events.failed.reject(error) });
   t.after(() => member.stop());
+  // The test runner would only report this error after the last test.
+  const onUncaught = (error: Error) => events.failed.reject(error);
+  process.on('uncaughtExceptionMonitor', onUncaught);
+  t.after(() => process.off('uncaughtExceptionMonitor', onUncaught));
   const flip = async (i: number, bytes = 'yy') => {
     const path = `${dataDir}/member/snap/db`;
     const text = await readFile(path, 'latin1');

@@ -58,7 +58,7 @@ export const disks = [
   {
     name: 'damaged read ends the process',
     why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
-    detectedAt: 150,
+    test: 'server/dist/start/damaged-page.long.test.js',
     edits: [edit('services/damaged-pages.js', '!isDamagedPage(error)', 'true')],
   },
   {
@@ -190,7 +190,7 @@ export const disks = [
   {
     name: 'scrubber reads the cache',
     why: 'The scrubber misses damage on the device.',
-    detectedAt: 389,
+    test: 'bbolt/dist/checksums.test.js',
     edits: [edit('dist/scrub-pages.js', '(file.readUncached ?? file.read)', 'file.read')],
   },
   {
