@@ -36,6 +36,19 @@ test('a member serves with a full log disk, a closed stderr and a moved log file
   assert.match(readFileSync(path, 'utf8'), /received signal.*closed etcd server/s);
 });
 
+test('an audit log that is a link to standard output does not overwrite the other log', { skip }, async () => {
+  const folder = scratchDir('log');
+  const [link, logFile] = [join(folder, 'audit.log'), join(folder, 'output')];
+  symlinkSync('/dev/stdout', link);
+  const commandArgs = ['-c', 'exec "$@" > "$0"', logFile, process.execPath, main];
+  const extraArgs = ['--log-outputs=stdout', `--audit-log=${link}`];
+  const member = await launch(await prepareServer('quorate', { command: 'sh', commandArgs, extraArgs }));
+  for (let i = 0; i < 20; i++) await member.put(`key-${i}`, 'v');
+  await member.stop();
+  const lines = readFileSync(logFile, 'utf8').trim().split('\n');
+  assert.equal(lines.filter((line) => /key-\d/.test(JSON.stringify(JSON.parse(line)))).length, 20);
+});
+
 test('every kind of log warns of the flags and variables that a configuration file overrides', async () => {
   const logOf = async (format: string, args: readonly string[], options = {}) => {
     const folder = scratchDir('log');

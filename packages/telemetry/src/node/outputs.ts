@@ -1,4 +1,5 @@
-import { fstatSync } from 'node:fs';
+import { fstatSync, readlinkSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import { attempt } from '@quorate/base';
 import { tolerateClosedStderr } from '@quorate/base/node';
 import { openStandardStream } from './descriptor.ts';
@@ -7,6 +8,9 @@ import { LineQueue, type LineQueueOptions } from './line-queue.ts';
 import { LogFile } from './log-file.ts';
 import { type LogOutput, type LogRotation, queuedBytesMax } from './log-output.ts';
 import { RotatingFile } from './rotating-file.ts';
+
+/** Linux follows no more symbolic links in a path. */
+const linksMax = 40;
 
 /**
  * Opens an output of the log. Until `stopBlocking`, a line is written when `write` returns.
@@ -41,9 +45,12 @@ export function openBackgroundOutput(name: string, options: LineQueueOptions): L
  * Returns the stream that a name or a path stands for. Opening such a path would fail for a socket. For a file, it
  * would give a second position, so that two logs overwrite each other.
  */
-function standardStreamOf(name: string): 'stdout' | 'stderr' | undefined {
+function standardStreamOf(name: string, linksLeft = linksMax): 'stdout' | 'stderr' | undefined {
   if (['stdout', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'].includes(name)) return 'stdout';
-  return ['stderr', '/dev/stderr', '/dev/fd/2', '/proc/self/fd/2'].includes(name) ? 'stderr' : undefined;
+  if (['stderr', '/dev/stderr', '/dev/fd/2', '/proc/self/fd/2'].includes(name)) return 'stderr';
+  // Images of containers often replace a log file with a link to a stream.
+  const target = linksLeft > 0 ? attempt(() => readlinkSync(name)) : undefined;
+  return target === undefined ? undefined : standardStreamOf(resolve(dirname(name), target), linksLeft - 1);
 }
 
 /** A pipe never blocks, so it always gets each line at once. */
