@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import {
   commandOf,
   fileDigests,
@@ -18,29 +19,82 @@ const [etcdctl, etcdutl] = [toolProgram('etcdctl', '3.7'), toolProgram('etcdutl'
 const skip = skipWithout(serverProgram('etcd37'), etcdctl, etcdutl);
 const quorate = (...args: string[]) => run(commandOf(serverProgram('quorate')), args);
 
-test('the doctor, a start and recover refuse a revision of 2^56, and change no file', { skip }, async (t) => {
+const refusal = /has the revision \d{16,}, and Quorate takes only/;
+
+/** Starts etcd at a high revision, and saves a snapshot before and after that jump. */
+async function startHigh(t: TestContext, bump: bigint) {
   const folder = scratchDir('high-revision');
-  const [snapshot, dataDir] = [join(folder, 'snapshot.db'), join(folder, 'data')];
+  const [low, high, dataDir] = [join(folder, 'low.db'), join(folder, 'high.db'), join(folder, 'data')];
+  const ctl = (endpoint: string, ...args: string[]) => run(commandOf(etcdctl), [`--endpoints=${endpoint}`, ...args]);
   const source = await launch(await prepareServer('etcd37'));
   t.after(() => source.kill());
-  await run(commandOf(etcdctl), [`--endpoints=${source.endpoint}`, 'snapshot', 'save', snapshot]);
-  const bump = [`--bump-revision=${2n ** 56n}`, '--mark-compacted'];
-  await run(commandOf(etcdutl), ['snapshot', 'restore', snapshot, `--data-dir=${dataDir}`, ...bump]);
+  await ctl(source.endpoint, 'put', 'key', 'old');
+  await ctl(source.endpoint, 'snapshot', 'save', low);
+  await run(commandOf(etcdutl), restoreArgs(low, dataDir, bump));
   const etcd = await launch(await prepareServer('etcd37', { dataDir }));
   t.after(() => etcd.kill());
-  await run(commandOf(etcdctl), [`--endpoints=${etcd.endpoint}`, 'put', 'key', 'value']);
-  const doctor = await quorate('ctl', 'doctor', '--move', `--endpoints=${etcd.endpoint}`);
-  assert.match(doctor.stdout, /has reached\s+2\^53/);
-  assert.doesNotMatch(doctor.stdout, /recover/);
-  await etcd.stop();
+  await ctl(etcd.endpoint, 'put', 'key', 'new');
+  await ctl(etcd.endpoint, 'snapshot', 'save', high);
+  return { etcd, folder, low, high, dataDir };
+}
 
-  const before = fileDigests(dataDir);
-  for (const flags of [{}, { autopilot: true }, { 'continue-after-damage': true }, { 'force-new-cluster': true }]) {
-    const start = startQuorate({ dataDir, flags }).then((member) => member.stop());
-    await assert.rejects(start, { code: 'member/revision-too-high' });
-  }
-  const recovery = await quorate('recover', '--yes', `--data-dir=${dataDir}`);
-  assert.notEqual(recovery.exit, 0);
-  assert.match(recovery.stdout + recovery.stderr, /has the revision 720575940379279\d\d,/);
-  assert.deepEqual(fileDigests(dataDir), before);
+const restoreArgs = (snapshot: string, dataDir: string, bump: bigint) => [
+  ...['snapshot', 'restore', snapshot, `--data-dir=${dataDir}`],
+  ...[`--bump-revision=${bump}`, '--mark-compacted'],
+];
+
+async function assertRefused(message: RegExp, ...args: string[]): Promise<void> {
+  const { exit, stdout, stderr } = await quorate(...args);
+  assert.notEqual(exit, 0, args.join(' '));
+  assert.match((stdout + stderr).replace(/\s+/g, ' '), message);
+}
+
+for (const bump of [2n ** 53n - 6n, 2n ** 56n]) {
+  test(`a start and the tools refuse the revision ${bump}, and change no file`, { skip }, async (t) => {
+    const { etcd, folder, low, high, dataDir } = await startHigh(t, bump);
+    if (bump > Number.MAX_SAFE_INTEGER) {
+      const doctor = await quorate('ctl', 'doctor', '--move', `--endpoints=${etcd.endpoint}`);
+      assert.match(doctor.stdout, /has reached\s+2\^53/);
+      assert.doesNotMatch(doctor.stdout, /recover/);
+    }
+    await etcd.stop();
+
+    const before = fileDigests(dataDir);
+    for (const flags of [{}, { autopilot: true }, { 'continue-after-damage': true }, { 'force-new-cluster': true }]) {
+      const start = startQuorate({ dataDir, flags }).then((member) => member.stop());
+      await assert.rejects(start, { code: 'member/revision-too-high' });
+    }
+    await assertRefused(refusal, 'recover', '--yes', `--data-dir=${dataDir}`);
+    assert.deepEqual(fileDigests(dataDir), before);
+
+    const other = join(folder, 'other');
+    await assertRefused(refusal, 'utl', 'hashkv', high);
+    await assertRefused(refusal, 'utl', 'snapshot', 'status', high);
+    await assertRefused(refusal, 'utl', ...restoreArgs(high, other, 1000n));
+    await assertRefused(/is too high/, 'utl', ...restoreArgs(low, other, bump));
+    await (await startQuorate({ dataDir: other })).stop();
+    const healthy = fileDigests(other);
+    await assertRefused(refusal, 'recover', '--yes', `--data-dir=${other}`, `--keep=${high}`);
+    assert.deepEqual(fileDigests(other), healthy);
+
+    // Without the meta pages, only the leaves show the revision.
+    writeFileSync(join(dataDir, 'member/snap/db'), new Uint8Array(8192), { flag: 'r+' });
+    await assertRefused(refusal, 'recover', '--yes', `--data-dir=${dataDir}`);
+  });
+}
+
+test('a member that begins below the limit goes on beyond it, and recover can still jump', { skip }, async (t) => {
+  const { etcd, dataDir } = await startHigh(t, 9n * 10n ** 15n - 4n);
+  await etcd.stop();
+  const put = async () => {
+    const member = await startQuorate({ dataDir });
+    const { revision } = await member.client().put('key', 'newer');
+    await member.stop();
+    return revision;
+  };
+  assert.deepEqual([await put(), await put(), await put()], [9e15, 9e15 + 1, 9e15 + 2]);
+  rmSync(join(dataDir, 'member/wal'), { recursive: true });
+  const { exit, stdout, stderr } = await quorate('recover', '--yes', `--data-dir=${dataDir}`);
+  assert.equal(exit, 0, stdout + stderr);
+  assert.ok((await put()) > 9e15 + 1e9);
 });

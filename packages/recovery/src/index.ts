@@ -44,7 +44,7 @@ export { replaceFiles } from './directory/journaled-move.ts';
 export { KeySet } from './directory/key-set.ts';
 export { describeLog, type EntrySample, type LogOverview, sampleOf } from './directory/log-overview.ts';
 export { checkOwnLog } from './directory/log-pair.ts';
-export { checkDatabaseVersion, checkLogVersion } from './directory/newer-data.ts';
+export { checkDatabaseVersion, checkLogVersion, checkRevision } from './directory/newer-data.ts';
 export { findPlacedSnapshot, placedSnapshotError } from './directory/placed-snapshot.ts';
 export {
   type Contents,

@@ -2,6 +2,7 @@ import { apiError, errors } from '@quorate/api';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Database } from '@quorate/bbolt';
+import { checkRevision } from '@quorate/recovery';
 import { hashKeys, type KeyHashResult, openStore } from '@quorate/state-machine';
 import { CommittedReader } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -45,6 +46,7 @@ export async function hashkv({ program, args, flags }: Invocation): Promise<void
 async function hashOf(database: Database, clock: NodeClock, revision: number): Promise<KeyHashResult> {
   const view = new CommittedReader(database.beginRead());
   try {
+    checkRevision(view);
     const deps = { clock, random: new NodeRandom(), logger: silentLogger, metrics: noMetrics };
     const store = await openStore({ ...deps, backend: readOnlyBackend(view) });
     // An interrupted compaction must not continue here.

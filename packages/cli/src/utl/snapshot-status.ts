@@ -2,9 +2,9 @@ import { stat } from 'node:fs/promises';
 import { type Clock, compareBytes, crc32c, emptyBytes, humanBytes, readUint64BE } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { type Cursor, type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
-import { KeySet, storageVersion } from '@quorate/recovery';
+import { checkRevision, KeySet, storageVersion } from '@quorate/recovery';
 import { KeyValueFields } from '@quorate/state-machine';
-import { BucketId, bucketNameBytes, isRevisionKey, tombstoneKeyBytes } from '@quorate/storage';
+import { BucketId, bucketNameBytes, isRevisionKey, readCommitted, tombstoneKeyBytes } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { goQuote } from '../command-line/go-text.ts';
 import { print, readFormat } from '../command-line/output.ts';
@@ -62,6 +62,7 @@ export async function snapshotStatus(invocation: Invocation): Promise<void> {
 }
 
 async function statusOf(database: Database, clock: Clock): Promise<SnapshotStatus> {
+  readCommitted(database, checkRevision);
   const transaction = database.beginRead();
   try {
     const summary = new Summary(transaction, new Slice(clock));

@@ -3,7 +3,7 @@ import { apiVersion, clusterVersion, minorVersion } from '@quorate/api/version';
 import { CodedError, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { type Entry, EntryType } from '@quorate/raft';
 import { applyMembershipEntry } from '@quorate/state-machine';
-import { type BackendView, BucketId, MetaKey } from '@quorate/storage';
+import { type BackendView, BucketId, MetaKey, revisionLimit } from '@quorate/storage';
 import { isNewer, versionTooHighError } from './cluster-version-check.ts';
 import { unlessDamaged } from './unless-damaged.ts';
 
@@ -35,15 +35,22 @@ export function downgradeAdvice(version: string): string {
 export function checkDatabaseVersion(content: Pick<BackendView, 'get' | 'unsafeRevision'>): void {
   const version = newerVersionOf(content);
   if (version !== undefined) throw versionTooHighError(version, downgradeAdvice(version));
+  checkRevision(content);
+}
+
+/** @throws CodedError member/revision-too-high */
+export function checkRevision(content: Pick<BackendView, 'unsafeRevision'>): void {
   // The later checks report a damaged page.
   const revision = unlessDamaged(() => content.unsafeRevision?.());
-  if (revision === undefined) return;
-  throw new CodedError(
-    'member/revision-too-high',
-    `the database has the revision ${revision}, and Quorate supports only revisions below 2^53. ` +
-      'Keep this data on etcd, or copy its keys to a new cluster with `etcdctl make-mirror`',
-  );
+  if (revision !== undefined) throw revisionTooHighError(revision);
 }
+
+export const revisionTooHighError = (revision: bigint): CodedError =>
+  new CodedError(
+    'member/revision-too-high',
+    `the database has the revision ${revision}, and Quorate takes only revisions below ${revisionLimit}. Keep this data ` +
+      "on etcd. Or copy its keys, without their leases, to a new cluster with `make-mirror` of etcd's own etcdctl",
+  );
 
 /**
  * Rejects a log that raises the cluster version too high. If etcd was killed just after an upgrade, the database does

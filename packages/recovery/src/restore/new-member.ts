@@ -25,7 +25,7 @@ import {
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
-import { newerVersionOf } from '../directory/newer-data.ts';
+import { checkRevision, newerVersionOf } from '../directory/newer-data.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {
@@ -48,14 +48,16 @@ const firstTerm = 1;
 /**
  * Replaces the members in the database, and sets its consistent index to the end of the new log.
  * @param bump the number that is added to the revision, which then counts as compacted; 0 for none
+ * @param revisionMax the highest revision that the bump may lead to
  * @returns the version of the database, if it is too high for this release
- * @throws CodedError restore/open-database, restore/foreign-database, restore/revision
+ * @throws CodedError restore/open-database, restore/foreign-database, restore/revision, member/revision-too-high
  */
 export async function writeMembership(
   deps: NewMemberDeps,
   { database: path }: DataDirectoryLayout,
   member: NewMember,
   bump: number,
+  revisionMax = Number.MAX_SAFE_INTEGER,
 ): Promise<string | undefined> {
   const database = await Database.open(deps, path).catch((cause: unknown) => {
     if (!(cause instanceof CodedError)) throw cause;
@@ -63,12 +65,13 @@ export async function writeMembership(
   });
   try {
     const newerVersion = readCommitted(database, newerVersionOf);
+    if (bump > 0) readCommitted(database, checkRevision);
     const transaction = database.beginWrite();
     try {
       if (transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array) === undefined) {
         throw new CodedError('restore/foreign-database', 'the snapshot is not from etcd: it has no bucket "key"');
       }
-      if (bump > 0) bumpRevision(transaction, bump, deps.logger);
+      if (bump > 0) bumpRevision(transaction, bump, revisionMax, deps.logger);
       replaceMembers(transaction, member, deps.logger);
       const meta = transaction.createBucketIfMissing(bucketNameBytes[BucketId.meta] as Uint8Array);
       meta.put(latin1ToBytes(MetaKey.consistentIndex), uint64(member.bootstrap.changes.length));
@@ -108,15 +111,18 @@ function emptyBucket(transaction: WriteTransaction, id: BucketId) {
 /**
  * Adds an empty record at a higher revision and schedules a compaction there. The store finishes it at its next start.
  */
-function bumpRevision(transaction: WriteTransaction, amount: number, logger: Logger): void {
+function bumpRevision(transaction: WriteTransaction, amount: number, revisionMax: number, logger: Logger): void {
   const keys = transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array);
   const cursor = keys?.cursor();
-  const latest =
-    cursor?.last() && isRevisionKey(cursor.keySource, cursor.keyStart, cursor.keyLength)
-      ? readUint64BE(cursor.keySource, cursor.keyStart)
-      : 0;
+  let latest = 0;
+  if (cursor?.last()) {
+    if (!isRevisionKey(cursor.keySource, cursor.keyStart, cursor.keyLength))
+      throw new CodedError('restore/revision', 'the last key of bucket "key" is not a revision that can be raised');
+    latest = readUint64BE(cursor.keySource, cursor.keyStart);
+  }
   const bumped = latest + amount;
-  if (!Number.isSafeInteger(bumped)) throw new CodedError('restore/revision', `revision ${bumped} is too high`);
+  if (bumped > revisionMax)
+    throw new CodedError('restore/revision', `revision ${bumped} is too high; the highest is ${revisionMax}`);
   logger.info('bumping latest revision', {
     'latest-revision': latest,
     'bump-amount': amount,

@@ -6,6 +6,7 @@ import {
   type DataDirectoryLayout,
   layoutOf,
   restoreDirectoryName,
+  revisionLimit,
   type SnapshotFileDeps,
   touchDirectory,
 } from '@quorate/storage';
@@ -91,7 +92,7 @@ async function writeMember(
   await touchDirectory(disk, staged.snap);
   if ('createDatabase' in options) await options.createDatabase(staged.database);
   else await copySnapshot(deps, options.snapshotPath, staged.database, options);
-  const newerVersion = await writeMembership(deps, staged, member, options.bumpRevision);
+  const newerVersion = await writeMembership(deps, staged, member, options.bumpRevision, revisionLimit - 1);
   if (newerVersion !== undefined) options.onNewerData?.(downgradeAdvice(newerVersion));
   try {
     await startLog(deps, staged, member, options.walSegmentBytes);

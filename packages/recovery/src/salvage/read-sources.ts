@@ -4,6 +4,7 @@ import { type DataDirectoryLayout, type Instance, readInstanceRecord } from '@qu
 import { keepFlag } from '../directory/advice.ts';
 import { listFiles, namesIn } from '../directory/file-names.ts';
 import type { InspectionDeps } from '../directory/inspect-directory.ts';
+import { revisionTooHighError } from '../directory/newer-data.ts';
 import type { TolerantDisk } from '../directory/tolerant-disk.ts';
 import { type Checkpoint, readCheckpoints } from './checkpoints.ts';
 import { type Databases, History } from './history.ts';
@@ -110,6 +111,8 @@ async function readPart(deps: SourceDeps, input: SalvageInput, opened: CleanupSt
     await source.addAll(slice);
     sources.push(source);
     checkpoints.push(...(await readCheckpoints(source, slice)));
+    // The salvage would drop these records as damage, and bring back the values that they have replaced.
+    if (!hasStamp && source.unsafeRevision !== undefined) throw revisionTooHighError(source.unsafeRevision);
     if (file.repaired.size > 0) {
       const pages = [...file.repaired.keys()].slice(0, 10).join(', ');
       notes.push(`The checksums have restored a flipped bit or a misplaced block in these pages of ${path}: ${pages}.`);

@@ -1,7 +1,7 @@
 import { attempt } from '@quorate/base';
 import type { DamagedFile, LeafElement, Slice } from '@quorate/bbolt';
 import { KeyValueFields, recordLengthOf } from '@quorate/state-machine';
-import { tombstoneKeyBytes } from '@quorate/storage';
+import { confirmedUnsafeRevision, tombstoneKeyBytes } from '@quorate/storage';
 import { follows, mainOf, type Position, positionOf, positionOfKey, type Span, subOf } from './positions.ts';
 
 /** A record of bucket `key`. */
@@ -39,6 +39,8 @@ export class RecordLeaves {
   compacted = 0;
   /** The records from this position on are not proven to be of the same history as those of the other files. */
   limit: Position | undefined;
+  /** The file has records at this revision, which has reached `revisionLimit`. */
+  unsafeRevision: bigint | undefined;
   /** The leaves that may be the root of a commit. */
   readonly roots: number[] = [];
   /** The file has a checksum that can fail without showing which page is damaged. */
@@ -64,6 +66,7 @@ export class RecordLeaves {
   add(id: number): void {
     const leaf = this.file.leaf(id);
     if (leaf.elements.some(({ isBucket }) => isBucket)) this.roots.push(id);
+    this.unsafeRevision ??= confirmedUnsafeRevision(leaf.elements.map(({ key }) => key));
     const positions = this.parse(id, leaf.elements).map(({ position }) => position);
     const [first, last] = [positions[0], positions.at(-1)];
     if (first === undefined || last === undefined) return;

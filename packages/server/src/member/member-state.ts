@@ -1,6 +1,7 @@
 import { DecodeError } from '@quorate/api';
 import type { Logger, Metrics, Timer } from '@quorate/base';
 import type { Snapshot } from '@quorate/raft';
+import { checkRevision } from '@quorate/recovery';
 import {
   AlarmStore,
   type AuthStore,
@@ -99,7 +100,8 @@ export class MemberState {
     // The memory is enough for two key indexes.
     this.closeReplaced();
     const received = await files.snapshots.requireDatabase(metadata.index);
-    const backend = await replaceDatabase(deps, config, this.backend, received, files.directory.layout.database);
+    const path = files.directory.layout.database;
+    const backend = await replaceDatabase(deps, config, this.backend, received, path, { checkContent: checkRevision });
     backend.followLog(() => files.wal.whenDurable());
     const finishStore = await loadStoreOver(deps, config, backend, this.lessor);
     return () => {

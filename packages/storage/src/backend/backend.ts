@@ -53,7 +53,7 @@ export interface BackendView extends BackendReader {
   /** It is 0 when the content has no index. */
   readonly consistentIndex: number;
   readonly consistentTerm: number;
-  /** Returns the revision of content that etcd has written, if that revision is too high for a `number`. */
+  /** Returns the revision of content that etcd has written, if that revision has reached `revisionLimit`. */
   unsafeRevision?(): bigint | undefined;
   close(): void;
 }

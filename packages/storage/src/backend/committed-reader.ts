@@ -49,7 +49,7 @@ export class CommittedReader implements BackendView {
   }
 
   unsafeRevision(): bigint | undefined {
-    // Only Quorate stamps a commit, and Quorate writes no such revision.
+    // Only Quorate stamps a commit, and its own writes may pass the limit.
     if (this.transaction.meta.stamp !== undefined) return undefined;
     const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision];
     const keys = compactions.map((name) => this.get(BucketId.meta, latin1ToBytes(name)));

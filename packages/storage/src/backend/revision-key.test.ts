@@ -8,8 +8,8 @@ function keyOf(main: bigint): Uint8Array {
   return key;
 }
 
-test('a revision above 2^53 - 1 counts only if a second key confirms it', () => {
-  const [limit, high] = [2n ** 53n, 2n ** 56n + 7n];
+test('a revision from 9 × 10^15 on counts only if a second key confirms it', () => {
+  const [limit, high] = [9n * 10n ** 15n, 2n ** 56n + 7n];
   for (const [revisions, expected] of [
     [[high, high], high],
     [[5n, high + 1n, high], high + 1n],
@@ -21,4 +21,6 @@ test('a revision above 2^53 - 1 counts only if a second key confirms it', () => 
     assert.equal(confirmedUnsafeRevision(revisions.map(keyOf)), expected, String(revisions));
   const filled = new Uint8Array(17).fill(0xff);
   assert.equal(confirmedUnsafeRevision([filled, filled]), undefined);
+  const users = ['accounts_reader01', 'accounts_reader02'].map((name) => Buffer.from(name));
+  assert.equal(confirmedUnsafeRevision(users), undefined);
 });

@@ -52,13 +52,19 @@ export function isRevisionKey(bytes: Uint8Array, position: number, length: numbe
 }
 
 /**
- * Returns a revision of these keys that is above 2^53 - 1, if another key has the same or an adjacent revision. A
- * single high number is more likely damage.
+ * Quorate takes over no data from this revision on. A `number` is exact up to 2^53, which is 7 × 10^12 higher. So
+ * neither years of writes nor the jump of a recovery can reach that.
+ */
+export const revisionLimit = 9e15;
+
+/**
+ * Returns a revision of these keys that has reached {@link revisionLimit}, if another key has the same or an adjacent
+ * revision. A single high number is more likely damage. The keys may be of any bucket.
  */
 export function confirmedUnsafeRevision(keys: readonly Uint8Array[]): bigint | undefined {
   const revisions = keys
-    .filter((key) => hasRevisionShape(key, 0, key.length))
+    .filter((key) => hasRevisionShape(key, 0, key.length) && readUint64BE(key, 9) <= subMax)
     .map((key) => new DataView(key.buffer, key.byteOffset).getBigUint64(0))
     .sort((a, b) => Number(b - a));
-  return revisions.find((main, i) => main > Number.MAX_SAFE_INTEGER && (revisions[i + 1] ?? 0n) >= main - 1n);
+  return revisions.find((main, i) => main >= revisionLimit && (revisions[i + 1] ?? 0n) >= main - 1n);
 }
