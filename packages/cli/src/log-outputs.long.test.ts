@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, realpathSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { attempt } from '@quorate/base';
@@ -38,8 +38,9 @@ test('a member serves with a full log disk, a closed stderr and a moved log file
 
 test('an audit log that is a link to standard output does not overwrite the other log', { skip }, async () => {
   const folder = scratchDir('log');
-  const [link, logFile] = [join(folder, 'audit.log'), join(folder, 'output')];
-  symlinkSync('/dev/stdout', link);
+  const [link, logFile] = [join(folder, 'logs', 'audit.log'), join(folder, 'output')];
+  symlinkSync(folder, dirname(link));
+  symlinkSync(relative(realpathSync(folder), '/dev/stdout'), link);
   const commandArgs = ['-c', 'exec "$@" > "$0"', logFile, process.execPath, main];
   const extraArgs = ['--log-outputs=stdout', `--audit-log=${link}`];
   const member = await launch(await prepareServer('quorate', { command: 'sh', commandArgs, extraArgs }));

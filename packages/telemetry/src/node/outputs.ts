@@ -1,4 +1,4 @@
-import { fstatSync, readlinkSync } from 'node:fs';
+import { fstatSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { attempt } from '@quorate/base';
 import { tolerateClosedStderr } from '@quorate/base/node';
@@ -49,8 +49,8 @@ function standardStreamOf(name: string, linksLeft = linksMax): 'stdout' | 'stder
   if (['stdout', '/dev/stdout', '/dev/fd/1', '/proc/self/fd/1'].includes(name)) return 'stdout';
   if (['stderr', '/dev/stderr', '/dev/fd/2', '/proc/self/fd/2'].includes(name)) return 'stderr';
   // Images of containers often replace a log file with a link to a stream.
-  const target = linksLeft > 0 ? attempt(() => readlinkSync(name)) : undefined;
-  return target === undefined ? undefined : standardStreamOf(resolve(dirname(name), target), linksLeft - 1);
+  const target = linksLeft > 0 ? attempt(() => resolve(realpathSync(dirname(name)), readlinkSync(name))) : undefined;
+  return target === undefined ? undefined : standardStreamOf(target, linksLeft - 1);
 }
 
 /** A pipe never blocks, so it always gets each line at once. */
