@@ -122,7 +122,10 @@ function bumpRevision(transaction: WriteTransaction, amount: number, revisionMax
   }
   const bumped = latest + amount;
   if (bumped > revisionMax)
-    throw new CodedError('restore/revision', `revision ${bumped} is too high; the highest is ${revisionMax}`);
+    throw new CodedError(
+      'restore/revision',
+      `revision ${latest} with the bump is too high; the limit is ${revisionMax}`,
+    );
   logger.info('bumping latest revision', {
     'latest-revision': latest,
     'bump-amount': amount,

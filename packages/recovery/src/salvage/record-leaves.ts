@@ -29,8 +29,6 @@ export interface Leaf extends Span {
 const Flag = { hasRecords: 1, whole: 2, verified: 4 } as const;
 /** The numbers for each leaf: two for the first position, two for the last position, and `denseFrom`. */
 const width = 5;
-/** Each commit that a salvage looks at may have an inline bucket `key`. */
-const inlineLeavesMax = 32;
 
 /** Describes all leaves of a file that have records, whether or not a commit uses them. It holds no record. */
 export class RecordLeaves {
@@ -45,14 +43,14 @@ export class RecordLeaves {
   readonly roots: number[] = [];
   /** The file has a checksum that can fail without showing which page is damaged. */
   readonly isSuspect: boolean;
-  private readonly flags: Uint8Array;
-  private readonly numbers: Float64Array;
+  private flags: Uint8Array;
+  private numbers: Float64Array;
   private readonly fields = new KeyValueFields();
 
   constructor(file: DamagedFile, isSuspect: boolean) {
     this.file = file;
     this.isSuspect = isSuspect;
-    this.flags = new Uint8Array(file.slots + inlineLeavesMax);
+    this.flags = new Uint8Array(file.slots);
     this.numbers = new Float64Array(width * this.flags.length);
   }
 
@@ -64,6 +62,7 @@ export class RecordLeaves {
   }
 
   add(id: number): void {
+    if (id >= this.flags.length) this.grow(id + 1);
     const leaf = this.file.leaf(id);
     if (leaf.elements.some(({ isBucket }) => isBucket)) this.roots.push(id);
     this.unsafeRevision ??= confirmedUnsafeRevision(leaf.elements.map(({ key }) => key));
@@ -102,6 +101,14 @@ export class RecordLeaves {
   records(id: number): StoredRecord[] {
     const records = this.parse(id, this.file.leaf(id).elements);
     return records.filter(({ position }) => this.limit === undefined || position < this.limit);
+  }
+
+  /** Inline buckets have ids after those of the pages. */
+  private grow(count: number): void {
+    const { flags, numbers } = this;
+    [this.flags, this.numbers] = [new Uint8Array(count), new Float64Array(width * count)];
+    this.flags.set(flags);
+    this.numbers.set(numbers);
   }
 
   private has(id: number, flag: number): boolean {
