@@ -62,7 +62,7 @@ test('the parser reads clusters and actions on members', () => {
     'kill 2',
     'until 1 leaderless',
     '$ a',
-    '  retry',
+    '  retry no leader',
     '  sort',
     '%cluster 5',
   ];
@@ -71,7 +71,7 @@ test('the parser reads clusters and actions on members', () => {
   const [kill, until, run, fresh] = steps;
   assert.ok(kill?.kind === 'member' && until?.kind === 'member' && run?.kind === 'run' && fresh?.kind === 'fresh');
   assert.deepEqual([kill.action, kill.member, until.action, until.member], ['kill', 2, 'leaderless', 1]);
-  assert.deepEqual([run.retry, run.sort], [true, true]);
+  assert.deepEqual([run.retry, run.sort], ['no leader', true]);
   assert.deepEqual(fresh.setup, { members: 5, serverArgs: [] });
   assert.throws(() => parseSteps('x.txt', 'kill two\n'), /"two" is not a member number/);
 });

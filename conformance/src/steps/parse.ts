@@ -29,6 +29,7 @@ import { errorText } from '../support/text.ts';
 //     mask regex => text         adds a mask for the output of this step
 //     only 3.7                   runs the step only with this client version
 //     retry                      repeats the command until it ends as `$` or `!` requires, for at most 30 seconds
+//     retry TEXT                 also repeats it while its error has this text
 //     sort                       compares the output in any order of its lines and of the elements of JSON arrays
 //
 // Spaces separate words. '…' is literal, and "…" supports \n \t \x41 \" \\. ${NAME} is replaced, and so are
@@ -60,7 +61,8 @@ export interface RunStep extends StepCommon {
   readonly kind: 'run';
   readonly words: readonly string[];
   readonly mustFail: boolean;
-  readonly retry: boolean;
+  /** The text of a temporary error, which may be empty. Without it, the command runs once. */
+  readonly retry: string | undefined;
   readonly sort: boolean;
   readonly stdin: string;
   readonly captures: readonly Capture[];
@@ -127,7 +129,7 @@ interface Details {
   captures: Capture[];
   masks: Mask[];
   only: ClientVersion | undefined;
-  retry: boolean;
+  retry: string | undefined;
   sort: boolean;
 }
 
@@ -217,7 +219,7 @@ function readDetail(details: Details, text: string): void {
       details.only = clientVersion(argument);
       return;
     case 'retry':
-      details.retry = true;
+      details.retry = argument;
       return;
     case 'sort':
       details.sort = true;
@@ -245,7 +247,7 @@ class Parser {
     for (let index = 0; index < lines.length; index++) {
       const line = lines[index] ?? '';
       if (line.trim() === '' || line.startsWith('#') || line.startsWith('  ')) continue;
-      const details: Details = { stdin: '', captures: [], masks: [], only: undefined, retry: false, sort: false };
+      const details: Details = { stdin: '', captures: [], masks: [], only: undefined, retry: undefined, sort: false };
       const headLine = index + 1;
       try {
         // The details are read first, because a step needs them when it is created.

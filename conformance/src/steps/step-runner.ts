@@ -163,7 +163,9 @@ export class StepRunner {
   async run(step: RunStep): Promise<Outcome> {
     const deadline = Date.now() + RETRY_MS_MAX;
     let result = await this.runOnce(step);
-    while (step.retry && (result.exit !== 0) !== step.mustFail && Date.now() < deadline) {
+    const { retry, mustFail } = step;
+    const isEarly = () => (result.exit !== 0) !== mustFail || (!!retry && result.stderr.includes(retry));
+    while (retry !== undefined && isEarly() && Date.now() < deadline) {
       await sleep(RETRY_EVERY_MS);
       result = await this.runOnce(step);
     }
