@@ -2,9 +2,9 @@
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
 nightly_parts='longest_tests random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations platforms
-  interfaces clients clusters agreement disks mistakes autopilot backup autopilot_soak leader_soak twin abusive
-  anonymous honest monitoring upstream robustness deploy production production_soak api_server chart chart_changes
-  kubeadm'
+  interfaces clients clusters agreement_old agreement_new disks mistakes autopilot backup autopilot_soak leader_soak twin
+  abusive anonymous honest monitoring upstream robustness deploy production production_soak api_server chart
+  chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -76,14 +76,20 @@ stage_clients() {
   online suite etcd3,clients,lock-waiters,client,dashboard
 }
 
-stage_agreement() {
-  need_etcd etcd-3.5.5 etcd-3.5.21 etcd-3.6.0 etcd-3.6.18 etcd-3.7.0 etcd-3.7.5
+# These two parts divide the versions of the suite agreement.
+stage_agreement_old() {
+  need_etcd etcd-3.5.5
   # The Go module of etcd's server starts with 3.5.
   if [ ! -f conformance/.bin/etcd-3.4.3 ]; then
     micromamba create -y -q -p "$PWD/.build/etcd-3.4.3" -c conda-forge etcd=3.4.3
     cp .build/etcd-3.4.3/bin/etcd conformance/.bin/etcd-3.4.3
   fi
-  suite agreement
+  suite agreement --mix-with etcd-3.4.3,etcd34,etcd-3.5.5
+}
+
+stage_agreement_new() {
+  need_etcd etcd-3.5.21 etcd-3.6.0 etcd-3.6.18 etcd-3.7.0 etcd-3.7.5
+  suite agreement --mix-with etcd-3.5.21,etcd35,etcd-3.6.0,etcd-3.6.18,etcd-3.7.0,etcd-3.7.5
 }
 
 with_etcd() {

@@ -39,7 +39,8 @@ jobs:
           - interfaces
           - clients
           - clusters
-          - agreement
+          - agreement_old
+          - agreement_new
           - disks
           - mistakes
           - autopilot

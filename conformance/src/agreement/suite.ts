@@ -6,7 +6,7 @@ import { RandomRequests } from './random-requests.ts';
 import { Run } from './run.ts';
 
 const QUICK_KINDS: readonly ServerKind[] = ['etcd34', 'etcd36'];
-/** An old and a new patch of each version. */
+/** An old and a new patch of each version. `.ci/nightly.sh` divides the same list. */
 const KINDS: readonly ServerKind[] = [
   'etcd-3.4.3',
   'etcd34',
