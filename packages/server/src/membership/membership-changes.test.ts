@@ -8,8 +8,9 @@ import { MembershipChanges } from './membership-changes.ts';
 import { urlOf, VersionSetup } from './versions/testing/version-setup.ts';
 
 /** A leader that has committed the entry which adds learner 2, but has not applied it. */
-function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigCheck = false } = {}) {
+function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigCheck = false, workingMs = 10_000 } = {}) {
   const setup = new VersionSetup();
+  const sinceMs = setup.clock.nowMs() - workingMs;
   let appliedIndex = 4;
   const proposed: unknown[] = [];
   const changes = new MembershipChanges(
@@ -17,13 +18,13 @@ function start({ dead = [] as bigint[], idle = [] as bigint[], strictReconfigChe
       ...setup,
       metrics: noMetrics,
       sha1: () => new Uint8Array(20),
-      network: { activeSince: (id) => (dead.includes(id) ? undefined : -10_000) },
+      network: { activeSince: (id) => (dead.includes(id) ? undefined : sinceMs) },
       replica: {
         leader: 1n,
         roleListeners: new Set(),
         isLeader: true,
         committedIndex: 5,
-        workingSince: (id) => (dead.includes(id) || idle.includes(id) ? undefined : -10_000),
+        workingSince: (id) => (dead.includes(id) || idle.includes(id) ? undefined : sinceMs),
         isWorking: (id) => !dead.includes(id) && !idle.includes(id),
         linearizableRead: ({ readable }) => readable(),
         proposeConfChange: (change) => {
@@ -73,16 +74,26 @@ test('a promotion fails when committed entries are not applied within a second',
   assert.deepEqual(proposed, []);
 });
 
+/** Tells whether the strict check lets a cluster of this size remove a member, or else add a voter. */
+function accepts(size: number, voters: Parameters<typeof start>[0], removed?: bigint): boolean {
+  const { cluster, changes, proposed } = start({ ...voters, strictReconfigCheck: true });
+  for (let id = 1n; id <= size; id++) {
+    cluster.apply({ type: 0, nodeId: id, context: encodeMember(listed(id, urlOf(id))) });
+    cluster.setAttributes(id, `m${id}`, [urlOf(id)]);
+  }
+  void (removed === undefined ? changes.add([urlOf(9n)], false, () => {}) : changes.remove(removed, () => {}));
+  return proposed.length === 1;
+}
+
+test('a membership change counts a voter only after it has worked for five seconds', () => {
+  for (const removed of [2n, undefined])
+    assert.deepEqual(
+      [4_999, 5_000].map((workingMs) => accepts(2, { workingMs }, removed)),
+      [false, true],
+    );
+});
+
 test('a membership change counts only the voters that work, and not one that is only connected', () => {
-  const accepts = (size: number, voters: { dead?: bigint[]; idle?: bigint[] }, removed?: bigint) => {
-    const { cluster, changes, proposed } = start({ ...voters, strictReconfigCheck: true });
-    for (let id = 1n; id <= size; id++) {
-      cluster.apply({ type: 0, nodeId: id, context: encodeMember(listed(id, urlOf(id))) });
-      cluster.setAttributes(id, `m${id}`, [urlOf(id)]);
-    }
-    void (removed === undefined ? changes.add([urlOf(9n)], false, () => {}) : changes.remove(removed, () => {}));
-    return proposed.length === 1;
-  };
   assert.deepEqual([accepts(5, { dead: [5n] }), accepts(5, { dead: [5n], idle: [4n] })], [true, false]);
   const beside = { dead: [5n], idle: [4n] };
   assert.deepEqual(
