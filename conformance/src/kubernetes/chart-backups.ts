@@ -57,6 +57,10 @@ export async function checkBackups(namespace: Namespace): Promise<void> {
   const withoutAuth = await save('open');
   await setSecret('root', { password: 'secret' });
   await step('an upgrade turns authentication on', () => upgrade('quorate', values));
+  // A restore takes the users from the last snapshot, which follows their change by up to five seconds.
+  await until('a snapshot with the users', async () =>
+    (await shell('kubectl logs deployment/quorate-continuous-backup')).includes('users or roles may have changed'),
+  );
   await save('closed');
   const wanted = await save('wanted');
   await etcdctl('put', 'key', 'mistake');

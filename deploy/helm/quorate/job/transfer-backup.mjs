@@ -42,6 +42,7 @@ if (role === 'send') {
     console.error(
       'Authentication was off at this moment, so anyone could write. To accept that, set auth.enabled=false.',
     );
+    console.error('If it was turned on just before, choose a later moment. The users come from the snapshot above.');
     process.exit(1);
   }
   databaseServer(database, secret).listen(Number(port));
