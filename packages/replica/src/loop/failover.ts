@@ -32,6 +32,8 @@ export interface FailoverDeps {
  * members that still hear from a leader ignore that request.
  */
 export class Failover {
+  /** The last time at which this member has reached a quorum again, also after a restart. */
+  quorumReturnedMs = Number.NEGATIVE_INFINITY;
   private readonly deps: FailoverDeps;
   private readonly options: Pick<ReplicaOptions, 'electionMs' | 'preVote'>;
   private hadQuorum = false;
@@ -64,6 +66,7 @@ export class Failover {
     const hasQuorumAgain = hasQuorum && !this.hadQuorum && role.term > 1;
     const hasSteppedDown = this.ledTerm === role.term && role.term > 0;
     this.hadQuorum = hasQuorum;
+    if (hasQuorumAgain) this.quorumReturnedMs = this.deps.clock.nowMs();
     this.ledTerm = role.isLeader ? role.term : 0;
     if (role.leader !== 0n || !this.options.preVote || !candidacy.mayCampaign()) return;
     // The request tells the followers that they have no leader.

@@ -78,7 +78,7 @@ export class ReplicaLoop<Result, Failure, Author> {
   protected readonly leaderContact: LeaderContact;
   protected readonly successors: Successors;
   protected readonly writer: LogWriter;
-  private readonly failover: Failover;
+  protected readonly failover: Failover;
   protected readonly inbox: Inbox;
   protected readonly id: bigint;
   /** While `scheduled`, one turn is deferred. `stopped` is final: nothing is sent or applied after it. */

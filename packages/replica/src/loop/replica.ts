@@ -135,6 +135,11 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     return this.isLeader && offer?.term === this.term - 1 ? offer.from : undefined;
   }
 
+  /** The last time at which this member has reached a quorum again. An election then begins before its timeout. */
+  get quorumReturnedMs(): number {
+    return this.failover.quorumReturnedMs;
+  }
+
   get delays(): OwnDelays {
     return this.ticker.delays();
   }

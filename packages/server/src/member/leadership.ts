@@ -4,6 +4,7 @@ import type { AppliedEntries, InitialElectionTickAdvanceOptions, RaftStatus, Rol
 import { InitialElectionTickAdvance } from '@quorate/replica/core';
 import type { Identity, LeaseCheckpoint, LeaseExpiry } from '@quorate/state-machine';
 import type { ClusterPeers } from '../membership/cluster-peers.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import { type LeaderProposals, RequestField } from '../replica/proposals.ts';
 import type { OpenStreams } from '../services/member-context.ts';
 import { leaseAttributes, type RequestSpans } from '../services/request-spans.ts';
@@ -14,6 +15,9 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly expiry: LeaseExpiry;
   readonly streams: OpenStreams;
   readonly peers: ClusterPeers;
+  readonly releases: Pick<MemberReleases, 'update'>;
+  /** Returns the last time at which this member has reached a majority again, also after its start. */
+  readonly quorumReturnedMs: () => number;
   readonly advanceTicks: (ticks: number) => void;
   readonly isLeader: () => boolean;
   /** Returns for how long no leader has been heard, or 0 unless the leader is lost. */
@@ -83,6 +87,8 @@ export class Leadership implements MemberPart {
     this.log(role);
     if (!role.isLeader) this.deps.expiry.demote();
     this.transfer.leaderChanged(role.leader);
+    // The release of the leader decides how its failure is handled. It cannot be asked then.
+    this.deps.releases.update(role.leader);
   }
 
   /**
@@ -91,7 +97,18 @@ export class Leadership implements MemberPart {
    */
   entriesApplied({ appliedTerm }: AppliedEntries, { isLeader, term }: RaftStatus): void {
     const { expiry } = this.deps;
-    if (isLeader && !expiry.isPrimary && appliedTerm === term) expiry.promote(this.options.electionMs);
+    if (isLeader && !expiry.isPrimary && appliedTerm === term) expiry.promote(this.leaseExtensionMs());
+  }
+
+  /**
+   * A majority that returns elects its leader early. The leases also get the time that this has saved, because a former
+   * leader that is etcd may still renew them (docs/decisions/0038).
+   */
+  private leaseExtensionMs(): number {
+    const { clock, isSoleVoter, quorumReturnedMs } = this.deps;
+    const { electionMs } = this.options;
+    const savedMs = isSoleVoter() ? 0 : Math.max(0, quorumReturnedMs() + electionMs - clock.nowMs());
+    return electionMs + savedMs;
   }
 
   /**
@@ -128,11 +145,15 @@ export class Leadership implements MemberPart {
     return false;
   }
 
-  /** Checks once per election timeout whether the streams of clients that require a leader must end. */
+  /**
+   * Checks once per election timeout whether the streams of clients that require a leader must end, and whether the
+   * release of the leader is known.
+   */
   private checkLeader(): void {
-    const { clock, streams, leaderLostMs } = this.deps;
+    const { clock, streams, leaderLostMs, leader, releases } = this.deps;
     const check = () => {
       if (leaderLostMs() >= streamElectionsMax * this.options.electionMs) streams.leaderLost();
+      releases.update(leader());
       this.checkLeader();
     };
     this.leaderCheck = clock.setTimer(this.options.electionMs, check, 'approximate');

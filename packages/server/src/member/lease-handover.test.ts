@@ -81,6 +81,27 @@ test('a lease that is renewed, or granted again under its id, during the handove
   assert.deepEqual([1n, 2n, 3n].map(expiryMs), [8_000 + latencyMs, 5_000 + fullMs, 13_000]);
 });
 
+test('a lease whose time is reported during the handover keeps that time', async () => {
+  const { clock, members, elect } = start(2);
+  const { expiry, lessor, expiryMs } = members[1];
+  await clock.advanceAsync(5_000);
+  elect(3, 2n, 1n);
+  assert.equal(expiry.remainingSeconds(lessor.get(2n) ?? assert.fail()), 8);
+  await clock.advanceAsync(latencyMs);
+  assert.deepEqual([1n, 2n].map(expiryMs), [8_000 + latencyMs, 5_000 + fullMs]);
+});
+
+test('a request for a TTL waits for the handover, but only briefly for a silent former leader', async () => {
+  for (const isSilent of [false, true]) {
+    const { clock, network, members, elect } = start();
+    if (isSilent) network.respond = () => new Promise(() => {});
+    elect(3, 2n, 1n);
+    const waited = members[1].handover.whenAdopted()?.then(() => clock.nowMs());
+    await clock.advanceAsync(1_000);
+    assert.equal(await waited, isSilent ? 100 : latencyMs);
+  }
+});
+
 test('the former leader tells the times only after it has stopped renewing and has applied its whole term', async () => {
   const { clock, members } = start();
   const [former, next] = members;

@@ -1,4 +1,4 @@
-import { type Clock, CodedError, delay, type Logger, messageOf } from '@quorate/base';
+import { type Clock, CodedError, delay, type Logger, messageOf, withTimeout } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { AppliedEntries, RaftStatus } from '@quorate/replica/core';
 import type { Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
@@ -31,6 +31,10 @@ const leasesPerResponseMax = 5_000;
 /** The new leader asks for this number of election timeouts. A former leader with a slow disk needs several syncs. */
 const askingElections = 3;
 const pauseMs = 10;
+/**
+ * A request for the TTL of a lease waits this long for the remaining times. Afterwards the lease keeps its full TTL.
+ */
+const adoptionWaitMs = 100;
 
 /**
  * Passes the remaining times of the leases from a leader to the member that it has asked to take over. Otherwise each
@@ -44,6 +48,7 @@ export class LeaseHandover implements MemberPart {
   private appliedTerm = 0;
   /** The term in which this member still asks its own predecessor. */
   private askingTerm = 0;
+  private asking: Promise<void> = Promise.resolve();
   /** The leases in a fixed order, while the new leader asks for them. */
   private leaseIds: readonly bigint[] = [];
 
@@ -60,7 +65,7 @@ export class LeaseHandover implements MemberPart {
     const { predecessor } = replica;
     if (predecessor === undefined || lessor.size === 0) return;
     this.askingTerm = term;
-    void this.takeOver(predecessor, term)
+    this.asking = this.takeOver(predecessor, term)
       .catch((error) =>
         logger.info('the leases start with their full TTL again', {
           'old-leader-member-id': predecessor,
@@ -70,6 +75,11 @@ export class LeaseHandover implements MemberPart {
       .then(() => {
         if (this.askingTerm === term) this.askingTerm = 0;
       });
+  }
+
+  /** Resolves when this leader has the times of its predecessor, or after a short wait. */
+  whenAdopted(): Promise<void> | undefined {
+    return this.askingTerm === 0 ? undefined : withTimeout(this.deps.clock, adoptionWaitMs, this.asking, () => {});
   }
 
   private async takeOver(leader: bigint, term: number): Promise<void> {

@@ -143,7 +143,7 @@ export function makeParts(context: PartContext): MemberParts {
   const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
   const autopilot = makeAutopilot(context, { replica, changes, quota, index: indexMemory, history, appliedIndex });
   const streams = new OpenStreams();
-  const leadership = makeLeadership(context, replica, { peers, streams, expiry });
+  const leadership = makeLeadership(context, replica, { peers, streams, expiry, releases });
   const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
   const moveLeader = (to: bigint) => leadership.move(to);
   const stalls = new StallMonitor(
@@ -163,7 +163,17 @@ export function makeParts(context: PartContext): MemberParts {
   const damage = makeDamageMonitor(context, replica, moveLeader);
   const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
   const leases = new LeaderLeases(
-    { clock, peerClient, cluster, replica, lessor, expiry, releases, appliedIndex },
+    {
+      clock,
+      peerClient,
+      cluster,
+      replica,
+      lessor,
+      expiry,
+      releases,
+      appliedIndex,
+      whenAdopted: () => handover.whenAdopted(),
+    },
     options,
   );
   const load = makeLoadParts(context, replicaParts, { access, quota, streams });
@@ -183,6 +193,7 @@ export function makeParts(context: PartContext): MemberParts {
     storageVersion,
     history: peers.history,
     replica,
+    releases,
     leases,
     changes,
     access,
@@ -370,6 +381,7 @@ function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): Wat
       fragmentBytes: messageBytes,
       progressIntervalMs: config.watchProgressIntervalMs,
       revisionBytesMax: streamBytes,
+      excessBytesMax: streamBytes / 2,
       watcherBytesMax: watchBytes,
     },
   );
@@ -395,7 +407,7 @@ function makeExpiry(context: PartContext, proposals: LeaderProposals, gate: Prop
 function makeLeadership(
   { deps: { clock, logger }, config, storage, requestTimeoutMs }: PartContext,
   replica: MemberReplica,
-  { peers, streams, expiry }: Pick<LeadershipDeps, 'peers' | 'streams' | 'expiry'>,
+  parts: Pick<LeadershipDeps, 'peers' | 'streams' | 'expiry' | 'releases'>,
 ): Leadership {
   const { memberId, cluster } = storage;
   return new Leadership(
@@ -403,9 +415,8 @@ function makeLeadership(
       clock,
       logger,
       memberId,
-      peers,
-      streams,
-      expiry,
+      ...parts,
+      quorumReturnedMs: () => replica.quorumReturnedMs,
       startTransfer: (to) => replica.transferLeadership(to),
       advanceTicks: (ticks) => replica.advanceTicks(ticks),
       leader: () => replica.leader,

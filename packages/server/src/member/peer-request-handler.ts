@@ -24,6 +24,7 @@ import {
 } from '@quorate/state-machine';
 import { inspectDatabase, type SnapshotStore } from '@quorate/storage';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
+import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Access } from '../services/access.ts';
 import type { LeaderLeases, LeaseResult } from '../services/leader-leases.ts';
@@ -43,6 +44,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   };
   /** Passes a message to raft. Returns false when too many wait. */
   readonly deliver: (message: Message) => boolean;
+  readonly releases: Pick<MemberReleases, 'isQuorate'>;
   readonly leases: LeaderLeases;
   readonly changes: MembershipChanges;
   readonly access: Pick<Access, 'refuseAdmin'>;
@@ -136,8 +138,11 @@ export class PeerRequestHandler implements PeerSource {
     this.deps.replica.withNode((node) => node.reportUnreachable(id));
   }
 
+  /**
+   * etcd renews leases until it steps down, so a leader that may be etcd is not replaced early (docs/decisions/0038).
+   */
   reportRefused(id: bigint): void {
-    this.deps.replica.peerRefused(id);
+    if (this.deps.releases.isQuorate(id)) this.deps.replica.peerRefused(id);
   }
 
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {

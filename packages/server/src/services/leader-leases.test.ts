@@ -32,7 +32,17 @@ function start() {
   const cluster = { member } as unknown as Cluster;
   const releases = { areAllQuorate: () => !state.hasEtcd };
   const leases = new LeaderLeases(
-    { clock, lessor, expiry, cluster, peerClient, replica, releases, appliedIndex: () => state.appliedIndex },
+    {
+      clock,
+      lessor,
+      expiry,
+      cluster,
+      peerClient,
+      replica,
+      releases,
+      appliedIndex: () => state.appliedIndex,
+      whenAdopted: () => undefined,
+    },
     { requestTimeoutMs: 7_000, electionMs: 1_000 },
   );
   confirmation.roleChanged(true);

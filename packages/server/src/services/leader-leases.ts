@@ -33,6 +33,8 @@ export interface LeaderLeasesDeps {
   readonly releases: Pick<MemberReleases, 'areAllQuorate'>;
   readonly replica: LinearizableReads & LeaderStatus;
   readonly appliedIndex: () => number;
+  /** Resolves when the expiries are no longer the estimates of a new leader, or after a short wait. */
+  readonly whenAdopted: () => Promise<void> | undefined;
 }
 
 export interface LeaderLeasesOptions {
@@ -133,7 +135,9 @@ export class LeaderLeases {
 
   async timeToLiveAsLeader(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
     const { expiry, lessor } = this.deps;
-    const failure = await this.catchUp();
+    let failure = await this.catchUp();
+    const adoption = this.deps.whenAdopted();
+    if (failure === undefined && adoption !== undefined) failure = await adoption.then(() => this.catchUp());
     if (failure !== undefined) return failure;
     const lease = lessor.get(id);
     if (lease === undefined) return notFound;

@@ -125,11 +125,41 @@ test('a new primary gives each lease its full or checkpointed TTL plus the exten
   clock.advance(50_000);
   expiry.promote(1000);
   const seconds = () => [1n, 2n].map(remainingSeconds);
-  assert.deepEqual(seconds(), [11, 6]);
   clock.advance(3000);
+  assert.deepEqual(seconds(), [8, 3]);
   expiry.demote();
   expiry.promote(1000);
-  assert.deepEqual(seconds(), [11, 6]);
+  clock.advance(2000);
+  assert.deepEqual(seconds(), [9, 4]);
+});
+
+test('the primary reports no longer time than the next primary would start with', async () => {
+  const { clock, lessor, expiry, remainingSeconds } = start({ checkpoints: true });
+  for (let id = 1n; id <= 3000n; id++) lessor.grant(id, 10);
+  lessor.grant(-1n, 1000);
+  lessor.checkpoint(-1n, 5);
+  expiry.promote(5000);
+  assert.deepEqual([1n, 3000n, -1n].map(remainingSeconds), [10, 10, 5]);
+  expiry.beginRenewal(-1n);
+  assert.equal(remainingSeconds(-1n), 5);
+  await expiry.renew(-1n);
+  clock.advance(1000);
+  assert.equal(remainingSeconds(-1n), 999);
+});
+
+test('a proposed checkpoint limits the reported time until a renewal has cleared it', async () => {
+  const clock = new ManualClock();
+  const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });
+  const checkpoint = async ([first]: readonly LeaseCheckpoint[]) => assert.equal(first?.remainingTtl, 0);
+  const expiry = new LeaseExpiry({ clock, lessor, revoke() {}, checkpoint });
+  expiry.promote(1000);
+  lessor.grant(1n, 400);
+  const lease = lessor.get(1n) ?? assert.fail();
+  await clock.advanceAsync(300_000);
+  const renewal = expiry.renew(1n);
+  assert.equal(expiry.remainingSeconds(lease), 100);
+  await renewal;
+  assert.equal(expiry.remainingSeconds(lease), 400);
 });
 
 test('many leases with the same expiry are spread to at most 750 per second, and none expires early', () => {

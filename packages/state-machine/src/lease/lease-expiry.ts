@@ -104,8 +104,8 @@ export class LeaseExpiry implements LeaseObserver {
   /**
    * Makes this member the primary. Call it when the leader has applied the first entry of its term.
    *
-   * Every lease starts again with the TTL of its last checkpoint, or else with its full TTL, plus `extendMs` (the
-   * election timeout).
+   * Every lease starts again with the TTL of its last checkpoint, or else with its full TTL, plus `extendMs` (at
+   * least the election timeout).
    */
   promote(extendMs: number): void {
     this.demote();
@@ -115,7 +115,7 @@ export class LeaseExpiry implements LeaseObserver {
     this.pausedMs = undefined;
     for (const lease of spreadExpiries(this.lessor.all(), now + extendMs)) {
       lease.isExpiryEstimated = true;
-      lease.isCheckpointPending = false;
+      lease.pendingCheckpointSeconds = 0;
       this.expiries.push(lease.expiryMs, lease);
       this.scheduleCheckpoint(lease, now);
     }
@@ -132,7 +132,7 @@ export class LeaseExpiry implements LeaseObserver {
 
   /**
    * Replaces the estimates of the promotion with the expiries that the previous primary has handed over. A lease that
-   * was renewed or granted meanwhile keeps its expiry.
+   * was granted, renewed or reported meanwhile keeps its expiry.
    */
   adoptExpiries(expiriesMs: ReadonlyMap<bigint, number>): void {
     for (const lease of this.lessor.all()) {
@@ -180,10 +180,15 @@ export class LeaseExpiry implements LeaseObserver {
         else others.push(resolve);
       });
     }
-    if ((lease.remainingTtlSeconds > 0 || lease.isCheckpointPending) && this.deps.checkpoint !== undefined) {
+    if ((lease.remainingTtlSeconds > 0 || lease.pendingCheckpointSeconds > 0) && this.deps.checkpoint !== undefined) {
       // A checkpoint that follows the next entry must already have the new time.
       this.extend(lease, now);
-      return this.deps.checkpoint([{ id, remainingTtl: 0 }]).then(() => this.renewAfterCheckpoint(lease));
+      const { pendingCheckpointSeconds } = lease;
+      return this.deps.checkpoint([{ id, remainingTtl: 0 }]).then(() => {
+        // A checkpoint whose proposal has failed can no longer follow this entry.
+        if (lease.pendingCheckpointSeconds === pendingCheckpointSeconds) lease.pendingCheckpointSeconds = 0;
+        return this.renewAfterCheckpoint(lease);
+      });
     }
     return this.completeRenewal(lease, now);
   }
@@ -198,11 +203,17 @@ export class LeaseExpiry implements LeaseObserver {
   /**
    * Returns the whole seconds left, truncated toward zero, or undefined when this member is not the primary. The number
    * is negative when an expired lease is not revoked yet.
+   *
+   * The result is a promise to a client. So it does not exceed the TTL with which the next leader would start, and the
+   * times of the previous leader no longer shorten the lease.
    */
   remainingSeconds(lease: Lease): number | undefined {
     if (!this.isPromoted) return undefined;
     const now = this.clock.nowMs();
-    const seconds = Math.trunc((lease.expiryMs - now) / 1000);
+    const { ttlSeconds, remainingTtlSeconds, pendingCheckpointSeconds } = lease;
+    const secondsMax = Math.min(ttlSeconds, remainingTtlSeconds || ttlSeconds, pendingCheckpointSeconds || ttlSeconds);
+    const seconds = Math.min(Math.trunc((lease.expiryMs - now) / 1000), secondsMax);
+    lease.isExpiryEstimated = false;
     return seconds < 0 && this.isExpired(lease, now) ? seconds : Math.max(0, seconds);
   }
 
@@ -328,14 +339,14 @@ export class LeaseExpiry implements LeaseObserver {
       const lease = this.checkpoints.pop();
       if (lease.isRevoked || lease.expiryMs <= now) continue;
       due.push(lease);
-      lease.isCheckpointPending = true;
+      lease.pendingCheckpointSeconds = Math.ceil((lease.expiryMs - now) / 1000);
       this.scheduleCheckpoint(lease, now);
     }
     if (due.length === 0) return;
-    const checkpoints = due.map(({ id, expiryMs }) => ({ id, remainingTtl: Math.ceil((expiryMs - now) / 1000) }));
+    const checkpoints = due.map((lease) => ({ id: lease.id, remainingTtl: lease.pendingCheckpointSeconds }));
     this.deps.checkpoint?.(checkpoints).then(
       () => {
-        for (const lease of due) lease.isCheckpointPending = false;
+        for (const lease of due) lease.pendingCheckpointSeconds = 0;
       },
       (error: unknown) => this.logger.warn('failed to checkpoint leases', { error }),
     );

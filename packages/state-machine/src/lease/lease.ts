@@ -16,11 +16,12 @@ export class Lease {
    */
   expiryMs = Number.POSITIVE_INFINITY;
   /**
-   * Tells whether the expiry is still the estimate from the promotion of this member, because no renewal has followed.
+   * Tells whether the expiry is still the estimate from the promotion of this member, because no client has been told a
+   * time since then.
    */
   isExpiryEstimated = false;
-  /** Tells whether the primary has proposed a checkpoint that may still be applied. */
-  isCheckpointPending = false;
+  /** Holds the seconds of a checkpoint that the primary has proposed and that may still be applied, or 0. */
+  pendingCheckpointSeconds = 0;
 
   constructor(id: bigint, ttlSeconds: number, remainingTtlSeconds: number, grantOrder: number) {
     this.id = id;

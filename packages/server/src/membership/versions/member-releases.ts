@@ -86,6 +86,16 @@ export class MemberReleases implements MemberPart {
     return this.others().every(({ id }) => !this.isStale(id) && this.programOf(id) === 'quorate');
   }
 
+  /** Tells whether this member has reported Quorate in its last response. */
+  isQuorate(id: bigint): boolean {
+    return this.programOf(id) === 'quorate';
+  }
+
+  /** Asks a connected member for its release, unless it has reported that since it has connected. */
+  update(id: bigint): void {
+    if (this.deps.activeSince(id) !== undefined) void this.refresh((other) => other === id);
+  }
+
   private programOf(id: bigint): Program {
     const version = this.polls.get(id)?.version;
     if (version === undefined) return 'unknown';
