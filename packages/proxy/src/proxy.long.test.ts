@@ -236,6 +236,32 @@ test('a watch continues after the last delivered revision when its stream fails'
   client.stream.cancel();
 });
 
+/**
+ * Watches three past events, which the server sends one by one. Returns the headers and the events of the responses.
+ */
+async function readBacklog(fragments: FakeEtcd['fragments']): Promise<string[]> {
+  const { etcd, proxy } = setUp();
+  Object.assign(etcd, { eventsMax: 1, fragments });
+  for (const value of ['1', '2', '3']) etcd.put(bytes('a'), bytes(value));
+  const client = new Watcher(proxy);
+  client.stream.onMessage((message) => {
+    const response = AnyIdWatchResponse.decode(message);
+    client.received.push(`${response.header?.revision}${response.fragment ? '+' : ''}: ${describeResponse(response)}`);
+  });
+  client.create({ key: bytes('a'), startRevision: 2, fragment: true });
+  const received = await client.next(4);
+  client.stream.cancel();
+  return received.slice(1);
+}
+
+test('no header is ahead of its events, although the headers of the server are', async () => {
+  assert.deepEqual(await readBacklog(undefined), ['2: 0 a=1@2', '3: 0 a=2@3', '4: 0 a=3@4']);
+});
+
+test('a watcher gets each fragment once when the stream to the server fails between two fragments', async () => {
+  assert.deepEqual(await readBacklog('fails'), ['4+: 0 a=1@2', '4+: 0 a=2@3', '4: 0 a=3@4']);
+});
+
 test('a client may choose any watch id of 64 bits', async () => {
   const one = setUp();
   const client = new Watcher(one.proxy);

@@ -182,7 +182,7 @@ export class RevisionWatch {
           const parts = reader.read(events, response.fragment || !isLast);
           yield { first: reader.first, parts, arrival, hasMore: !isLast };
         }
-        const next = nextMode(mode, response, before, reader.revision);
+        const next = nextMode(mode, response, before, reader.revision, check.headRevision);
         if (next !== mode) return next;
         timer = watchSilence();
       }
@@ -207,13 +207,20 @@ export class RevisionWatch {
   }
 }
 
-function nextMode(mode: Mode, response: LazyWatchResponse, before: number, revision: number): Mode {
+function nextMode(
+  mode: Mode,
+  response: LazyWatchResponse,
+  before: number,
+  revision: number,
+  headRevision: number,
+): Mode {
   const hasManyEvents = response.eventCount > fragmentEventsMax;
   if (mode === 'whole') {
     const hasLargeValues = response.bytes.length > responseBytesMax && !hasManyEvents;
     return hasLargeValues && revision - before > nearRevisions ? 'fragments' : mode;
   }
   if (response.fragment) return hasManyEvents ? 'whole' : mode;
-  const hasCaughtUp = revision > before && revision >= (response.header?.revision ?? 0);
+  // Only etcd's header tells how much history is still to come.
+  const hasCaughtUp = revision > before && revision >= Math.max(response.header?.revision ?? 0, headRevision);
   return hasCaughtUp ? 'whole' : mode;
 }

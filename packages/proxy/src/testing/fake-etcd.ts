@@ -32,6 +32,10 @@ export class FakeEtcd {
   ranges = 0;
   /** If this is set, the server rejects new ranges and new watches. A call of UserDelete sets it. */
   isUserDeleted = false;
+  /** A response has at most this many events. As in etcd, all responses have the current revision in their header. */
+  eventsMax = Number.POSITIVE_INFINITY;
+  /** If this is set, those responses are fragments. With `fails`, the stream fails once after the first one. */
+  fragments: 'whole' | 'fails' | undefined;
   /** If this is set, responses to ranges wait here until the test sends them. */
   delayedReplies: (() => void)[] | undefined;
 
@@ -120,8 +124,15 @@ export class FakeEtcd {
 
   private sendEvents(watcher: FakeWatcher, kvs: readonly mvccpb.KeyValue[]): void {
     const events = kvs.filter((kv) => covers(watcher, kv.key)).map((kv) => mvccpb.Event.create({ kv }));
-    if (events.length === 0) return;
-    watcher.call.write(WatchResponse.encode(WatchResponse.create({ header: this.header(), events })));
+    while (events.length > 0) {
+      const part = events.splice(0, this.eventsMax);
+      const fragment = this.fragments !== undefined && events.length > 0;
+      watcher.call.write(WatchResponse.encode(WatchResponse.create({ header: this.header(), events: part, fragment })));
+      if (this.fragments !== 'fails') continue;
+      this.fragments = 'whole';
+      this.failWatches();
+      return;
+    }
   }
 }
 

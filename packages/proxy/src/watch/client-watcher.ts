@@ -1,7 +1,7 @@
 import { AnyIdWatchResponse, etcdserverpb, type WatchId } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import type { StreamStatus } from '@quorate/transport';
-import { type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
+import { type EventPart, type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
 
 /** Describes the part of a session that its watchers use. */
 export interface WatcherSession {
@@ -57,14 +57,17 @@ export class ClientWatcher implements Receiver {
     this.watch = undefined;
   }
 
-  onEvents(response: etcdserverpb.WatchResponse, body: Uint8Array): void {
+  onEvents(parts: readonly EventPart[]): void {
     const { fromRevision, session } = this;
-    this.header = response.header;
-    const includesAll = revisionOf(response.events[0]) >= fromRevision;
-    const events = includesAll ? response.events : response.events.filter((event) => revisionOf(event) >= fromRevision);
-    if (includesAll) session.send(this.watchIdField, body);
-    else if (events.length > 0) session.send(this.watchIdField, WatchResponse.encode({ ...response, events }));
-    if (!response.fragment) this.advance();
+    for (const { response, body } of parts) {
+      this.header = response.header;
+      if (revisionOf(response.events[0]) >= fromRevision) session.send(this.watchIdField, body);
+      else {
+        const events = response.events.filter((event) => revisionOf(event) >= fromRevision);
+        if (events.length > 0) session.send(this.watchIdField, WatchResponse.encode({ ...response, events }));
+      }
+    }
+    this.advance();
   }
 
   onProgress(header: etcdserverpb.ResponseHeader): void {
@@ -82,12 +85,6 @@ export class ClientWatcher implements Receiver {
 
   onFailed(status: StreamStatus): void {
     this.session.fail(status.code, status.message);
-  }
-
-  /** Leaves the watch while the client does not read, because its events would only be buffered here. */
-  pause(): void {
-    if (this.watch === undefined || this.watch.isBetweenFragments) return;
-    this.detach();
   }
 
   resume(): void {
@@ -113,9 +110,9 @@ export class ClientWatcher implements Receiver {
   /** Leaves a private watch for the shared one when both have delivered the same events. */
   private joinIfCaughtUp(): void {
     const { watch } = this;
-    if (watch === undefined || watch.isBetweenFragments) return;
+    if (watch === undefined) return;
     const shared = this.session.findShared(this.parameters);
-    if (shared === undefined || shared === watch || shared.isBetweenFragments || shared.deliveredRevision < 0) return;
+    if (shared === undefined || shared === watch || shared.deliveredRevision < 0) return;
     if (this.fromRevision <= shared.deliveredRevision) return;
     watch.leave(this);
     this.watch = shared;
