@@ -35,7 +35,7 @@ export interface PinWait {
 export const readerIdleMsMax = 20_000;
 /** A wait checks this often whether the readers have finished, and less often when that takes long. */
 const pollMs = { first: 5, max: 100 };
-/** A fast reader finishes within this time. */
+/** A fast reader finishes within this time. A caller does not wait that long. */
 const inWayMs = 500;
 /** If the member lacks room, a reader still has this time, which depends on who sets its pace. */
 const graceMs = { client: 2 * inWayMs, member: 5000 };
@@ -88,7 +88,7 @@ export class Pins {
       const urgency = wait.urgency();
       const waitedMs = nowMs - startMs;
       for (const pin of below) {
-        if (waitedMs >= inWayMs) pin.owner?.onInWay?.(urgency);
+        if (waitedMs >= inWayMs || urgency === 'caller') pin.owner?.onInWay?.(urgency);
         if (pin.isUsed) usedMs.set(pin, nowMs);
         pin.isUsed = false;
         const isOverdue =

@@ -5,7 +5,7 @@ import { brokenPinError, type Pin, type PinOwner, type Pins } from './pins.ts';
 /** Keeps the records that a response reads while it is sent. */
 export class ResponsePin implements PinOwner {
   followsClient = false;
-  onInWay: (() => void) | undefined = undefined;
+  onInWay: PinOwner['onInWay'] = undefined;
   onBroken: (() => void) | undefined = undefined;
   private held: { readonly pins: Pins; readonly pin: Pin } | undefined = undefined;
 

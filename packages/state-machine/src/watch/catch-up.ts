@@ -1,16 +1,18 @@
-import type { Slice, SliceScheduler } from '@quorate/base';
+import type { Clock, Slice, SliceScheduler } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
 import type { BatchPart, CatchUpGroup } from './catch-up-group.ts';
 import { EventBatch, WatchFlags } from './event-batch.ts';
 import type { ResponseEncoder } from './response-encoder.ts';
+import { ScanPlanner, type ScanPlannerOptions } from './scan-planner.ts';
 import type { SendTimes } from './send-times.ts';
-import { SharedScan } from './shared-scan.ts';
+import type { SharedScan } from './shared-scan.ts';
 import type { Subscription } from './subscription-index.ts';
 import type { Watcher } from './watcher.ts';
 
 /** Describes the part of the hub that catch-up uses. */
 export interface CatchUpHost {
+  readonly clock: Clock;
   readonly history: History;
   /** The watcher has received everything and has left catch-up. */
   becomeSynced(watcher: Watcher): void;
@@ -30,17 +32,13 @@ export interface CatchUpHost {
   becomeDamaged(watcher: Watcher): void;
 }
 
-export interface CatchUpOptions {
+export interface CatchUpOptions extends ScanPlannerOptions {
   readonly revisionsPerBatchMax: number;
   readonly batchBytesMax: number;
   readonly changesPerSliceMax: number;
   readonly revisionBytesMax: number;
 }
 
-/** Limits the number of concurrent scans of the history. */
-const scansMax = 16;
-/** A watcher may join a scan that is at most this many revisions before the revision that the watcher needs. */
-const joinDistanceMax = 1000;
 /**
  * There are this many visits between two checks of the clock. It must be a power of two. Reading a change and adding it
  * to a group are one visit each.
@@ -54,13 +52,13 @@ const changesPerStep = 1024;
 /** A step also ends after this size of key-values, including the previous ones. */
 const bytesPerStep = 4 * 1024 * 1024;
 /** Limits the size of all batches of a scan. When they exceed it, the scan sends them early. */
-const scanBytesMax = 16 * 1024 * 1024;
+const scanBytesMax = 8 * 1024 * 1024;
 
 /**
  * Reads the history for unsynced watchers until they have caught up, in slices of a few milliseconds.
  *
- * Watchers with similar next revisions share one scan of the history. The scans run in turns, so that a long scan does
- * not delay a short one.
+ * {@link ScanPlanner} decides which watchers share a scan. The scans run in turns, so that a long scan does not delay a
+ * short one.
  */
 export class CatchUp {
   private readonly slices: SliceScheduler;
@@ -68,8 +66,7 @@ export class CatchUp {
   private readonly encoder: ResponseEncoder;
   private readonly batch: EventBatch;
   private readonly options: CatchUpOptions;
-  private readonly waiting = new Set<Watcher>();
-  private readonly scans: SharedScan[] = [];
+  private readonly planner: ScanPlanner;
   private scanIndex = 0;
   private isScheduled = false;
   private slice: Slice | undefined;
@@ -90,41 +87,41 @@ export class CatchUp {
     this.encoder = encoder;
     this.batch = new EventBatch(encoder, times);
     this.options = options;
+    this.planner = new ScanPlanner({ clock: host.clock, onWork: () => this.schedule() }, options);
   }
 
   /** Adds an unsynced watcher that is in no other list. */
   add(watcher: Watcher): void {
-    watcher.state = 'waiting';
-    this.waiting.add(watcher);
-    this.schedule();
+    this.planner.add(watcher, this.host.history.currentRevision);
   }
 
   /** Removes a watcher in state `waiting` or `scanning`. The caller must set its new state. */
   remove(watcher: Watcher): void {
-    if (this.waiting.delete(watcher)) return;
+    if (this.planner.waiting.delete(watcher)) return;
     const group = watcher.group;
     if (group === undefined) return;
     group.remove(watcher);
-    const scan = this.scans.find((each) => each === group.scan);
-    if (scan?.groups.size === 0) this.removeScan(scan);
+    const scan = this.planner.scans.find((each) => each === group.scan);
+    if (scan?.groups.size === 0) this.planner.end(scan);
   }
 
   /** Returns the oldest revision that a watcher has not received, or Infinity. */
   oldestUnsent(): number {
     let oldest = Number.POSITIVE_INFINITY;
-    for (const { nextRevision } of this.waiting) oldest = Math.min(oldest, nextRevision);
-    for (const { groups } of this.scans) for (const group of groups) oldest = Math.min(oldest, group.unsentRevision);
+    for (const { nextRevision } of this.planner.waiting) oldest = Math.min(oldest, nextRevision);
+    for (const { groups } of this.planner.scans)
+      for (const group of groups) oldest = Math.min(oldest, group.unsentRevision);
     return oldest;
   }
 
   /** Cancels the watchers that still need the history below `revision`, which is compacted. */
   compacted(revision: number): void {
-    for (const watcher of this.waiting) {
+    for (const watcher of this.planner.waiting) {
       if (watcher.nextRevision >= revision) continue;
-      this.waiting.delete(watcher);
+      this.planner.waiting.delete(watcher);
       this.host.becomeCompacted(watcher);
     }
-    for (const scan of [...this.scans]) {
+    for (const scan of [...this.planner.scans]) {
       for (const group of scan.groups) {
         if (group.unreadRevision >= revision) continue;
         for (let i = group.watchers.length - 1; i >= 0; i--) {
@@ -139,13 +136,13 @@ export class CatchUp {
         scan.hasPostponed = false;
       }
       scan.cursor = Math.max(scan.cursor, revision);
-      if (scan.groups.size === 0) this.removeScan(scan);
+      if (scan.groups.size === 0) this.planner.end(scan);
     }
   }
 
   /** Starts again with a new history. Events that were read from the old one but not sent are read again. */
   restart(): void {
-    for (const scan of this.scans.splice(0)) {
+    for (const scan of [...this.planner.scans]) {
       for (const group of scan.groups) {
         const next = group.unsentRevision;
         for (let i = group.watchers.length - 1; i >= 0; i--) {
@@ -155,7 +152,12 @@ export class CatchUp {
           this.add(watcher);
         }
       }
+      this.planner.end(scan);
     }
+  }
+
+  close(): void {
+    this.planner.close();
   }
 
   private schedule(): void {
@@ -164,7 +166,7 @@ export class CatchUp {
     this.slices.defer((slice) => {
       this.isScheduled = false;
       this.runSlice(slice);
-      if (this.scans.length > 0 || this.waiting.size > 0) this.schedule();
+      if (this.planner.scans.length > 0 || this.planner.hasUndecided) this.schedule();
     }, 'watch');
   }
 
@@ -173,9 +175,9 @@ export class CatchUp {
     this.visitsLeft = this.options.changesPerSliceMax;
     this.isSliceOver = false;
     this.assignWaiting();
-    while (this.scans.length > 0 && !this.isSliceOver) {
-      this.scanIndex = (this.scanIndex + 1) % this.scans.length;
-      const scan = this.scans[this.scanIndex] as SharedScan;
+    while (this.planner.scans.length > 0 && !this.isSliceOver) {
+      this.scanIndex = (this.scanIndex + 1) % this.planner.scans.length;
+      const scan = this.planner.scans[this.scanIndex] as SharedScan;
       try {
         this.advance(scan);
       } catch (error) {
@@ -197,42 +199,16 @@ export class CatchUp {
         }
       }
     }
-    this.removeScan(scan);
+    this.planner.end(scan);
   }
 
-  /**
-   * Assigns waiting watchers to scans as long as the slice lasts. No scan starts before all of them are assigned, so
-   * that they can share it. All watchers that find no scan share the last one.
-   */
   private assignWaiting(): void {
-    if (this.scans.length >= scansMax || this.scans.some((scan) => scan.hasPostponed)) return;
-    let unassigned: Watcher[] | undefined;
-    for (const watcher of this.waiting) {
-      if (this.isSliceOver) break;
+    const { planner, host } = this;
+    if (planner.scans.some((scan) => scan.hasPostponed)) return;
+    while (planner.hasUndecided && !this.isSliceOver) {
       this.countVisit();
-      this.waiting.delete(watcher);
-      const next = watcher.nextRevision;
-      let scan = this.scans.find((each) => each.nextWholeRevision <= next && next - each.cursor <= joinDistanceMax);
-      if (scan === undefined) {
-        if (this.scans.length >= scansMax - 1) {
-          unassigned ??= [];
-          unassigned.push(watcher);
-          continue;
-        }
-        scan = new SharedScan(next);
-        this.scans.push(scan);
-      }
-      scan.add(watcher);
+      planner.assignNext(host.history.currentRevision);
     }
-    if (unassigned === undefined) return;
-    const scan = new SharedScan(unassigned.reduce((least, watcher) => Math.min(least, watcher.nextRevision), Infinity));
-    for (const watcher of unassigned) scan.add(watcher);
-    this.scans.push(scan);
-  }
-
-  private removeScan(scan: SharedScan): void {
-    const at = this.scans.indexOf(scan);
-    if (at >= 0) this.scans.splice(at, 1);
   }
 
   /** Reads and sends until the slice is over or the scan is finished. */
@@ -243,11 +219,12 @@ export class CatchUp {
       else this.sendLongRevision(scan);
       if (this.isSliceOver) break;
     }
-    if (scan.groups.size === 0) this.removeScan(scan);
+    if (scan.groups.size === 0) this.planner.end(scan);
   }
 
   private advanceWholeRevisions(scan: SharedScan): void {
     const current = this.host.history.currentRevision;
+    scan.skipUnneeded();
     if (scan.cursor <= current) this.read(scan, current);
     for (const group of this.fullGroups) this.flush(group, false);
     this.fullGroups.clear();
@@ -294,6 +271,7 @@ export class CatchUp {
    */
   private dispatch(scan: SharedScan, revision: number, event: StoreEvent): number {
     let needsPrevious = false;
+    scan.visits++;
     this.countVisit();
     this.matches.length = 0;
     scan.index.collect(event.key, this.matches);
@@ -359,14 +337,13 @@ export class CatchUp {
     for (const group of scan.groups) {
       const long = group.drainLongRevision();
       if (long === undefined) continue;
-      this.batch.beginEncoded(group.flags, long.body, long.count, scan.cursor - 1, this.host.history.currentRevision);
+      this.batch.beginEncoded(group.flags, long.body, long.count, scan.cursor - 1);
       for (let i = group.watchers.length - 1; i >= 0; i--) {
         const watcher = group.watchers[i] as Watcher;
-        const hasCapacity = watcher.stream.hasCapacity();
-        if (hasCapacity) watcher.stream.sendEvents(watcher, this.batch);
+        const isSent = watcher.stream.sendHistory(watcher, this.batch);
         if (!watcher.stream.isFull) continue;
         scan.remove(watcher, group);
-        this.host.becomeBlocked(watcher, hasCapacity ? scan.cursor : scan.cursor - 1, !hasCapacity);
+        this.host.becomeBlocked(watcher, isSent ? scan.cursor : scan.cursor - 1, !isSent);
       }
       this.batch.end();
       this.checkClock();
@@ -407,7 +384,8 @@ export class CatchUp {
     const history = this.host.history;
     const end = group.unreadRevision;
     for (const part of group.parts(history, this.options.batchBytesMax)) {
-      this.batch.begin(history, part.events, part.revisions, history.currentRevision, part.previous);
+      // Some clients resume after the header, so it must not cover the events of a later response.
+      this.batch.begin(history, part.events, part.revisions, part.nextRevision - 1, part.previous);
       this.send(group, part, isLast && part.nextRevision === end);
       this.batch.end();
       if (group.watchers.length === 0) break;
@@ -416,17 +394,16 @@ export class CatchUp {
   }
 
   /**
-   * Sends one part to the watchers of a group. A watcher leaves the scan if its stream was full before, or if it is
-   * full now and there is more to send.
+   * Sends one part to the watchers of a group. A watcher leaves the scan if its stream refuses the part, or will
+   * refuse the next part.
    */
   private send(group: CatchUpGroup, part: BatchPart, isLast: boolean): void {
     for (let i = group.watchers.length - 1; i >= 0; i--) {
       const watcher = group.watchers[i] as Watcher;
-      const hasCapacity = watcher.stream.hasCapacity();
-      if (hasCapacity) watcher.stream.sendEvents(watcher, this.batch);
-      if (!watcher.stream.isFull || (hasCapacity && isLast)) continue;
+      const isSent = watcher.stream.sendHistory(watcher, this.batch);
+      if (isSent && (isLast || watcher.stream.mayTakeMoreHistory)) continue;
       group.remove(watcher);
-      this.host.becomeBlocked(watcher, hasCapacity ? part.nextRevision : (part.revisions[0] as number), !hasCapacity);
+      this.host.becomeBlocked(watcher, isSent ? part.nextRevision : (part.revisions[0] as number), !isSent);
     }
   }
 }

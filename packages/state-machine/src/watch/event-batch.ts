@@ -83,11 +83,10 @@ export class EventBatch {
     this.usesScratch = true;
   }
 
-  /** Starts a new batch with events that are already encoded for watchers with these flags. */
-  beginEncoded(flags: number, body: Uint8Array, count: number, revision: number, headerRevision: number): void {
-    this.revisions = [revision];
+  /** Starts a new batch with the events of one revision that are already encoded for watchers with these flags. */
+  beginEncoded(flags: number, body: Uint8Array, count: number, revision: number): void {
     this.times.begin();
-    this.headerRevision = headerRevision;
+    this.headerRevision = revision;
     this.responseFlags = -1;
     this.prefixes[flags] = emptyBytes;
     this.bodies[flags] = body;
@@ -98,6 +97,10 @@ export class EventBatch {
   get onlyRevision(): number | undefined {
     const { revisions = [this.headerRevision] } = this;
     return revisions[0] === revisions.at(-1) ? revisions[0] : undefined;
+  }
+
+  get revisionCount(): number {
+    return this.revisions === undefined ? 1 : new Set(this.revisions).size;
   }
 
   /** Releases the events. */

@@ -16,18 +16,25 @@ export interface KeptHistoryHost {
   cancelBelow(revision: number): void;
 }
 
-const checkIntervalMs = 100;
+const checkIntervalMs: Readonly<Record<Urgency, number>> = { none: 100, caller: 20, room: 100 };
+/** While a caller waits, a stream that has been full for this long is rescued. */
+export const frozenMsMin = 200;
 /** A watcher may keep compacted history while its stream is full for this time in total. */
 export const blockedMsMax: Readonly<Record<Urgency, number>> = { none: 10_000, caller: 2000, room: 500 };
 
 /**
  * Keeps compacted history for the watchers that were admitted before the compaction. Only the time in which a client
  * does not read counts against its watcher. The time that the member needs for the catch-up does not.
+ *
+ * A caller does not wait for a client that has stopped reading. The stream of that client gets the next events into its
+ * queue (see `StreamExcess`), and only the watchers that lack further events are canceled.
  */
 export class KeptHistory implements PinOwner {
   private readonly host: KeptHistoryHost;
   private pin: Pin | undefined;
   private timer: Timer | undefined;
+  private checkedMs = 0;
+  private rescued = new WeakSet<Watcher>();
   private urgency: Urgency = 'none';
   /** The time for which each watcher was blocked before it reached the revision. */
   private readonly blocked = new WeakMap<Watcher, { readonly revision: number; ms: number }>();
@@ -39,13 +46,17 @@ export class KeptHistory implements PinOwner {
   /** Call it before a compaction deletes anything. The history is complete from `previousRevision` on. */
   compacted(previousRevision: number): void {
     this.urgency = 'none';
+    this.rescued = new WeakSet();
     if (this.pin !== undefined) return;
     this.pin = this.host.history.pins.addForWatchers(previousRevision, this);
-    this.check(this.pin, 0);
+    this.checkedMs = this.host.clock.nowMs();
+    this.check(this.pin);
   }
 
   onInWay(urgency: Urgency): void {
+    const hasChanged = urgency !== this.urgency;
     this.urgency = urgency;
+    if (hasChanged && this.pin !== undefined) this.check(this.pin);
   }
 
   onBroken(): void {
@@ -61,8 +72,14 @@ export class KeptHistory implements PinOwner {
     this.host.cancelBelow(history.compactRevision);
   }
 
-  private check(pin: Pin, elapsedMs: number): void {
+  private check(pin: Pin): void {
     const { host } = this;
+    this.timer?.cancel();
+    // A pause of this member does not count against the clients.
+    const nowMs = host.clock.nowMs();
+    const elapsedMs = Math.min(nowMs - this.checkedMs, checkIntervalMs.none);
+    this.checkedMs = nowMs;
+    if (this.urgency === 'caller') this.rescueFrozenStreams();
     const { compactRevision } = host.history;
     let needed = Number.POSITIVE_INFINITY;
     for (const watcher of host.blockedWatchers()) {
@@ -80,12 +97,26 @@ export class KeptHistory implements PinOwner {
     }
     // No watcher is below the pin, but the cursor of a scan may be.
     host.cancelBelow(pin.revision);
-    this.timer = host.clock.setTimer(checkIntervalMs, () => this.check(pin, checkIntervalMs));
+    this.timer = host.clock.setTimer(checkIntervalMs[this.urgency], () => this.check(pin));
+  }
+
+  private rescueFrozenStreams(): void {
+    const { host, checkedMs } = this;
+    for (const watcher of host.blockedWatchers()) {
+      const { nextRevision, stream } = watcher;
+      const isFrozen = checkedMs - stream.fullSinceMs >= frozenMsMin;
+      if (!isFrozen || nextRevision > host.history.compactRevision || this.rescued.has(watcher)) continue;
+      this.rescued.add(watcher);
+      stream.excess.isRescue = true;
+      stream.blocked.delete(watcher);
+      host.unblock(watcher);
+    }
   }
 
   private mayWait(watcher: Watcher, elapsedMs: number): boolean {
     // The compaction waits for a large revision anyway, as long as the client reads it.
     if (watcher.stream.pinnedRevision < watcher.nextRevision) return true;
+    if (watcher.stream.excess.isRescueOver) return false;
     let blocked = this.blocked.get(watcher);
     if (blocked === undefined || watcher.nextRevision > blocked.revision) {
       blocked = { revision: this.host.history.compactRevision, ms: 0 };

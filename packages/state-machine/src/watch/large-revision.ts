@@ -31,7 +31,7 @@ export interface Fragment {
 export class LargeRevision {
   private readonly store: StoreState;
   private readonly watcher: Watcher;
-  private readonly revision: number;
+  readonly revision: number;
   private readonly hasPrevious: boolean;
   readonly pin = new ResponsePin();
 

@@ -22,8 +22,29 @@ export class SharedScan {
   /** Holds the groups that further watchers may join, by what their watchers need. */
   private readonly groupsByName = new Map<string, CatchUpGroup>();
 
-  constructor(cursor: number) {
+  /** The scan had this many revisions before it when it began. */
+  readonly distance: number;
+  /** Counts the changes that the scan has read. */
+  visits = 0;
+  /** Holds the watchers that wait for the end of this scan. */
+  readonly successors: Watcher[] = [];
+  private hasLostGroup = false;
+
+  constructor(cursor: number, distance: number) {
     this.cursor = cursor;
+    this.distance = distance;
+  }
+
+  /** Moves the cursor past the revisions that only groups that have left needed. Call it between revisions. */
+  skipUnneeded(): void {
+    if (!this.hasLostGroup) return;
+    this.hasLostGroup = false;
+    let needed = Number.POSITIVE_INFINITY;
+    for (const { fromRevision } of this.groups) {
+      if (fromRevision <= this.cursor) return;
+      needed = Math.min(needed, fromRevision);
+    }
+    if (this.groups.size > 0) this.cursor = needed;
   }
 
   /** Returns the first revision that the scan will read from its beginning. */
@@ -57,6 +78,7 @@ export class SharedScan {
 
   private removeGroup(group: CatchUpGroup): void {
     group.clearBatch();
+    this.hasLostGroup = true;
     this.groups.delete(group);
     if (this.groupsByName.get(group.name) === group) this.groupsByName.delete(group.name);
     if (group.subscription !== undefined) this.index.remove(group.subscription, group);

@@ -12,11 +12,13 @@ import {
 import { isDamagedPage } from '@quorate/storage';
 import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
+import { CompactedRefusals } from './compacted-refusals.ts';
 import { EventBatch } from './event-batch.ts';
 import { KeptHistory, type KeptHistoryHost } from './kept-history.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
+import type { ExcessBudget } from './stream-excess.ts';
 import { type Subscription, SubscriptionIndex } from './subscription-index.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
@@ -43,6 +45,8 @@ const defaults: Required<WatchHubOptions> = {
   changesPerSliceMax: 8192,
   revisionsPerBatchMax: 1000,
   batchBytesMax: 64 * 1024,
+  nearRevisions: 1000,
+  excessBytesMax: 0,
   revisionBytesMax: Number.POSITIVE_INFINITY,
   watcherBytesMax: Number.POSITIVE_INFINITY,
 };
@@ -61,6 +65,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   readonly encoder: ResponseEncoder;
   readonly sendTimes: SendTimes;
   readonly options: Required<WatchHubOptions>;
+  readonly excessBudget: ExcessBudget;
   private currentHistory: History;
   /**
    * Holds the revision of the last transaction that the store has reported. Watchers that were synced then have all
@@ -70,6 +75,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   private readonly index = new SubscriptionIndex<Watcher>();
   private readonly batch: EventBatch;
   private readonly catchUp: CatchUp;
+  private readonly refusals: CompactedRefusals;
   private readonly kept: KeptHistory = new KeptHistory(this);
   private readonly streams = new Set<WatchStream>();
   /** {@link changed} reuses these lists. */
@@ -94,6 +100,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.clock = deps.clock;
     this.random = deps.random;
     this.options = { ...defaults, ...options };
+    this.excessBudget = { bytes: 0, bytesMax: this.options.excessBytesMax };
+    this.refusals = new CompactedRefusals(deps.clock, (watcher) => this.becomeCompacted(watcher));
     this.currentHistory = deps.history;
     this.notifiedRevision = deps.history.currentRevision;
     this.encoder = new ResponseEncoder(deps.writeHeader);
@@ -128,6 +136,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   close(): void {
     for (const stream of this.streams) stream.close();
     this.kept.release();
+    this.refusals.close();
+    this.catchUp.close();
   }
 
   changed(revision: number, events: readonly StoreEvent[]): void {
@@ -227,7 +237,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
       return;
     }
     this.unsyncedCount++;
-    this.startCatchUp(watcher, this.currentHistory.compactRevision);
+    watcher.isNew = true;
+    if (watcher.nextRevision < this.currentHistory.compactRevision) this.refusals.add(watcher);
+    else this.catchUp.add(watcher);
     this.slowGauge.set(this.unsyncedCount);
   }
 
@@ -235,6 +247,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   unregister(watcher: Watcher): void {
     if (watcher.state === 'synced') this.leaveSynced(watcher);
     else if (watcher.state === 'blocked') watcher.stream.blocked.delete(watcher);
+    else if (watcher.state === 'refused') this.refusals.remove(watcher);
     else this.catchUp.remove(watcher);
     if (watcher.state !== 'compacted') this.unsyncedCount--;
     watcher.state = 'closed';
@@ -248,7 +261,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   unblock(watcher: Watcher): void {
     const { currentRevision, compactRevision, pins } = this.currentHistory;
     if (watcher.nextRevision > currentRevision) this.becomeSynced(watcher);
-    else this.startCatchUp(watcher, pins.oldestForWatchers(compactRevision));
+    else if (watcher.nextRevision < pins.oldestForWatchers(compactRevision)) this.becomeCompacted(watcher);
+    else this.catchUp.add(watcher);
   }
 
   removeStream(stream: WatchStream): void {
@@ -295,13 +309,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     watcher.state = 'compacted';
   }
 
-  private startCatchUp(watcher: Watcher, oldestRevision: number): void {
-    if (watcher.nextRevision < oldestRevision) this.becomeCompacted(watcher);
-    else this.catchUp.add(watcher);
-  }
-
   private enterSynced(watcher: Watcher): void {
     watcher.state = 'synced';
+    watcher.wasSynced = true;
     watcher.subscription = this.index.add(watcher.key, watcher.end, watcher);
     watcher.stream.syncedCount++;
     this.syncedCount++;

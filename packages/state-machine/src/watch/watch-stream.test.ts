@@ -165,14 +165,14 @@ test('a watch from a future revision receives neither events nor progress before
   assert.deepEqual(received(output), ['0@1 created', '0@10 foo@10', '-1@10']);
 });
 
-test('1001 events of the history arrive as 1000 and 1 with the same header revision', () => {
+test('1001 events of the history arrive as 1000 and 1, and each header ends before the next event', () => {
   const { store, clock, output, stream } = start();
   for (let i = 0; i < 1001; i++) store.put('foo');
   stream.create(createRequest({ startRevision: 2 }));
-  clock.settle();
+  clock.advance(10);
   const responses = output.read().slice(1);
   const sizes = responses.map((each) => `${each.events.length} at ${each.revision}`);
-  assert.deepEqual(sizes, ['1000 at 1002', '1 at 1002']);
+  assert.deepEqual(sizes, ['1000 at 1001', '1 at 1002']);
 });
 
 test('a transaction arrives as one response with its events in order', () => {
@@ -407,7 +407,7 @@ test('a compaction spares a watcher whose output stays full, if it has missed no
   store.compact(5);
   clock.advance(2 * blockedMsMax.none);
   assert.equal(store.pins.oldestForWatchers(5), 5);
-  assert.deepEqual(received(output), ['0@5 created', '0@5 foo@2']);
+  assert.deepEqual(received(output), ['0@5 created', '0@2 foo@2']);
   store.put('foo');
   assert.deepEqual(received(output), ['0@6 foo@6']);
 });
@@ -469,6 +469,7 @@ test('a long catch-up does not delay a short one', () => {
   const { store, clock, output, stream } = start({ options: { changesPerSliceMax: 100 } });
   for (let i = 0; i < 5000; i++) store.put('foo');
   stream.create(createRequest({ startRevision: 2 }));
+  clock.skip(10);
   clock.turn();
   stream.create(createRequest({ startRevision: 4999 }));
   clock.turn();
@@ -502,6 +503,7 @@ test('a slice of catch-up ends when its time is over', () => {
   const { store, clock, output, stream } = start({ options: { revisionsPerBatchMax: 10 } });
   for (let i = 0; i < 2000; i++) store.put('foo');
   stream.create(createRequest({ startRevision: 2 }));
+  clock.skip(10);
   clock.stepMs = 1;
   let most = 0;
   let total = 0;

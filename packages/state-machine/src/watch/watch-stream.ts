@@ -15,6 +15,7 @@ import { type EventBatch, WatchFlags } from './event-batch.ts';
 import { LargeRevision } from './large-revision.ts';
 import { type ControlFields, type ResponseEncoder, splitBody } from './response-encoder.ts';
 import type { SendTimes } from './send-times.ts';
+import { type ExcessBudget, StreamExcess } from './stream-excess.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { LongOutput, WatchOutput } from './watch-output.ts';
 import { bytesOfWatcher, Watcher } from './watcher.ts';
@@ -30,6 +31,7 @@ export interface StreamHost {
   readonly sendTimes: SendTimes;
   readonly isMarkingUnsynced: boolean;
   readonly watcherBytes: number;
+  readonly excessBudget: ExcessBudget;
   register(watcher: Watcher): void;
   unregister(watcher: Watcher): void;
   unblock(watcher: Watcher): void;
@@ -135,7 +137,10 @@ export class WatchStream {
   private readonly options: StreamOptions;
   private readonly watchers = new Map<WatchId, Watcher>();
   private nextAutoId = 0;
-  private isOutputFull = false;
+  /** It is true when the output was full at the last check. */
+  isFull = false;
+  fullSinceMs = Number.POSITIVE_INFINITY;
+  readonly excess: StreamExcess;
   /** The output counts as full until the last fragment of a large revision is sent. */
   private isSendingLarge = false;
   pinnedRevision = Number.POSITIVE_INFINITY;
@@ -150,12 +155,8 @@ export class WatchStream {
     this.output = output;
     this.endsAtDamage = options.endsAtDamage;
     this.options = options;
+    this.excess = new StreamExcess(hub.excessBudget);
     output.onDrain(() => this.handleDrain());
-  }
-
-  /** Returns true when the output was full at the last check. */
-  get isFull(): boolean {
-    return this.isOutputFull;
   }
 
   /**
@@ -163,8 +164,8 @@ export class WatchStream {
    * too.
    */
   hasCapacity(): boolean {
-    if (!this.isOutputFull && !this.output.hasCapacity()) this.isOutputFull = true;
-    return !this.isOutputFull;
+    if (!this.isFull && !this.output.hasCapacity()) this.markFull();
+    return !this.isFull;
   }
 
   get isBacklogged(): boolean {
@@ -240,9 +241,37 @@ export class WatchStream {
     for (const watcher of this.watchers.values()) this.hub.unregister(watcher);
     this.watchers.clear();
     this.controls = [];
+    this.excess.clear();
     this.progressTimer?.cancel();
     this.progressTimer = undefined;
     this.hub.removeStream(this);
+  }
+
+  /** Sends a response of catch-up, unless the stream has no room for it. @returns whether the response is sent */
+  sendHistory(watcher: Watcher, batch: EventBatch): boolean {
+    if (!this.hasCapacity()) {
+      if (!this.mayExceed(watcher)) return false;
+      // The response that has created the watcher may be among these.
+      for (const control of this.controls.splice(0)) this.output.send(control, emptyTail);
+      this.excess.add(watcher, batch.body(watcher.flags).length, batch.revisionCount);
+    }
+    this.sendEvents(watcher, batch);
+    return true;
+  }
+
+  /** Tells whether a scan should go on reading for a watcher of this stream. */
+  get mayTakeMoreHistory(): boolean {
+    return !this.isFull || this.mayExceed();
+  }
+
+  private mayExceed(watcher?: Watcher): boolean {
+    if (this.isSendingLarge || this.output.long?.lacksMemory() === true) return false;
+    return this.excess.allows(this.watchers.size, watcher);
+  }
+
+  private markFull(): void {
+    if (!this.isFull) this.fullSinceMs = this.hub.clock.nowMs();
+    this.isFull = true;
   }
 
   /**
@@ -264,7 +293,7 @@ export class WatchStream {
     if (watcher.fragment && count > 1 && head.length + tail.length >= this.hub.options.fragmentBytes) {
       this.sendFragments(watcher, batch);
     } else if (!this.sendResponse(watcher, batch)) {
-      this.isOutputFull = true;
+      this.markFull();
     }
     watcher.isIdle = false;
     this.hub.sendTimes.sent(count);
@@ -294,7 +323,8 @@ export class WatchStream {
     const large = new LargeRevision(records, watcher, revision);
     this.pinnedRevision = large.pin.revision;
     large.pin.onBroken = () => long.fail(brokenPinError());
-    [this.isOutputFull, this.isSendingLarge, watcher.isIdle] = [true, true, false];
+    this.markFull();
+    [this.isSendingLarge, watcher.isIdle] = [true, false];
     void this.sendLargeFragments(watcher, large, long)
       .catch((error: unknown) => this.failLarge(watcher, error, long))
       .then((isOpen) => {
@@ -308,9 +338,8 @@ export class WatchStream {
   }
 
   private async sendLargeFragments(watcher: Watcher, large: LargeRevision, output: LongOutput): Promise<boolean> {
-    const { encoder, history, options, slices, sendTimes } = this.hub;
-    const { currentRevision } = history;
-    const head = (isLast: boolean) => encoder.eventResponse(currentRevision, watcher.id, !isLast, emptyTail);
+    const { encoder, options, slices, sendTimes } = this.hub;
+    const head = (isLast: boolean) => encoder.eventResponse(large.revision, watcher.id, !isLast, emptyTail);
     const bytesMax = watcher.fragment ? options.fragmentBytes - head(false).length : Number.POSITIVE_INFINITY;
     const fragments = await slices.finishSteps(large.measure(bytesMax), 'watch');
     large.pin.followsClient = true;
@@ -343,7 +372,7 @@ export class WatchStream {
     const fragments = splitBody(batch.body(watcher.flags), this.hub.options.fragmentBytes - headBytes);
     for (let i = 0; i < fragments.length; i++) {
       const head = batch.fragmentHead(watcher.id, i === fragments.length - 1);
-      if (!this.output.send(head, fragments[i] as Uint8Array, watcher.key)) this.isOutputFull = true;
+      if (!this.output.send(head, fragments[i] as Uint8Array, watcher.key)) this.markFull();
     }
   }
 
@@ -365,20 +394,22 @@ export class WatchStream {
     if (this.isClosed) return;
     this.hub.sendTimes.control(() => {
       const response = this.hub.encoder.control(revision, watchId, fields);
-      if (this.isOutputFull) this.controls.push(response);
-      else if (!this.output.send(response, emptyTail)) this.isOutputFull = true;
+      if (this.isFull) this.controls.push(response);
+      else if (!this.output.send(response, emptyTail)) this.markFull();
     });
   }
 
   private handleDrain(): void {
     if (this.isClosed || this.isSendingLarge) return;
-    this.isOutputFull = false;
+    this.isFull = false;
+    this.fullSinceMs = Number.POSITIVE_INFINITY;
+    this.excess.clear();
     let sent = 0;
-    while (sent < this.controls.length && !this.isOutputFull) {
-      if (!this.output.send(this.controls[sent++] as Uint8Array, emptyTail)) this.isOutputFull = true;
+    while (sent < this.controls.length && !this.isFull) {
+      if (!this.output.send(this.controls[sent++] as Uint8Array, emptyTail)) this.markFull();
     }
     this.controls = sent === this.controls.length ? [] : this.controls.slice(sent);
-    if (this.isOutputFull) return;
+    if (this.isFull) return;
     for (const watcher of this.blocked) {
       this.blocked.delete(watcher);
       this.hub.unblock(watcher);
@@ -409,7 +440,7 @@ export class WatchStream {
       isTimerNeeded = true;
       const isDue = watcher.isIdle && watcher.state === 'synced' && current >= watcher.startRevision;
       watcher.isIdle = true;
-      if (isDue && !this.isOutputFull && !this.hub.isMarkingUnsynced) this.control(current, watcher.id, {});
+      if (isDue && !this.isFull && !this.hub.isMarkingUnsynced) this.control(current, watcher.id, {});
     }
     if (isTimerNeeded) this.startProgressTimer();
   }

@@ -11,6 +11,11 @@ export interface WatcherStream {
   syncedCount: number;
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
+  sendHistory(watcher: Watcher, batch: EventBatch): boolean;
+  readonly mayTakeMoreHistory: boolean;
+  /** The time at which the stream has become full, or Infinity. */
+  readonly fullSinceMs: number;
+  readonly excess: { isRescue: boolean; readonly isRescueOver: boolean };
   readonly sendsLarge: boolean;
   /** The revision from which the large revision that is being sent keeps the history, or Infinity. */
   readonly pinnedRevision: number;
@@ -27,10 +32,11 @@ export interface WatcherStream {
  * - `waiting`: it is unsynced and waits for a scan of the history.
  * - `scanning`: it is unsynced and belongs to a group of a scan.
  * - `blocked`: it is unsynced, because the buffer of its stream was full. It resumes when the buffer drains.
+ * - `refused`: it is new and its start is compacted. It waits for its cancellation.
  * - `compacted`: it is canceled, because its next revision is compacted. It keeps its id until the client cancels it.
  * - `closed`: it is removed.
  */
-export type WatcherState = 'synced' | 'waiting' | 'scanning' | 'blocked' | 'compacted' | 'closed';
+export type WatcherState = 'synced' | 'waiting' | 'scanning' | 'blocked' | 'refused' | 'compacted' | 'closed';
 
 /** Describes the group of a watcher in state `scanning`. */
 interface WatcherGroup {
@@ -63,6 +69,9 @@ export class Watcher implements ListItem {
    * In state `blocked`, it tells that {@link nextRevision} has an event for this watcher. Otherwise that is unknown.
    */
   lacksEvent = false;
+  /** It is true while a watcher that has started in the past waits for its first scan. */
+  isNew = false;
+  wasSynced = false;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;
   group: WatcherGroup | undefined = undefined;

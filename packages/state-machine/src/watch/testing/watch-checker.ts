@@ -32,7 +32,6 @@ interface CheckedStream {
   readonly stream: WatchStream;
   readonly output: TestOutput;
   readonly watchers: Map<number, CheckedWatcher>;
-  lastHeaderRevision: number;
 }
 
 function check(condition: boolean, what: string): asserts condition {
@@ -45,6 +44,7 @@ export class WatchChecker {
   private readonly clock = new ManualClock();
   private store: NaiveStore;
   private readonly isReal: boolean;
+  private readonly hasExcess: boolean;
   private readonly hub: WatchHub;
   private readonly streams: CheckedStream[] = [];
   readonly counts = { events: 0, progress: 0, compacted: 0, fragments: 0, batches: 0 };
@@ -55,6 +55,7 @@ export class WatchChecker {
   constructor(seed: number, isReal: boolean) {
     this.random = new SeededRandom(seed);
     this.isReal = isReal;
+    this.hasExcess = seed % 2 === 0;
     this.store = isReal ? new CombinedStore(this.clock, this.random) : new NaiveStore();
     this.clock.stepMs = this.below(2) === 0 ? 0 : 0.7;
     this.hub = new WatchHub(
@@ -70,6 +71,8 @@ export class WatchChecker {
         batchBytesMax: 600,
         progressIntervalMs: 1000,
         changesPerSliceMax: 2 + this.below(30),
+        nearRevisions: this.below(20),
+        excessBytesMax: this.hasExcess ? 4000 : 0,
       },
     );
     this.store.setObserver(this.hub);
@@ -84,7 +87,7 @@ export class WatchChecker {
     for (const stream of this.streams) stream.output.capacity = Number.POSITIVE_INFINITY;
     for (let i = 0; i < 3; i++) {
       for (const stream of this.streams) this.read(stream, Number.POSITIVE_INFINITY);
-      this.clock.settle();
+      this.clock.advance(200);
     }
     check(this.isReal || !this.clock.hasDeferred, 'the catch-up comes to rest');
     for (const stream of this.streams) this.checkComplete(stream);
@@ -103,8 +106,9 @@ export class WatchChecker {
 
   private openStream(): void {
     const output = new TestOutput(this.below(3) === 0 ? 1 + this.below(4) : Number.POSITIVE_INFINITY);
+    output.acceptsExcess = this.hasExcess;
     const stream = this.hub.openStream(output);
-    this.streams.push({ stream, output, watchers: new Map(), lastHeaderRevision: 0 });
+    this.streams.push({ stream, output, watchers: new Map() });
   }
 
   private step(): void {
@@ -206,10 +210,6 @@ export class WatchChecker {
   }
 
   private check(checked: CheckedStream, response: DecodedResponse): void {
-    if (response.revision !== 0) {
-      check(response.revision >= checked.lastHeaderRevision, 'header revisions of a stream never go back');
-      checked.lastHeaderRevision = response.revision;
-    }
     if (response.watchId === noWatchId) {
       this.counts.progress++;
       for (const watcher of checked.watchers.values()) this.checkProgress(watcher, response.revision);
@@ -270,6 +270,7 @@ export class WatchChecker {
     const last = response.events[response.events.length - 1];
     watcher.lastRevision = last === undefined ? 0 : modRevisionOf(last.keyValue);
     watcher.isInFragments = response.fragment;
+    if (!response.fragment) this.checkProgress(watcher, response.revision);
   }
 
   /** Returns the events that the watcher must receive up to `revision`, according to the naive store. */
@@ -284,6 +285,7 @@ export class WatchChecker {
       .map(({ event }) => (event.type === EventType.delete ? '-' : '') + nameOf(event.keyValue));
   }
 
+  /** Checks that the watcher has all its events up to the revision, because a client may resume after it. */
   private checkProgress(watcher: CheckedWatcher, revision: number): void {
     if (!watcher.isCreated || watcher.isOver || watcher.cancelRequested) return;
     check(revision >= watcher.startRevision, 'no progress before the start');

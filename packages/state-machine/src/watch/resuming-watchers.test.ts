@@ -1,0 +1,150 @@
+// These tests count the changes that catch-up reads for watchers that are behind.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SeededRandom } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import { makeHeaderWriter } from './response-header.ts';
+import { NaiveStore } from './testing/naive-store.ts';
+import { createRequest, TestOutput } from './testing/watch-response.ts';
+import { WatchHub } from './watch-hub.ts';
+import type { WatchHubOptions } from './watch-hub-options.ts';
+
+const revisions = 20_000;
+const keys = 200;
+/** Returns a revision of the history. Consecutive numbers give distant revisions. */
+const scattered = (i: number) => 2 + ((i * 7919) % revisions);
+
+/** The history changes the keys `0` to `199` in turns, and then the key `quiet`. One turn reads 1,000 changes. */
+function start(options: WatchHubOptions = {}) {
+  const [store, clock] = [new NaiveStore(), new ManualClock()];
+  for (let i = 0; i < revisions; i++) store.put(`${i % keys}`);
+  store.put('quiet');
+  const deps = { history: store, clock, random: new SeededRandom(1), writeHeader: makeHeaderWriter(1n, 2n, () => 3) };
+  const hub = new WatchHub(deps, { changesPerSliceMax: 1000, ...options });
+  store.setObserver(hub);
+  let visits = 0;
+  const read = store.readChanges.bind(store);
+  store.readChanges = (from, to, visit) => read(from, to, (...change) => ++visits > 0 && visit(...change));
+  const open = (capacity?: number) => {
+    const output = Object.assign(new TestOutput(capacity), { acceptsExcess: true });
+    return { output, stream: hub.openStream(output) };
+  };
+  const watch = (key: string, startRevision: number) => {
+    const { output, stream } = open();
+    stream.create(createRequest({ key, startRevision }));
+    return output;
+  };
+  /** Runs turns of one millisecond. */
+  const run = (turns: number) => {
+    for (let i = 0; i < turns; i++) {
+      clock.skip(1);
+      clock.turn();
+    }
+  };
+  return { store, clock, hub, open, watch, run, passes: () => visits / revisions };
+}
+
+const countEvents = (output: TestOutput): number => output.read().reduce((sum, { events }) => sum + events.length, 0);
+
+for (const count of [10, 200, 5000])
+  test(`${count} watchers that resume from different revisions cost about one pass over the history`, () => {
+    const { watch, run, passes } = start();
+    const outputs = Array.from({ length: count }, (_, i) => {
+      if (i % Math.ceil(count / 20) === 0) run(1);
+      return watch('quiet', scattered(i + 1));
+    });
+    run(200);
+    assert.deepEqual(new Set(outputs.map(countEvents)), new Set([1]));
+    assert.ok(passes() < 1.5, `${passes()} passes`);
+  });
+
+test('watchers that arrive for two seconds cost fewer passes than etcd has rounds', () => {
+  const { watch, run, passes } = start();
+  const outputs = Array.from({ length: 200 }, (_, i) => {
+    run(10);
+    return watch('quiet', scattered(i));
+  });
+  run(300);
+  assert.deepEqual(new Set(outputs.map(countEvents)), new Set([1]));
+  assert.ok(passes() < 20, `${passes()} passes`);
+});
+
+for (const distance of [10, 2000])
+  test(`a watcher that is ${distance} revisions behind does not wait for one that is far behind`, () => {
+    const { watch, run } = start();
+    const [far, near] = [watch('quiet', 2), watch('quiet', revisions - distance)];
+    run(12);
+    assert.deepEqual([far, near].map(countEvents), [0, 1]);
+  });
+
+test('a watcher does not wait for the history of one that has left its scan', () => {
+  const { open, watch, run, passes } = start({ revisionsPerBatchMax: 1 });
+  open(1).stream.create(createRequest({ key: '0', startRevision: 2 }));
+  const later = watch('quiet', 0.75 * revisions);
+  run(100);
+  assert.equal(countEvents(later), 1);
+  assert.ok(passes() < 0.3, `${passes()} passes`);
+});
+
+test('the watchers of one stream share a pass, although their responses do not fit into the stream', () => {
+  const { hub, open, run, passes } = start({ excessBytesMax: 8_000_000 });
+  const { output, stream } = open(4);
+  for (let key = 0; key < keys; key++) {
+    stream.create(createRequest({ key: `${key}`, startRevision: 2 }));
+    output.read();
+  }
+  let events = 0;
+  for (let turn = 0; turn < 200; turn++) {
+    run(1);
+    events += countEvents(output);
+  }
+  assert.deepEqual([events, hub.excessBudget.bytes], [revisions, 0]);
+  assert.ok(passes() < 1.1, `${passes()} passes`);
+});
+
+test('a full stream takes one response for each watcher, and a quarter of the budget', () => {
+  for (const excessBytesMax of [8_000_000, 40_000]) {
+    const { hub, open, run } = start({ excessBytesMax, revisionsPerBatchMax: 10 });
+    const { output, stream } = open(1);
+    for (let key = 0; key < keys; key++) stream.create(createRequest({ key: `${key}`, startRevision: 2 }));
+    run(200);
+    assert.ok(hub.excessBudget.bytes > 0 && hub.excessBudget.bytes < excessBytesMax / 4 + 1000);
+    stream.close();
+    const responses = output.read().filter(({ events }) => events.length > 0);
+    assert.ok(responses.length <= keys, `${responses.length} responses`);
+    assert.equal(hub.excessBudget.bytes, 0);
+  }
+});
+
+test('the first watcher at a compacted revision is refused at once, and a loop of them ten times a second', () => {
+  const { store, watch, run } = start();
+  store.compact(100);
+  const isRefused = (output: TestOutput) => output.read().some(({ compactRevision }) => compactRevision === 100);
+  assert.ok(isRefused(watch('quiet', 2)));
+  let refusals = 0;
+  for (let turn = 0, output = watch('quiet', 2); turn < 1000; turn++) {
+    run(1);
+    if (!isRefused(output)) continue;
+    refusals++;
+    output = watch('quiet', 2);
+  }
+  assert.equal(refusals, 10);
+});
+
+test('a watcher that waits for its refusal gets no progress response, and none after its cancellation', () => {
+  const { store, open, watch, run } = start();
+  store.compact(100);
+  watch('quiet', 2);
+  const { output, stream } = open();
+  stream.create(createRequest({ startRevision: 2 }));
+  stream.requestProgress();
+  stream.cancel(0);
+  run(200);
+  assert.deepEqual(
+    output.read().map(({ created, canceled, compactRevision }) => [created, canceled, compactRevision]),
+    [
+      [true, false, 0],
+      [false, true, 0],
+    ],
+  );
+});

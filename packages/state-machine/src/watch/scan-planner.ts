@@ -1,0 +1,154 @@
+import { type Clock, MinHeap, type Timer } from '@quorate/base';
+import { SharedScan } from './shared-scan.ts';
+import type { Watcher } from './watcher.ts';
+
+export interface ScanPlannerDeps {
+  readonly clock: Clock;
+  /** The planner calls it when it has watchers to assign. */
+  readonly onWork: () => void;
+}
+
+export interface ScanPlannerOptions {
+  readonly nearRevisions: number;
+}
+
+/**
+ * Two distances are similar if they differ by at most this factor. So a watcher waits for at most this multiple of its
+ * own history, and the scans of nearer watchers add about a seventh to the longest scan.
+ */
+const similarFactor = 8;
+/** Watchers whose streams have drained start a scan only beside fewer similar scans than this. */
+const similarScansMax = 4;
+/** New watchers that are far behind wait until no further one has arrived for this time. */
+const gatherMs = 5;
+/** Neither that wait nor the pause between two rounds is longer. etcd reads the history at this interval. */
+const waitMsMax = 100;
+/** The pause after a round has one millisecond for this many visits. That is about twenty times their own time. */
+const visitsPerPauseMs = 50;
+
+/**
+ * Decides which unsynced watchers share a scan of the history. The *distance* of a watcher is the number of revisions
+ * that it lacks.
+ *
+ * A watcher joins a scan that has not reached it yet, unless that scan is much further behind. Otherwise it starts a
+ * scan. New watchers do so in *rounds*, because they arrive one after the other when many clients reconnect: they wait
+ * for the end of a similar round, and then share the next round.
+ */
+export class ScanPlanner {
+  readonly scans: SharedScan[] = [];
+  /** Holds the watchers that belong to no scan. */
+  readonly waiting = new Set<Watcher>();
+  private readonly deps: ScanPlannerDeps;
+  private readonly nearRevisions: number;
+  /** Holds the watchers that need a decision, the furthest first. Some may have left {@link waiting}. */
+  private readonly undecided = new MinHeap<Watcher>(() => 0);
+  /** Holds the rounds that run, or whose pause lasts. */
+  private readonly rounds = new Set<SharedScan>();
+  /** Holds the new watchers that wait for further ones. */
+  private readonly gathered: Watcher[] = [];
+  private lastGatheredMs = 0;
+  private readonly timers = new Set<Timer>();
+
+  constructor(deps: ScanPlannerDeps, options: ScanPlannerOptions) {
+    this.deps = deps;
+    this.nearRevisions = options.nearRevisions;
+  }
+
+  get hasUndecided(): boolean {
+    return this.undecided.size > 0;
+  }
+
+  add(watcher: Watcher, currentRevision: number): void {
+    watcher.state = 'waiting';
+    this.waiting.add(watcher);
+    const distance = distanceOf(watcher, currentRevision);
+    const isAlone = watcher.isNew && distance > this.nearRevisions && !this.findScan(watcher, distance);
+    if (isAlone) this.gather(watcher);
+    else this.release([watcher]);
+  }
+
+  /**
+   * Decides about the furthest undecided watcher. No scan may read before all are decided, so that they can share it.
+   */
+  assignNext(currentRevision: number): void {
+    const watcher = this.undecided.pop();
+    if (!this.waiting.has(watcher)) return;
+    const distance = distanceOf(watcher, currentRevision);
+    let scan = this.findScan(watcher, distance);
+    if (scan === undefined) {
+      const obstacle = this.findObstacle(watcher, distance);
+      if (obstacle !== undefined) {
+        obstacle.successors.push(watcher);
+        return;
+      }
+      scan = new SharedScan(watcher.nextRevision, distance);
+      this.scans.push(scan);
+      if (watcher.isNew) this.rounds.add(scan);
+    }
+    this.waiting.delete(watcher);
+    watcher.isNew = false;
+    scan.add(watcher);
+  }
+
+  /** Removes a scan that has no watchers. A second call does nothing. */
+  end(scan: SharedScan): void {
+    const at = this.scans.indexOf(scan);
+    if (at < 0) return;
+    this.scans.splice(at, 1);
+    const finish = () => {
+      this.rounds.delete(scan);
+      this.release(scan.successors);
+    };
+    const pauseMs = this.rounds.has(scan) ? Math.min(Math.floor(scan.visits / visitsPerPauseMs), waitMsMax) : 0;
+    if (pauseMs === 0) finish();
+    else this.after(pauseMs, finish);
+  }
+
+  close(): void {
+    for (const timer of this.timers) timer.cancel();
+  }
+
+  /** Returns the nearest scan that the watcher may join. */
+  private findScan({ nextRevision }: Watcher, distance: number): SharedScan | undefined {
+    let found: SharedScan | undefined;
+    const cursorMin = nextRevision - Math.max(this.nearRevisions, (similarFactor - 1) * distance);
+    for (const scan of this.scans)
+      if (scan.nextWholeRevision <= nextRevision && scan.cursor >= (found?.cursor ?? cursorMin)) found = scan;
+    return found;
+  }
+
+  /** Returns the scan for whose end the watcher must wait. */
+  private findObstacle({ isNew }: Watcher, distance: number): SharedScan | undefined {
+    const similar = [...(isNew ? this.rounds : this.scans)].filter(
+      (scan) => scan.distance <= similarFactor * distance && distance <= similarFactor * scan.distance,
+    );
+    return isNew || similar.length >= similarScansMax ? similar[0] : undefined;
+  }
+
+  private gather(watcher: Watcher): void {
+    this.lastGatheredMs = this.deps.clock.nowMs();
+    if (this.gathered.push(watcher) === 1) this.endGathering(this.lastGatheredMs + waitMsMax);
+  }
+
+  private endGathering(atLatestMs: number): void {
+    const leftMs = Math.min(this.lastGatheredMs + gatherMs, atLatestMs) - this.deps.clock.nowMs();
+    if (leftMs >= 1) this.after(leftMs, () => this.endGathering(atLatestMs));
+    else this.release(this.gathered.splice(0));
+  }
+
+  private after(delayMs: number, action: () => void): void {
+    const timer = this.deps.clock.setTimer(delayMs, () => {
+      this.timers.delete(timer);
+      action();
+    });
+    this.timers.add(timer);
+  }
+
+  private release(watchers: readonly Watcher[]): void {
+    for (const watcher of watchers) if (this.waiting.has(watcher)) this.undecided.push(watcher.nextRevision, watcher);
+    if (this.hasUndecided) this.deps.onWork();
+  }
+}
+
+const distanceOf = ({ nextRevision }: Watcher, currentRevision: number): number =>
+  Math.max(currentRevision - nextRevision + 1, 1);
