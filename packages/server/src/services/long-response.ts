@@ -38,6 +38,8 @@ const uncountedBytesMax = shortRequestBytes;
 /** Without a memory limit, responses move into memory only while all responses together are below this size. */
 const aheadBytesMax = 256 * 1024 * 1024;
 
+const leftBytesOf = (sources: readonly ReadAhead[]): number => sources.reduce((sum, one) => sum + one.leftBytes, 0);
+
 export interface LongResponseDeps {
   readonly member: MemberContext;
   readonly memory: SharedMemory;
@@ -49,12 +51,15 @@ export interface LongResponseDeps {
  */
 export class LongResponse<C extends Call> {
   readonly draft: ResponseDraft;
+  /** The memory of the earlier messages of a stream that are not sent yet. The draft counts only the last one. */
+  earlierBytes = 0;
   private readonly deps: LongResponseDeps;
   private readonly call: C;
   /** The call has changed the store, so its client must not repeat it after a failure. */
   private readonly isApplied: boolean;
   private account: MemoryAccount | undefined;
   private resume = () => {};
+  private onWritable = () => {};
   /** The time of the last read, while the response waits for its client. */
   private readMs = Number.POSITIVE_INFINITY;
   private isMoving = false;
@@ -81,7 +86,7 @@ export class LongResponse<C extends Call> {
   ): Promise<{ readonly value: Result } | undefined> {
     const { call } = this;
     let last: IteratorResult<unknown, Result> | undefined;
-    call.onCancel(() => this.resume());
+    call.onCancel(() => this.wake());
     try {
       while (!call.cancelled && !this.isClosed) {
         if (last?.done === true) return last;
@@ -114,7 +119,7 @@ export class LongResponse<C extends Call> {
   }
 
   private count(): MemoryAccount | undefined {
-    const { heldBytes } = this.draft.size;
+    const heldBytes = this.draft.size.heldBytes + this.earlierBytes;
     if (heldBytes > uncountedBytesMax && !this.isClosed) {
       this.account ??= this.deps.memory.open({
         address: this.call.peer.address,
@@ -131,22 +136,29 @@ export class LongResponse<C extends Call> {
   reply(this: LongResponse<UnaryCall>, parts: readonly Encoded[]): void {
     const { call } = this;
     const source = new ReadAhead(this.draft.pin.source(parts));
-    this.draft.pin.onInWay = () => void this.moveIntoMemory(source);
+    this.draft.pin.onInWay = () => void this.moveIntoMemory([source]);
     const whole = (bytes: Uint8Array) => call.replyChunks([bytes]);
     void this.send(source, (one) => call.replySource?.(one), whole).then(() => this.close());
   }
 
-  /** Lets a compaction pass a slow reader, if there is memory for the rest of its response. */
-  private async moveIntoMemory(source: ReadAhead): Promise<void> {
-    const { member, memory } = this.deps;
+  /** Tells whether the unread bytes of these sources fit into memory. */
+  hasMemoryFor(sources: readonly ReadAhead[]): boolean {
+    const { memory } = this.deps;
+    return memory.bytes + leftBytesOf(sources) <= Math.min(memory.limits.waitBytes, aheadBytesMax);
+  }
+
+  /** Lets a compaction pass a slow reader, if there is memory for the sources. They are the rest of the response. */
+  async moveIntoMemory(sources: readonly ReadAhead[]): Promise<void> {
+    const { member } = this.deps;
     const { pin, size } = this.draft;
-    if (source.isReopened || memory.bytes + source.leftBytes > Math.min(memory.limits.waitBytes, aheadBytesMax)) return;
+    if (sources.some((source) => source.isReopened) || !this.hasMemoryFor(sources)) return;
     [pin.onInWay, pin.followsClient, this.isMoving] = [undefined, false, true];
-    size.heldBytes += source.leftBytes;
+    size.heldBytes += leftBytesOf(sources);
     this.readMs = member.clock.nowMs();
     this.count();
     try {
-      await member.slices.finishSteps(source.readRest(() => this.isClosed));
+      for (const steps of sources.map((source) => source.readRest(() => this.isClosed)))
+        await member.slices.finishSteps(steps);
       pin.release();
     } catch (error) {
       this.failWith(error);
@@ -161,6 +173,22 @@ export class LongResponse<C extends Call> {
       (one) => call.writeSource?.(one),
       (bytes) => call.writeChunks([bytes]),
     );
+  }
+
+  /** Resolves when the stream takes the next message, or has ended. */
+  whenWritable(this: LongResponse<StreamCall>): Promise<void> | undefined {
+    const { call } = this;
+    if (call.hasCapacity()) return undefined;
+    return new Promise((resolve) => {
+      this.onWritable = resolve;
+      call.onCancel(() => this.wake());
+      call.onDrain(resolve);
+    });
+  }
+
+  private wake(): void {
+    this.resume();
+    this.onWritable();
   }
 
   /** @param sendWhole serves a call that needs the message at once, for example to compress it */
@@ -232,7 +260,7 @@ export class LongResponse<C extends Call> {
     this.isClosed = true;
     this.draft.pin.release();
     this.account?.close();
-    this.resume();
+    this.wake();
   }
 }
 

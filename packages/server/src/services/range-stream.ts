@@ -6,6 +6,7 @@ import type { Recheck } from './access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { LongResponse, type LongResponseDeps } from './long-response.ts';
 import { rangeParts } from './range-response.ts';
+import { StreamMessages } from './stream-messages.ts';
 
 interface RangeStreamDeps {
   readonly store: MvccStore;
@@ -43,6 +44,7 @@ export async function streamRange(
   const revision = request.revision > 0 ? request.revision : store.currentRevision;
   // One pin serves the reader and all chunks, so that the progress of the client counts for all of them.
   reader.pinWith(pin.hold(store.pins, revision));
+  const messages = new StreamMessages(response);
   for (let chunkKeys = firstChunkKeys; ; ) {
     [size.bytes, size.heldBytes] = [0, requestBytes];
     const list = new KeyValueList(store, 2, draft, { ...request, revision }, 'part');
@@ -51,12 +53,11 @@ export async function streamRange(
     if ((await response.prepare(fillChunk({ reader, found, isFull, addFound }))) === undefined) return;
     const isLast = found.length === 0;
     const error = reader.error ?? (isLast ? recheck?.() : undefined);
-    if (error !== undefined) return response.fail(error);
+    if (error !== undefined) return (await messages.whenSent()) ? response.fail(error) : response.close();
     const parts = isLast ? rangeParts(header, reader.result, list.finish()) : [list.finish()];
-    const isOpen = await response.write(pin.source([encodeField(1, parts)]));
+    const isOpen = await messages.send(pin.source([encodeField(1, parts)]), isLast);
     if (isOpen && isLast) call.end();
     if (!isOpen || isLast) return response.close();
-    await whenWritable(call);
     if (list.bytes < requestBytesMax / 2) chunkKeys = 2 * list.count;
     else chunkKeys = list.bytes > requestBytesMax * 2 ? Math.max(1, list.count >> 1) : list.count;
   }
@@ -76,12 +77,4 @@ function* fillChunk({ reader, found, isFull, addFound }: Chunk): Steps<void> {
     for (let bytes = 0; found.length > 0 && !isFull() && bytes < 1024 * keysPerStep; )
       bytes += addFound(found.shift() as number);
   }
-}
-
-function whenWritable(call: StreamCall): Promise<void> | undefined {
-  if (call.hasCapacity()) return undefined;
-  return new Promise((resolve) => {
-    call.onCancel(resolve);
-    call.onDrain(resolve);
-  });
 }

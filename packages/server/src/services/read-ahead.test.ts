@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JoinedSource, nextBelow, SeededRandom } from '@quorate/base';
+import { collectBytes, finishSteps, JoinedSource, nextBelow, SeededRandom } from '@quorate/base';
 import { ReadAhead } from './read-ahead.ts';
 
 test('a reader gets all bytes in order, however its reads and the reading ahead alternate', () => {
@@ -23,4 +23,12 @@ test('a reader gets all bytes in order, however its reads and the reading ahead 
     }
     assert.equal(source.leftBytes, 0);
   }
+});
+
+test('a second source that opens during the move does not need the inner source later', () => {
+  const whole = Buffer.alloc(1_000_000, 'abc');
+  const inner = new JoinedSource([whole]);
+  const source = new ReadAhead({ length: whole.length, read: (max) => inner.read(max), reopen: () => assert.fail() });
+  source.readRest(() => false).next();
+  for (const one of [source.reopen(), source]) assert.ok(whole.equals(finishSteps(collectBytes(one))));
 });

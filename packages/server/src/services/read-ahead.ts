@@ -1,4 +1,4 @@
-import { type ByteSource, copyBytes, Fifo, type Steps } from '@quorate/base';
+import { type ByteSource, copyBytes, Fifo, JoinedSource, type Steps } from '@quorate/base';
 
 const bytesPerStep = 256 * 1024;
 
@@ -12,6 +12,7 @@ export class ReadAhead implements ByteSource {
   private offset = 0;
   /** A second source reads the same bytes, and does not see those in memory. */
   isReopened = false;
+  private isMoving = false;
 
   constructor(source: ByteSource) {
     this.source = source;
@@ -20,11 +21,20 @@ export class ReadAhead implements ByteSource {
   }
 
   reopen(): ByteSource {
+    if (this.isMoving) return this.reopenInMemory();
     this.isReopened = true;
     const close = () => {
       this.isReopened = false;
     };
     return Object.assign(this.source.reopen(), { close });
+  }
+
+  /** The inner source is valid only until the move has ended. So the second source needs all bytes in memory. */
+  private reopenInMemory(): ByteSource {
+    while (this.leftBytes > 0) this.readStep();
+    const chunks = Array.from({ length: this.chunks.length }, () => this.chunks.shift() as Uint8Array);
+    for (const chunk of chunks) this.chunks.push(chunk);
+    return new JoinedSource(chunks);
   }
 
   whenLoaded(): Promise<unknown> | undefined {
@@ -43,9 +53,17 @@ export class ReadAhead implements ByteSource {
     return bytes;
   }
 
-  *readRest(isStopped: () => boolean): Steps<void> {
-    for (; this.leftBytes > 0 && !isStopped(); yield)
-      this.chunks.push(copyBytes(this.readSource(Math.min(bytesPerStep, this.leftBytes))));
+  readRest(isStopped: () => boolean): Steps<void> {
+    this.isMoving = true;
+    return this.readSteps(isStopped);
+  }
+
+  private *readSteps(isStopped: () => boolean): Steps<void> {
+    for (; this.leftBytes > 0 && !isStopped(); yield) this.readStep();
+  }
+
+  private readStep(): void {
+    this.chunks.push(copyBytes(this.readSource(Math.min(bytesPerStep, this.leftBytes))));
   }
 
   private readSource(bytesMax: number): Uint8Array {

@@ -63,8 +63,13 @@ class Run {
     const connections = await Promise.all(windows.map((sizes) => this.connect(sizes)));
     for (const prefix of prefixes) await this.putAll(prefix);
     for (const kind of kinds) await this.listAlone(connections[0] as PacedConnection, kind);
+    await this.compactBesideFrozenClients();
     const watches = await this.connect({ ...narrow, stream: 65_535 });
     for (const prefix of prefixes) await this.watch(watches, prefix);
+    const { revision } = this.history;
+    for (const prefix of prefixes) await this.putAll(prefix);
+    for (let i = 0; i < 8; i++) await this.write(this.randomChanges());
+    for (const prefix of prefixes) await this.resumeByHeader(watches, prefix, revision);
     for (let step = 0; step < 35; step++) {
       if (step === 20) await this.listAndHalfClose();
       if (step < 20) this.list(connections[step % connections.length] as PacedConnection);
@@ -167,6 +172,20 @@ class Run {
     await store.whenCompacted();
   }
 
+  /** A physical compaction ends although no client reads, and each client still gets everything afterwards. */
+  private async compactBesideFrozenClients(): Promise<void> {
+    const connection = await this.connect(narrow);
+    const lists = kinds.map((kind) => this.open(connection, kind, 'b/'));
+    await Promise.all(lists.map(({ stream }) => once(stream, 'response')));
+    const watch = await this.openWatch(await this.connect(narrow), 'b/');
+    watch.stream.pause();
+    for (let i = 0; i < 4; i++) await this.putAll('b/');
+    await this.call(Compact, { revision: this.history.revision, physical: true });
+    for (const { stream } of [...lists, watch]) stream.resume();
+    for (const { check } of [...lists, watch]) await check();
+    watch.stream.destroy();
+  }
+
   private checkList(prefix: string, parts: readonly (etcdserverpb.RangeResponse | undefined)[]): void {
     const keyValues = parts.flatMap((part) => part?.kvs ?? []).map(describeKeyValue);
     assert.deepEqual(keyValues, this.history.list(prefix, parts.at(-1)?.header?.revision ?? 0));
@@ -181,19 +200,53 @@ class Run {
   }
 
   private async watch(connection: PacedConnection, prefix: string): Promise<void> {
+    const { stream, check } = await this.openWatch(connection, prefix);
+    const pausedAt = this.below(20);
+    this.after(1 + pausedAt, () => stream.pause());
+    this.after(20 + pausedAt, () => stream.resume());
+    this.checks.push(check);
+  }
+
+  /** Creates a watch. `check` resolves when it has all events so far. */
+  private async openWatch(connection: PacedConnection, prefix: string) {
     const createRequest = WatchCreateRequest.create({ ...rangeOf(prefix), prevKv: true });
     const { stream, messages } = connection.open(services.Watch.methods.Watch, { createRequest });
     const { revision } = this.history;
     while (messages.length === 0) await once(stream.resume(), 'data');
-    const pausedAt = this.below(20);
-    this.after(1 + pausedAt, () => stream.pause());
-    this.after(20 + pausedAt, () => stream.resume());
-    this.checks.push(async () => {
+    const check = async () => {
       const expected = this.history.eventsAfter(prefix, revision);
       const events = (): mvccpb.Event[] => messages.flatMap((message) => message.events);
       while (events().length < expected.length && !messages.at(-1)?.canceled) await once(stream, 'data');
       assert.deepEqual(events().map(describeEvent), expected);
-    });
+      this.checkHeaders(prefix, revision, messages);
+    };
+    return { stream, check };
+  }
+
+  /**
+   * Like `etcd3`, this watcher resumes after the header of its last response. It loses its stream after each response.
+   */
+  private async resumeByHeader(connection: PacedConnection, prefix: string, revision: number): Promise<void> {
+    const expected = this.history.eventsAfter(prefix, revision);
+    const received: etcdserverpb.WatchResponse[] = [];
+    for (let after = revision; this.history.eventsAfter(prefix, after).length > 0; ) {
+      const createRequest = WatchCreateRequest.create({ ...rangeOf(prefix), prevKv: true, startRevision: after + 1 });
+      const { stream, messages } = connection.open(services.Watch.methods.Watch, { createRequest });
+      while (messages[1] === undefined) await once(stream.resume(), 'data');
+      stream.destroy();
+      received.push(messages[1]);
+      after = messages[1].header?.revision ?? 0;
+    }
+    assert.deepEqual(received.flatMap(({ events }) => events).map(describeEvent), expected);
+  }
+
+  /** With each response, a watcher has exactly its events up to the revision of the header. */
+  private checkHeaders(prefix: string, revision: number, responses: readonly etcdserverpb.WatchResponse[]): void {
+    let missing = this.history.eventsAfter(prefix, revision).length;
+    for (const { header, events } of responses.filter(({ created }) => !created)) {
+      missing -= events.length;
+      assert.equal(this.history.eventsAfter(prefix, header?.revision ?? 0).length, missing);
+    }
   }
 }
 
