@@ -195,7 +195,14 @@ export const trialNames = [
   'hanging-disks',
   'slow-election',
 ] as const;
-export const leaseTrialNames = ['replaced-leader', 'etcd-successor', 'checkpointed-lease', 'distant-leader'] as const;
+export const leaseTrialNames = [
+  'replaced-leader',
+  'etcd-successor',
+  'etcd-predecessor',
+  'reported-times',
+  'checkpointed-lease',
+  'distant-leader',
+] as const;
 export type TrialName = (typeof trialNames | typeof leaseTrialNames)[number];
 
 /** A phase before all other work, which checks how fast a healthy cluster handles one kind of trouble. */

@@ -111,7 +111,7 @@ export const leases = [
     edits: [
       edit(
         'lease/lease-expiry.js',
-        'if ((lease.remainingTtlSeconds > 0 || lease.isCheckpointPending) && this.deps.checkpoint',
+        'if ((lease.remainingTtlSeconds > 0 || lease.pendingCheckpointSeconds > 0) && this.deps.checkpoint',
         'if (false && this.deps.checkpoint',
       ),
     ],

@@ -76,7 +76,31 @@ export const slowMembers = [
     name: 'lease bound: new leader adds half an election timeout',
     why: 'The lease ends before the TTL of the last renewal at the replaced leader.',
     detectedAt: 70,
-    edits: [edit('member/leadership.js', 'promote(this.options.electionMs)', 'promote(this.options.electionMs / 2)')],
+    edits: [edit('member/leadership.js', 'return electionMs + savedMs', 'return electionMs / 2 + savedMs')],
+  },
+  {
+    name: 'lease bound: followers replace etcd early',
+    why: 'etcd renews leases for up to two election timeouts, and its successor adds only one.',
+    detectedAt: 5,
+    edits: [edit('member/peer-request-handler.js', 'this.deps.releases.isQuorate(id)', 'true')],
+  },
+  {
+    name: 'lease bound: returned majority adds no time',
+    why: 'Restarted followers elect a leader early, while etcd still renews leases.',
+    detectedAt: 5,
+    edits: [edit('member/leadership.js', 'return electionMs + savedMs', 'return electionMs')],
+  },
+  {
+    name: 'lease bound: reported lease adopts its old time',
+    why: 'The new leader reports its estimate, and then ends the lease sooner.',
+    detectedAt: 5,
+    edits: [edit('lease/lease-expiry.js', 'secondsMax);\n        lease.isExpiryEstimated = false;', 'secondsMax);')],
+  },
+  {
+    name: 'lease bound: request for the TTL does not wait for the handover',
+    why: 'A client that polls the TTL restarts the lease at each transfer.',
+    detectedAt: 5,
+    edits: [edit('services/leader-leases.js', 'this.deps.whenAdopted()', 'undefined')],
   },
   {
     name: 'lease bound: confirmation is short',
@@ -94,7 +118,7 @@ export const slowMembers = [
     name: 'lease bound: renewal ignores a proposed checkpoint',
     why: 'The next leader uses the remaining time from before the renewal.',
     detectedAt: 10,
-    edits: [edit('lease/lease-expiry.js', ' || lease.isCheckpointPending', '')],
+    edits: [edit('lease/lease-expiry.js', ' || lease.pendingCheckpointSeconds > 0', '')],
   },
   {
     name: 'refused follower campaigns without a pre-vote',

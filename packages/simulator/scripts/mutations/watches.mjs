@@ -17,6 +17,13 @@ export const watches = [
     ],
   },
   {
+    name: 'header of a watch runs ahead of its events',
+    why: 'A client that resumes after the header loses the rest of its backlog.',
+    seeds: 300,
+    detectedAt: 1,
+    edits: [edit('watch/catch-up.js', 'part.nextRevision - 1', 'history.currentRevision')],
+  },
+  {
     name: 'watch from the current revision misses it',
     why: 'A watch that starts at the newest revision does not receive the events of that revision.',
     seeds: 50,
@@ -74,7 +81,9 @@ export const watches = [
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
     detectedAt: 7,
-    edits: [edit('watch/watch-hub.js', 'if (watcher.nextRevision < oldestRevision)', 'if (false)')],
+    edits: [
+      edit('watch/watch-hub.js', 'if (watcher.nextRevision < this.currentHistory.compactRevision)', 'if (false)'),
+    ],
   },
   {
     name: 'watch repeats events after a snapshot',

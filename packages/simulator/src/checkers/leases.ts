@@ -12,9 +12,9 @@ interface Revocation {
 }
 
 /**
- * Checks that leases end in time. Unless its client revokes it, a lease lives for its TTL after the last acknowledged
- * renewal was sent. A lease that ended must not be renewed. Only in the first election timeout of a term may the former
- * leader still renew a lease that its client has revoked.
+ * Checks that leases end in time. Unless its client revokes it, a lease lives for each time that a member has promised,
+ * counted from the request. A lease that ended must not be renewed. Only in the first election timeout of a term may
+ * the former leader still renew a lease that its client has revoked.
  */
 export function checkLeases(
   leases: readonly LeaseRecord[],

@@ -141,6 +141,11 @@ test('a revision that is not delivered as a whole is reported', () => {
   );
 });
 
+test('a header that covers the events of a later response is reported', () => {
+  const ahead = { ...eventsAt(2, 3), header: header(4) };
+  assert.match(problemOf(watch([ahead, eventsAt(4, 5, 6)])) ?? '', /has a response of revision 4 before the put/);
+});
+
 test('a progress notice that arrives before its events is reported', () => {
   assert.equal(problemOf(watch([eventsAt(2), progress(3)])), 'has a progress notice of 3 before the put of "b" at 3');
   assert.equal(

@@ -13,8 +13,8 @@ type WatchResponse = etcdserverpb.WatchResponse;
 /**
  * Checks the guarantees of etcd's watches against the events of the replayed log. A watch receives all events that
  * match it from its start on, each once, in order, with correct previous values, and revisions are never split. A
- * progress notice arrives after all events up to its revision. A compaction cancels a watch only when it removed
- * revisions that the watch needed.
+ * progress notice arrives after all events up to its revision, and no header of events is ahead of them. A compaction
+ * cancels a watch only when it removed revisions that the watch needed.
  */
 export function checkWatches(history: History, replay: Replay): Violation[] {
   const violations: Violation[] = [];
@@ -132,8 +132,11 @@ class WatchCheck {
     this.isFragmented = fragment;
     if (this.receivedCount > 0 && !fragment) return `has a response with only a part of revision ${this.lastRevision}`;
     const revision = header?.revision ?? 0;
-    if (revision >= this.lastRevision) return undefined;
-    return `has a response of revision ${revision} with events of ${this.lastRevision}`;
+    if (revision < this.lastRevision)
+      return `has a response of revision ${revision} with events of ${this.lastRevision}`;
+    // Some clients resume after the header. With the check above, this also makes the headers rise.
+    const isAhead = !fragment && this.expectedNext !== undefined && this.expectedNext.revision <= revision;
+    return isAhead ? `has a response of revision ${revision} before ${this.nameOfExpected()}` : undefined;
   }
 
   private checkEvent(event: mvccpb.Event): string | undefined {

@@ -4,7 +4,7 @@ import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
-import { grantLease, renewLease } from './renew-lease.ts';
+import { askTimeToLive, grantLease, renewLease } from './renew-lease.ts';
 
 /** The prefix of keys with a lease. Key-value clients do not write them. */
 export const leasePrefix = 'l/';
@@ -69,7 +69,7 @@ export class LeaseClient {
         const checkedNodes = this.verifiesRevocations ? nodes : [pick(random, nodes)];
         await Promise.all(checkedNodes.map((node) => this.renew(lease, node)));
       }
-    }
+    } else await askTimeToLive(rpc, pick(random, nodes), lease, timeoutMs);
     record(lease);
   }
 

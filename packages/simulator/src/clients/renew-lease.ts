@@ -16,6 +16,19 @@ export async function grantLease(rpc: RpcClient, node: SimulatedNode, client: nu
   return { kind: outcome.kind, lease };
 }
 
+/** Asks for the remaining time of a lease, and records that time as a promise. */
+export async function askTimeToLive(rpc: RpcClient, node: SimulatedNode, lease: LeaseRecord, timeoutMs: number) {
+  const { scheduler, trace } = rpc.network;
+  const { LeaseTimeToLive } = services.Lease.methods;
+  const sentMs = scheduler.nowMs;
+  const outcome = await rpc.call(node, LeaseTimeToLive, LeaseTimeToLive.request.create({ id: lease.id }), {
+    timeoutMs,
+  });
+  const ttlSeconds = outcome.kind === 'ok' ? outcome.response.ttl : 0;
+  trace.add(rpc.name, `ttl of ${lease.id.toString(16)} at ${node.name}: ${ttlSeconds}`);
+  if (ttlSeconds > 0) lease.renewals.push({ sentMs, receivedMs: scheduler.nowMs, ttlSeconds });
+}
+
 /** Sends one renewal over its own stream. Resolves with the TTL, or with undefined if there is no response. */
 export function renewLease(
   rpc: RpcClient,

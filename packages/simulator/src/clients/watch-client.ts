@@ -170,8 +170,9 @@ export class WatchClient {
   /** Returns the next watch of the client: it resumes after the last received revision, or is a new one. */
   private nextRequest({ responses, record }: OpenWatch): etcdserverpb.WatchCreateRequest {
     const { random } = this.deps;
+    const resumesAfter = this.number % 2 === 0 ? completeHeaderOf : completeRevisionOf;
     let complete = 0;
-    for (const { message } of responses) complete = Math.max(complete, completeRevisionOf(message));
+    for (const { message } of responses) complete = Math.max(complete, resumesAfter(message));
     if (complete === 0 || chance(random, 0.2)) return chance(random, 0.5) ? this.drawRequest(complete) : record.request;
     return WatchCreateRequest.create({ ...record.request, startRevision: complete + 1 });
   }
@@ -188,6 +189,12 @@ export class WatchClient {
       if (!this.isStopped) action();
     });
   }
+}
+
+/** Returns the revision up to which a response is complete for a client that trusts the header, like `etcd3`. */
+function completeHeaderOf(response: etcdserverpb.WatchResponse): number {
+  const { header, events, fragment } = response;
+  return events.length > 0 && !fragment ? (header?.revision ?? 0) : completeRevisionOf(response);
 }
 
 /** Returns the revision up to which a response is complete, by the rules of clientv3. */

@@ -148,7 +148,7 @@ export class SimulatedCluster {
               },
               scenario.hasInexactReports === true ? new InexactReports(clock, random) : undefined,
             ),
-          peerClient: peerClientOf(network, node, nodeAt, scenario.trial?.name === 'etcd-successor'),
+          peerClient: peerClientOf(network, node, nodeAt, scenario.trial?.name.startsWith('etcd-') === true),
           resolver: { resolve: (host) => Promise.reject(new CodedError('dns/not-found', `no such host: ${host}`)) },
           tokens: new SimpleTokens({ clock, random }, tokenTtlMs),
           passwords: new Passwords(plaintextHashing),

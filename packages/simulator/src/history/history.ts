@@ -63,7 +63,7 @@ export interface LeaseRecord {
   readonly client: number;
   /** The granted time to live. */
   readonly ttlSeconds: number;
-  /** The grant and all successful renewals. */
+  /** The times that members have promised: by the grant, by renewals and by LeaseTimeToLive. */
   readonly renewals: { readonly sentMs: number; readonly receivedMs: number; readonly ttlSeconds: number }[];
   /** The renewals whose response said that the lease does not exist. */
   readonly losses: { readonly sentMs: number; readonly receivedMs: number }[];

@@ -6,6 +6,10 @@ import type { TrialContext } from './trial-context.ts';
 /* These trials test the bound of docs/decisions/0038. The checker `leases` sees a lease that ends early. */
 
 const checkpointIntervalMs = 300_000;
+/**
+ * Among members of etcd, a lease can end this much too early: by a heartbeat interval, and by the rates of the clocks.
+ */
+const etcdErrorMs = 150;
 
 /** Transfers the leadership, while no message reaches the former leader for three seconds. */
 function transferUnnoticed(trial: TrialContext, leader: SimulatedNode): void {
@@ -55,6 +59,45 @@ export async function etcdSuccessor(trial: TrialContext, leader: SimulatedNode):
   await client.renew(await trial.leader(leader), lease);
   const isRenewed = await client.renew(leader, lease, 100);
   trial.check('no renewal after one by etcd', !isRenewed, isTransfer ? 'after a transfer' : 'after an election');
+}
+
+/**
+ * The members of this trial see each other as etcd. etcd renews for as long as it believes that it leads, so the trial
+ * records such renewals itself.
+ */
+export async function etcdPredecessor(trial: TrialContext, leader: SimulatedNode): Promise<void> {
+  const { cluster, client, random } = trial;
+  const { scheduler } = cluster;
+  const lease = await client.grant(leader, 2);
+  await scheduler.delay(between(random, 10, 1_000));
+  const trouble = pick(random, ['reset', 'partition', 'restart of the followers'] as const);
+  cluster.count(`etcd replaced after a ${trouble}`);
+  const followers = trial.othersThan(leader);
+  if (trouble === 'partition') isolate(trial, leader, 'drop', scheduler.nowMs + 8_000);
+  else cluster.refuse(leader, followers, 8_000);
+  if (trouble === 'restart of the followers') for (const node of followers) cluster.crashNode(node, 'process', 50);
+  while (leader.member?.isLeader()) {
+    const sentMs = scheduler.nowMs - etcdErrorMs;
+    lease.renewals.push({ sentMs, receivedMs: scheduler.nowMs, ttlSeconds: lease.ttlSeconds });
+    await scheduler.delay(20);
+  }
+  await scheduler.delay(5_000);
+}
+
+/** A client asks for the remaining time of an old lease while the leadership moves, and lets the lease expire. */
+export async function reportedTimes(trial: TrialContext, leader: SimulatedNode): Promise<void> {
+  const { cluster, client, random } = trial;
+  const { scheduler } = cluster;
+  const lease = await client.grant(leader, 4);
+  await scheduler.delay(between(random, 2_000, 3_000));
+  void client.moveLeader(leader, pick(random, trial.othersThan(leader)));
+  const next = await trial.leader(leader);
+  const isLate = chance(random, 0.5);
+  if (isLate) leader.pause(scheduler.nowMs + between(random, 50, 500));
+  for (const endMs = scheduler.nowMs + 200; scheduler.nowMs < endMs; ) await client.timeToLive(next, lease);
+  const toldSeconds = Math.max(...lease.renewals.slice(1).map(({ ttlSeconds }) => ttlSeconds));
+  trial.check('requests for the TTL restart no lease', isLate || toldSeconds <= 2, `${toldSeconds} s are left`);
+  await scheduler.delay(5_500);
 }
 
 /** A renewal arrives while the followers have a checkpoint of its lease that the leader has not applied. */

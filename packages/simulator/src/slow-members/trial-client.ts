@@ -1,6 +1,6 @@
 import { etcdserverpb, type Init, type Method, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { grantLease, renewLease } from '../clients/renew-lease.ts';
+import { askTimeToLive, grantLease, renewLease } from '../clients/renew-lease.ts';
 import { type CallOutcome, describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -64,6 +64,10 @@ export class TrialClient {
     trace.add('trial', `renew ${id.toString(16)} at ${node.name}: ${ttlSeconds}`);
     if (ttlSeconds) renewals.push({ sentMs, receivedMs: scheduler.nowMs, ttlSeconds });
     return Boolean(ttlSeconds);
+  }
+
+  timeToLive(node: SimulatedNode, lease: LeaseRecord): Promise<void> {
+    return askTimeToLive(this.rpc, node, lease, timeoutMs);
   }
 
   async revoke(node: SimulatedNode, lease: LeaseRecord): Promise<void> {

@@ -7,7 +7,14 @@ import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { TrialName, TrialPlan } from '../scenario.ts';
 import { hangingDisks } from './hanging-disks.ts';
 import { coveredWrites, lostRequests, slowElection } from './leader-failures.ts';
-import { checkpointedLease, distantLeader, etcdSuccessor, replacedLeader } from './lease-trials.ts';
+import {
+  checkpointedLease,
+  distantLeader,
+  etcdPredecessor,
+  etcdSuccessor,
+  replacedLeader,
+  reportedTimes,
+} from './lease-trials.ts';
 import { TrialClient } from './trial-client.ts';
 import type { TrialContext } from './trial-context.ts';
 
@@ -49,6 +56,8 @@ export class Trial implements TrialContext {
       'slow-election': (leader) => slowElection(this, leader),
       'replaced-leader': (leader) => replacedLeader(this, leader),
       'etcd-successor': (leader) => etcdSuccessor(this, leader),
+      'etcd-predecessor': (leader) => etcdPredecessor(this, leader),
+      'reported-times': (leader) => reportedTimes(this, leader),
       'checkpointed-lease': (leader) => checkpointedLease(this, leader),
       'distant-leader': (leader) => distantLeader(this, leader),
     };

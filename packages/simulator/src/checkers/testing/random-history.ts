@@ -140,7 +140,7 @@ class RandomHistory {
       pending.push(...events);
       // Events from before the creation may arrive in batches.
       if (revision < created && this.below(2) === 0) continue;
-      watchResponses.add({ events: pending }, Math.max(created, revision), this.createdAtMs[revision] ?? 0);
+      watchResponses.add({ events: pending }, revision, this.createdAtMs[revision] ?? 0);
       pending = [];
     }
     if (pending.length > 0) watchResponses.add({ events: pending }, created, 0);
