@@ -17,11 +17,14 @@ import { compareLeaderFaults, leaderFaults } from './leader-faults.ts';
 import { listersCase } from './listers.ts';
 import { manyKeysCases } from './many-keys.ts';
 import { compareQuietMembers, quietCases } from './quiet-member.ts';
+import { refusalCases } from './refusal-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
+import { resumeCases } from './resume-cases.ts';
 import { formatRow, heading, type Row, rowsBelowGoal } from './rows.ts';
 import { runCase } from './run-case.ts';
 import { etcdCommand, findProgram, type ServerKind } from './servers.ts';
 import { compareSlowMembers, troubles } from './slow-member.ts';
+import { stalledCases } from './stalled-cases.ts';
 import { compareTools } from './tools.ts';
 import { measureTransfer } from './transfer.ts';
 
@@ -145,7 +148,15 @@ function chooseLoads(): Case[] {
     { name: 'kubeload', isBuilt: existsSync(kubeload), users: kubernetesCases(options.load) },
     { name: 'benchmark', isBuilt: hasEtcdLoad(), users: [...everydayCases, ...clientCases] },
   ];
-  let chosen = choose([...generators.flatMap(({ users }) => users), ...cases, ...greedyCases, ...heldCases]);
+  let chosen = choose([
+    ...generators.flatMap(({ users }) => users),
+    ...cases,
+    ...greedyCases,
+    ...heldCases,
+    ...resumeCases,
+    ...refusalCases,
+    ...stalledCases,
+  ]);
   for (const { name, isBuilt, users } of generators) {
     if (isBuilt || !chosen.some((testCase) => users.includes(testCase))) continue;
     console.log(
