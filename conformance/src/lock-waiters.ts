@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Child, launch, launchCluster, type RunningServer, waitUntil } from '@quorate/harness';
-import { javaClassPath, prepareJava } from './clients.ts';
+import { javaProgram, prepare } from './clients/programs.ts';
 import type { Options } from './options.ts';
 import type { Report } from './support/report.ts';
 
@@ -10,6 +10,7 @@ import type { Report } from './support/report.ts';
 const WAITERS = 12;
 const OUTAGE_MS = 8_000;
 const TIMEOUT_MS = 60_000;
+const program = javaProgram('Waiters');
 
 type Cluster = [RunningServer, ...RunningServer[]];
 
@@ -37,7 +38,7 @@ async function countKeys([server]: Cluster): Promise<number> {
 async function waitThrough(servers: Cluster, fault: (servers: Cluster) => Promise<void>): Promise<string[]> {
   await servers[0].put('job/holder', '');
   const urls = servers.map(({ clientUrl }) => clientUrl).join(',');
-  const java = new Child('java', ['-cp', javaClassPath, 'dev.quorate.check.Waiters', 'job', `${WAITERS}`, urls]);
+  const java = new Child(program.command, [...program.args, 'job', `${WAITERS}`, urls]);
   try {
     await waitUntil('all clients wait', TIMEOUT_MS, async () => (await countKeys(servers)) === WAITERS + 1);
     await fault(servers);
@@ -51,7 +52,7 @@ async function waitThrough(servers: Cluster, fault: (servers: Cluster) => Promis
 }
 
 export async function runLockWaitersSuite(options: Options, report: Report): Promise<void> {
-  const problem = await prepareJava();
+  const problem = await prepare(program);
   if (problem !== undefined) return report.missing('lock-waiters', problem);
   for (const [name, fault] of Object.entries(faults)) {
     const servers = (await launchCluster(Array(3).fill(options.serverUnderTest), undefined)) as Cluster;

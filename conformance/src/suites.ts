@@ -5,7 +5,7 @@ import { runAutopilotSuite } from './autopilot/suite.ts';
 import { runBackupSoak } from './backup/soak/suite.ts';
 import { runBackupSuite } from './backup/suite.ts';
 import { runClientSuite } from './client/suite.ts';
-import { runClientsSuite } from './clients.ts';
+import { runClientsSuite } from './clients/suite.ts';
 import { runChaosSuite } from './cluster/chaos-suite.ts';
 import { runMixedSuite } from './cluster/mixed-suite.ts';
 import { runPartitionSuite } from './cluster/partition-suite.ts';
