@@ -1,3 +1,5 @@
+import { alignColumns } from '../support/text.ts';
+
 /** What the clients of a cluster notice of faults. Less is better. */
 export interface Figures {
   readonly failedCalls: number;
@@ -73,7 +75,5 @@ export function formatTable(rows: ReadonlyMap<string, readonly Figures[]>): stri
       ...measureNames.map((measure) => row.map((figures) => format(figures[measure])).join(' / ')),
     ]),
   ];
-  const width = (column: number): number => Math.max(...lines.map((line) => line[column]?.length ?? 0));
-  const pad = (cell: string, column: number) => (column === 0 ? cell.padEnd(width(0)) : cell.padStart(width(column)));
-  return lines.map((line) => line.map(pad).join('   ')).join('\n');
+  return alignColumns(lines);
 }
