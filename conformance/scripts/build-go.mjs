@@ -32,6 +32,7 @@ const optionalPrograms = [
   { name: 'slowdisk', module: 'slowdisk', package: './' },
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
+  { name: 'watcher', package: './watcher' },
   { name: 'clientload', package: './clientload' },
   { name: 'kubeload', package: './kubeload' },
   { name: 'faultload', package: './faultload' },
