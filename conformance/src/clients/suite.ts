@@ -1,6 +1,7 @@
 import { launchFresh, type RunResult, removeScratchDir, run, type ServerKind, scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
+import { runInterruptedWatches } from './interrupted-watches.ts';
 import { type ClientProgram, goProgram, javaProgram, prepare, pythonProgram, rustProgram } from './programs.ts';
 
 // Runs client libraries of other languages. A small program in each language prints `ok NAME` or `fail NAME: why` for
@@ -91,4 +92,5 @@ export async function runClientsSuite(options: Options, report: Report): Promise
   for (const client of clients) {
     if (client.name.toLowerCase().includes(options.filter.toLowerCase())) await runClient(client, options, report);
   }
+  await runInterruptedWatches(options, report);
 }
