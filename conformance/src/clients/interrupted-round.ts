@@ -10,11 +10,12 @@ import { StallingLink } from './stalling-link.ts';
 import { Watcher } from './watcher.ts';
 
 // The links deliver half of the backlog. That half exceeds the HTTP/2 window of most clients, so it includes events
-// that had to wait in the server. The other half is below the 4 MiB that clients accept, because etcd resumes a watch
-// with one response.
+// that had to wait in the server.
 const BACKLOG_EVENTS = 300;
 const VALUE_BYTES = 20_000;
 const DELIVERED_BYTES = (BACKLOG_EVENTS * VALUE_BYTES) / 2;
+/** etcd resumes a watch with one response, so the remaining events must be below the 4 MiB that clients accept. */
+const RECEIVED_EVENTS_MIN = 100;
 /** The npm package etcd3 waits up to 30 seconds between two attempts to connect. */
 const TIMEOUT_MS = 60_000;
 
@@ -40,8 +41,8 @@ async function put(member: ClusterMember, key: string): Promise<number> {
 /** Lets the link deliver a part of the backlog. Returns the reason if the watcher does not receive that part. */
 async function deliverPart({ link, watcher }: LinkedWatcher): Promise<string | undefined> {
   link.stallAfter(DELIVERED_BYTES);
-  const problem = await watcher.waitFor(({ length }) => length > 1, TIMEOUT_MS);
-  if (problem !== undefined) return `no event of the backlog has arrived: ${problem}`;
+  const problem = await watcher.waitFor(({ length }) => length > RECEIVED_EVENTS_MIN, TIMEOUT_MS);
+  if (problem !== undefined) return `too few events of the backlog have arrived: ${problem}`;
   return waitUntil('the link to stall again', TIMEOUT_MS, () => link.isStalled).then(() => undefined, errorText);
 }
 
