@@ -69,8 +69,9 @@ export async function etcdPredecessor(trial: TrialContext, leader: SimulatedNode
   const { cluster, client, random } = trial;
   const { scheduler } = cluster;
   const lease = await client.grant(leader, 2);
-  await scheduler.delay(between(random, 10, 1_000));
-  const trouble = pick(random, ['reset', 'partition', 'restart of the followers'] as const);
+  // etcd renews longest if the trouble begins just after its check of the quorum, which it makes once a second.
+  await scheduler.delay(between(random, 800, 1_200));
+  const trouble = pick(random, ['reset', 'reset', 'partition', 'restart of the followers'] as const);
   cluster.count(`etcd replaced after a ${trouble}`);
   const followers = trial.othersThan(leader);
   if (trouble === 'partition') isolate(trial, leader, 'drop', scheduler.nowMs + 8_000);
