@@ -35,7 +35,7 @@ ${soakUsage}
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage, full-disk, guards and twin
+  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, lease-times, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage, full-disk, guards and twin
   --keep                   keep scratch directories
   --help`;
 

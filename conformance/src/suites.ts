@@ -22,6 +22,7 @@ import { runWatchSuite } from './grpc/watch-suite.ts';
 import { runGuardsSuite } from './guards/suite.ts';
 import { runKillSuite } from './kill/suite.ts';
 import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite.ts';
+import { runLeaseTimesSuite } from './lease-times/suite.ts';
 import { runLockWaitersSuite } from './lock-waiters.ts';
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
@@ -79,6 +80,7 @@ export const suites = {
   twin: slow(runTwinSuite),
   partition: byDefault(runPartitionSuite),
   mixed: byDefault(runMixedSuite),
+  'lease-times': slow(runLeaseTimesSuite),
   agreement: slow(runAgreementSuite),
   guards: slow(runGuardsSuite),
   maintenance: byDefault(runMaintenanceSuite),
