@@ -97,7 +97,7 @@ with_etcd() {
   suite "$@"
 }
 
-stage_clusters() { with_etcd chaos,partition,mixed --minutes 2; }
+stage_clusters() { with_etcd chaos,partition,mixed,lease-times --minutes 2; }
 stage_disks() { with_etcd kill,damage,full-disk; }
 stage_mistakes() { with_etcd mistakes; }
 stage_autopilot() { with_etcd autopilot; }
