@@ -181,7 +181,7 @@ export class SpeedMonitor {
     this.deps.logger.info('a member runs etcd or an earlier release, and does not report its speed', {
       member: this.deps.nameOf(id),
       'left-out':
-        'The autopilot transfers no leadership to that member, and that member transfers none. It waits for the election timeout when its leader dies. A transfer from or to that member restarts the TTLs of all leases.',
+        'The autopilot transfers no leadership to that member, and that member transfers none. It waits for the election timeout when its leader dies. All members do so when it dies as the leader. A transfer from or to that member restarts the TTLs of all leases.',
     });
   }
 

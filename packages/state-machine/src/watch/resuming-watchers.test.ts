@@ -77,6 +77,19 @@ for (const distance of [10, 2000])
     assert.deepEqual([far, near].map(countEvents), [0, 1]);
   });
 
+test('a new watcher waits for only one round, although a shorter round has begun meanwhile', () => {
+  const { watch, run } = start();
+  watch('quiet', revisions - 7500);
+  run(20);
+  const output = watch('quiet', revisions - 2000);
+  run(88);
+  assert.equal(countEvents(output), 0);
+  // The pause after this round lasts longer than the pause after the first one.
+  watch('quiet', revisions - 900);
+  run(12);
+  assert.equal(countEvents(output), 1);
+});
+
 test('a watcher does not wait for the history of one that has left its scan', () => {
   const { open, watch, run, passes } = start({ revisionsPerBatchMax: 1 });
   open(1).stream.create(createRequest({ key: '0', startRevision: 2 }));

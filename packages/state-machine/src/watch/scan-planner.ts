@@ -76,8 +76,10 @@ export class ScanPlanner {
     const distance = distanceOf(watcher, currentRevision);
     let scan = this.findScan(watcher, distance);
     if (scan === undefined) {
-      const obstacle = this.findObstacle(watcher, distance);
+      // A watcher waits only once. Otherwise shorter and longer scans could delay it in turns for ever.
+      const obstacle = watcher.hasWaited ? undefined : this.findObstacle(watcher, distance);
       if (obstacle !== undefined) {
+        watcher.hasWaited = true;
         obstacle.successors.push(watcher);
         return;
       }
@@ -87,6 +89,7 @@ export class ScanPlanner {
     }
     this.waiting.delete(watcher);
     watcher.isNew = false;
+    watcher.hasWaited = false;
     scan.add(watcher);
   }
 

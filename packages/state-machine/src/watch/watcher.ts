@@ -71,6 +71,8 @@ export class Watcher implements ListItem {
   lacksEvent = false;
   /** It is true while a watcher that has started in the past waits for its first scan. */
   isNew = false;
+  /** In state `waiting`, it tells that the watcher has waited for the end of another scan. */
+  hasWaited = false;
   wasSynced = false;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;
