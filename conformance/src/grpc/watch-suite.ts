@@ -9,7 +9,13 @@ import { runPart, type ServerPair, type ServerRole } from './pair.ts';
 import { writeRandomly } from './random-suite.ts';
 import { ALL_KEYS, bytes, OPEN_END } from './requests.ts';
 import type { Message } from './services.ts';
-import { createWatcher, syncWatchers, transcribe, type WatchSpec } from './watch-transcript.ts';
+import {
+  createWatcher,
+  syncWatchers,
+  transcribe,
+  type WatchSpec,
+  withHeadersBeforeNextEvents,
+} from './watch-transcript.ts';
 
 const WAIT_MS = 15_000;
 const roles: readonly ServerRole[] = ['reference', 'underTest'];
@@ -139,7 +145,9 @@ async function compareResponses(pair: ServerPair, name: string, request: Message
     // The number of progress requests differs.
     const seen = call.received.filter((message) => message.watch_id !== '-1' || message.created === true);
     const sizes = seen.map((message) => `${(message.events as Message[]).length} events`);
-    return `${sizes.join(', ')}\n${seen.map((message) => canonicalMessage(message)).join('\n')}`;
+    return `${sizes.join(', ')}\n${withHeadersBeforeNextEvents(seen)
+      .map((message) => canonicalMessage(message))
+      .join('\n')}`;
   });
   pair.check(name, transcripts.reference, transcripts.underTest, canonicalMessage(request));
 }

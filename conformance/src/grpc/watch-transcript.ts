@@ -36,6 +36,20 @@ function eventRevision(event: Message): number {
   return Number((event.kv as Message).mod_revision);
 }
 
+/**
+ * Lowers each header to the revision before the next response's events, which is what Quorate sends. etcd sends the
+ * current revision with each batch of a backlog.
+ */
+export function withHeadersBeforeNextEvents(responses: readonly Message[]): Message[] {
+  return responses.map((message, i) => {
+    const [next] = (responses[i + 1]?.events ?? []) as Message[];
+    if (next === undefined || message.fragment === true || (message.events as Message[]).length === 0) return message;
+    const header = message.header as Message;
+    const revision = String(Math.min(Number(header.revision), eventRevision(next) - 1));
+    return { ...message, header: { ...header, revision } };
+  });
+}
+
 function inInterval(key: Buffer, spec: WatchSpec): boolean {
   const { range_end: end } = spec;
   if (end.length === 0) return key.equals(spec.key);
