@@ -200,6 +200,7 @@ export const leaseTrialNames = [
   'etcd-successor',
   'etcd-predecessor',
   'reported-times',
+  'abandoned-lease',
   'checkpointed-lease',
   'distant-leader',
 ] as const;

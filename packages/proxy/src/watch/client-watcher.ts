@@ -1,7 +1,7 @@
 import { AnyIdWatchResponse, etcdserverpb, type WatchId } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import type { StreamStatus } from '@quorate/transport';
-import { type EventPart, type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
+import { type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
 
 /** Describes the part of a session that its watchers use. */
 export interface WatcherSession {
@@ -57,17 +57,14 @@ export class ClientWatcher implements Receiver {
     this.watch = undefined;
   }
 
-  onEvents(parts: readonly EventPart[]): void {
+  onEvents(response: etcdserverpb.WatchResponse, body: Uint8Array): void {
     const { fromRevision, session } = this;
-    for (const { response, body } of parts) {
-      this.header = response.header;
-      if (revisionOf(response.events[0]) >= fromRevision) session.send(this.watchIdField, body);
-      else {
-        const events = response.events.filter((event) => revisionOf(event) >= fromRevision);
-        if (events.length > 0) session.send(this.watchIdField, WatchResponse.encode({ ...response, events }));
-      }
-    }
-    this.advance();
+    this.header = response.header;
+    const includesAll = revisionOf(response.events[0]) >= fromRevision;
+    const events = includesAll ? response.events : response.events.filter((event) => revisionOf(event) >= fromRevision);
+    if (includesAll) session.send(this.watchIdField, body);
+    else if (events.length > 0) session.send(this.watchIdField, WatchResponse.encode({ ...response, events }));
+    if (!response.fragment) this.advance();
   }
 
   onProgress(header: etcdserverpb.ResponseHeader): void {
@@ -85,6 +82,12 @@ export class ClientWatcher implements Receiver {
 
   onFailed(status: StreamStatus): void {
     this.session.fail(status.code, status.message);
+  }
+
+  /** Leaves the watch while the client does not read, because its events would only be buffered here. */
+  pause(): void {
+    if (this.watch === undefined || this.watch.isBetweenFragments) return;
+    this.detach();
   }
 
   resume(): void {
@@ -110,9 +113,9 @@ export class ClientWatcher implements Receiver {
   /** Leaves a private watch for the shared one when both have delivered the same events. */
   private joinIfCaughtUp(): void {
     const { watch } = this;
-    if (watch === undefined) return;
+    if (watch === undefined || watch.isBetweenFragments) return;
     const shared = this.session.findShared(this.parameters);
-    if (shared === undefined || shared === watch || shared.deliveredRevision < 0) return;
+    if (shared === undefined || shared === watch || shared.isBetweenFragments || shared.deliveredRevision < 0) return;
     if (this.fromRevision <= shared.deliveredRevision) return;
     watch.leave(this);
     this.watch = shared;

@@ -1,5 +1,5 @@
 import { etcdserverpb, type mvccpb, services } from '@quorate/api';
-import { backoffMs, type Clock, copyBytes, type Timer } from '@quorate/base';
+import { backoffMs, type Clock, type Timer } from '@quorate/base';
 import { GrpcStatus, type RequestMetadata, type StreamStatus } from '@quorate/transport';
 import type { Namespace } from '../namespace.ts';
 import type { Upstream, UpstreamStream } from '../upstream.ts';
@@ -20,19 +20,12 @@ export interface WatchParameters {
   readonly metadata: RequestMetadata;
 }
 
-/** A response with events, or one of its fragments. */
-export interface EventPart {
-  readonly response: etcdserverpb.WatchResponse;
-  /** The encoded response without the watch id. */
-  readonly body: Uint8Array;
-}
-
 /** Receives the events of a shared watch. The callbacks have the order of the server's messages. */
 export interface Receiver {
   /** The receiver does not need events before this revision. */
   readonly fromRevision: number;
-  /** Receives one response, or all its fragments. */
-  onEvents(parts: readonly EventPart[]): void;
+  /** `body` is the encoded response with all its events, but without the watch id. */
+  onEvents(response: etcdserverpb.WatchResponse, body: Uint8Array): void;
   /** All events up to the revision of the header have been delivered. */
   onProgress(header: etcdserverpb.ResponseHeader): void;
   /** The watch has ended. The response has the reason. */
@@ -69,8 +62,12 @@ export class SharedWatch {
   private failures = 0;
   private header: etcdserverpb.ResponseHeader | undefined;
   private hasEnded = false;
-  /** Fragments wait for the last one, because a new stream would repeat them. */
-  private fragments: etcdserverpb.WatchResponse[] = [];
+  /** It is true while only some fragments of a response have arrived. */
+  isBetweenFragments = false;
+  /** Counts the events after {@link deliveredRevision} that fragments have delivered. */
+  private fragmentEvents = 0;
+  /** A new stream begins with this many of those events again. */
+  private repeatedEvents = 0;
   /** All events up to this revision have been delivered. It is -1 until the watch is created. */
   deliveredRevision = -1;
   private nextRevision: number;
@@ -114,8 +111,8 @@ export class SharedWatch {
     const { key, rangeEnd } = deps.namespace.prefixWatch(parameters);
     const stream = deps.upstream.stream(path, { metadata: parameters.metadata });
     this.stream = stream;
-    this.fragments = [];
-    stream.onMessage((bytes) => this.handle(bytes));
+    this.repeatedEvents = this.fragmentEvents;
+    stream.onMessage((bytes) => this.handle(WatchResponse.decode(bytes)));
     stream.onEnd((status) => this.streamEnded(status));
     const createRequest = etcdserverpb.WatchCreateRequest.create({
       key,
@@ -129,15 +126,12 @@ export class SharedWatch {
     stream.write(WatchRequest.encode(WatchRequest.create({ createRequest })));
   }
 
-  /** @param bytes are valid only during the call */
-  private handle(bytes: Uint8Array): void {
+  private handle(response: etcdserverpb.WatchResponse): void {
     if (this.hasEnded) return;
-    const response = WatchResponse.decode(bytes);
     const { header } = response;
     if (response.canceled) this.cancelled(response);
     else if (header === undefined) return;
     else if (response.created) this.created(header);
-    else if (response.fragment) this.fragments.push(WatchResponse.decode(copyBytes(bytes)));
     else if (response.events.length > 0) this.deliver(response, header);
     else this.progressed(response.watchId, header);
   }
@@ -152,19 +146,25 @@ export class SharedWatch {
     for (const callback of this.creationCallbacks.splice(0)) callback({ header });
   }
 
-  private deliver(last: etcdserverpb.WatchResponse, serverHeader: etcdserverpb.ResponseHeader): void {
+  private deliver(
+    { events: all, fragment }: etcdserverpb.WatchResponse,
+    serverHeader: etcdserverpb.ResponseHeader,
+  ): void {
     const { namespace } = this.deps;
+    const added = all.slice(this.repeatedEvents);
+    this.repeatedEvents -= all.length - added.length;
+    if (added.length === 0) return;
     // When etcd divides a backlog, its header covers events that are still to come. A client may resume after it.
-    const header = { ...serverHeader, revision: revisionOf(last.events.at(-1)) };
-    const parts = [...this.fragments.splice(0), last].map(({ events: all, fragment }) => {
-      const events = namespace.isEmpty ? all : all.map((event) => namespace.unprefixEvent(event));
-      const response = WatchResponse.create({ header, events, fragment });
-      return { response, body: WatchResponse.encode(response) };
-    });
-    this.advance(header.revision);
+    const header = fragment ? serverHeader : { ...serverHeader, revision: revisionOf(added.at(-1)) };
+    const events = namespace.isEmpty ? added : added.map((event) => namespace.unprefixEvent(event));
+    const outer = WatchResponse.create({ header, events, fragment });
+    const body = WatchResponse.encode(outer);
+    this.isBetweenFragments = fragment;
+    this.fragmentEvents = fragment ? this.fragmentEvents + added.length : 0;
+    if (!fragment) this.advance(header.revision);
     for (const receiver of [...this.receivers]) {
       // Another receiver may have removed this one.
-      if (this.receivers.has(receiver)) receiver.onEvents(parts);
+      if (this.receivers.has(receiver)) receiver.onEvents(outer, body);
     }
   }
 

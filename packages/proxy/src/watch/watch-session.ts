@@ -140,7 +140,7 @@ export class WatchSession {
     const watcher = new ClientWatcher(this, watchId, watch, start);
     this.watchers.set(watchId, watcher);
     watcher.attach();
-    if (this.isBlocked) watcher.detach();
+    if (this.isBlocked) watcher.pause();
     this.done();
   }
 
@@ -194,9 +194,9 @@ export class WatchSession {
     if (this.isBlocked) this.pauseAll();
   }
 
-  /** Takes all watchers off their watches while the client does not read, because the events would only wait here. */
+  /** Pauses all watchers, because the client does not read fast enough. */
   pauseAll(): void {
-    for (const watcher of this.watchers.values()) watcher.detach();
+    for (const watcher of this.watchers.values()) watcher.pause();
   }
 
   private drained(): void {

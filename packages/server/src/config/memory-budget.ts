@@ -46,6 +46,8 @@ export interface MemoryBudget {
   /** The memory that one response holds, mostly to sort its keys. Its values do not count. */
   readonly responseBytes: number;
   readonly streamBytes: number;
+  /** The past events that watch streams hold while their clients do not read. */
+  readonly heldEventBytes: number;
   readonly callBytes: number;
   readonly watchBytes: number;
   /** The calls that wait for a lock or an election, or observe one. */
@@ -99,6 +101,7 @@ export function memoryBudgetOf(config: {
     responses: { waitBytes: share(16), fullBytes: share(8) + responseBytes },
     responseBytes,
     streamBytes: share(32, 64 * mebibyte),
+    heldEventBytes: share(32, 256 * mebibyte),
     callBytes: share(8),
     watchBytes: share(8),
     waiterBytes: share(8),

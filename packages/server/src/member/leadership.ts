@@ -15,7 +15,7 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly expiry: LeaseExpiry;
   readonly streams: OpenStreams;
   readonly peers: ClusterPeers;
-  readonly releases: Pick<MemberReleases, 'update'>;
+  readonly releases: Pick<MemberReleases, 'update' | 'areAllQuorate'>;
   /** Returns the last time at which this member has reached a majority again, also after its start. */
   readonly quorumReturnedMs: () => number;
   readonly advanceTicks: (ticks: number) => void;
@@ -51,6 +51,8 @@ export class Leadership implements MemberPart {
   private readonly transfer: LeaderTransfer;
   private readonly initialTickAdvance: InitialElectionTickAdvance;
   private loggedLeader = 0n;
+  /** The leases have this time in addition to the election timeout, in case the former leader is etcd. */
+  private etcdMarginMs = 0;
   private leaderCheck: Timer | undefined;
 
   constructor(deps: LeadershipDeps, options: LeadershipOptions) {
@@ -97,18 +99,27 @@ export class Leadership implements MemberPart {
    */
   entriesApplied({ appliedTerm }: AppliedEntries, { isLeader, term }: RaftStatus): void {
     const { expiry } = this.deps;
-    if (isLeader && !expiry.isPrimary && appliedTerm === term) expiry.promote(this.leaseExtensionMs());
+    if (!isLeader || expiry.isPrimary || appliedTerm !== term) return;
+    this.etcdMarginMs = this.savedElectionMs();
+    expiry.promote(this.options.electionMs + this.etcdMarginMs);
+    this.dropNeedlessMargin();
   }
 
   /**
    * A majority that returns elects its leader early. The leases also get the time that this has saved, because a former
    * leader that is etcd may still renew them (docs/decisions/0038).
    */
-  private leaseExtensionMs(): number {
+  private savedElectionMs(): number {
     const { clock, isSoleVoter, quorumReturnedMs } = this.deps;
-    const { electionMs } = this.options;
-    const savedMs = isSoleVoter() ? 0 : Math.max(0, quorumReturnedMs() + electionMs - clock.nowMs());
-    return electionMs + savedMs;
+    return isSoleVoter() ? 0 : Math.max(0, quorumReturnedMs() + this.options.electionMs - clock.nowMs());
+  }
+
+  /** After a restart, the members report their programs only some time after the election. */
+  private dropNeedlessMargin(): void {
+    const { expiry, releases } = this.deps;
+    if (this.etcdMarginMs === 0 || !expiry.isPrimary || !releases.areAllQuorate()) return;
+    expiry.shortenEstimates(this.etcdMarginMs);
+    this.etcdMarginMs = 0;
   }
 
   /**
@@ -154,6 +165,7 @@ export class Leadership implements MemberPart {
     const check = () => {
       if (leaderLostMs() >= streamElectionsMax * this.options.electionMs) streams.leaderLost();
       releases.update(leader());
+      this.dropNeedlessMargin();
       this.checkLeader();
     };
     this.leaderCheck = clock.setTimer(this.options.electionMs, check, 'approximate');

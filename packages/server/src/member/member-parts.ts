@@ -374,14 +374,14 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
 
 function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): WatchHub {
   const { clock, slices, random, metrics } = deps;
-  const { messageBytes, streamBytes, watchBytes } = memoryBudgetOf(config);
+  const { messageBytes, streamBytes, watchBytes, heldEventBytes } = memoryBudgetOf(config);
   const hub = new WatchHub(
     { clock, slices, random, metrics, history: state.store, writeHeader: header.writer },
     {
       fragmentBytes: messageBytes,
       progressIntervalMs: config.watchProgressIntervalMs,
       revisionBytesMax: streamBytes,
-      excessBytesMax: streamBytes / 2,
+      heldBytesMax: heldEventBytes,
       watcherBytesMax: watchBytes,
     },
   );

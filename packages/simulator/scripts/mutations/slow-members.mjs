@@ -76,7 +76,9 @@ export const slowMembers = [
     name: 'lease bound: new leader adds half an election timeout',
     why: 'The lease ends before the TTL of the last renewal at the replaced leader.',
     detectedAt: 70,
-    edits: [edit('member/leadership.js', 'return electionMs + savedMs', 'return electionMs / 2 + savedMs')],
+    edits: [
+      edit('member/leadership.js', 'promote(this.options.electionMs + ', 'promote(this.options.electionMs / 2 + '),
+    ],
   },
   {
     name: 'lease bound: followers replace etcd early',
@@ -88,7 +90,13 @@ export const slowMembers = [
     name: 'lease bound: returned majority adds no time',
     why: 'Restarted followers elect a leader early, while etcd still renews leases.',
     detectedAt: 5,
-    edits: [edit('member/leadership.js', 'return electionMs + savedMs', 'return electionMs')],
+    edits: [edit('member/leadership.js', 'this.etcdMarginMs = this.savedElectionMs();', '')],
+  },
+  {
+    name: 'lease bound: Quorate alone keeps the time for etcd',
+    why: 'After a restart of all members, the lock of a dead client stays longer than with etcd.',
+    detectedAt: 5,
+    edits: [edit('member/leadership.js', 'expiry.shortenEstimates(this.etcdMarginMs);', '')],
   },
   {
     name: 'lease bound: reported lease adopts its old time',
@@ -167,7 +175,13 @@ export const slowMembers = [
     name: 'renewed lease adopts its old time',
     why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
     detectedAt: 29,
-    edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],
+    edits: [
+      edit(
+        'lease/lease-expiry.js',
+        'if (lease.isExpiryEstimated)\n                lease.expiryMs = Math.min',
+        'lease.expiryMs = Math.min',
+      ),
+    ],
   },
   {
     name: 'times are adopted over a term in between',

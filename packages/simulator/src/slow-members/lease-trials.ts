@@ -1,4 +1,5 @@
 import { between, chance, pick } from '@quorate/simulated-io';
+import { revocationsOf } from '../checkers/leases.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { isolate } from './leader-failures.ts';
 import type { TrialContext } from './trial-context.ts';
@@ -83,6 +84,19 @@ export async function etcdPredecessor(trial: TrialContext, leader: SimulatedNode
     await scheduler.delay(20);
   }
   await scheduler.delay(5_000);
+}
+
+/** All members restart, and nobody renews a lease. It must not keep the time that only a former etcd needs. */
+export async function abandonedLease(trial: TrialContext, leader: SimulatedNode): Promise<void> {
+  const { cluster, client } = trial;
+  const lease = await client.grant(leader, 2);
+  for (const node of cluster.nodes) cluster.crashNode(node, 'process', 50);
+  await cluster.scheduler.delay(50);
+  await trial.leader();
+  // The TTL and the election timeout are followed by the leader's next search for expired leases.
+  await cluster.scheduler.delay(2_000 + 1_000 + 650);
+  const hasEnded = revocationsOf(cluster.agreement.log()).has(lease.id);
+  trial.check('lease ends in time after a restart', hasEnded, `lease ${lease.id.toString(16)} still exists`);
 }
 
 /** A client asks for the remaining time of an old lease while the leadership moves, and lets the lease expire. */

@@ -8,6 +8,7 @@ import type { TrialName, TrialPlan } from '../scenario.ts';
 import { hangingDisks } from './hanging-disks.ts';
 import { coveredWrites, lostRequests, slowElection } from './leader-failures.ts';
 import {
+  abandonedLease,
   checkpointedLease,
   distantLeader,
   etcdPredecessor,
@@ -58,6 +59,7 @@ export class Trial implements TrialContext {
       'etcd-successor': (leader) => etcdSuccessor(this, leader),
       'etcd-predecessor': (leader) => etcdPredecessor(this, leader),
       'reported-times': (leader) => reportedTimes(this, leader),
+      'abandoned-lease': (leader) => abandonedLease(this, leader),
       'checkpointed-lease': (leader) => checkpointedLease(this, leader),
       'distant-leader': (leader) => distantLeader(this, leader),
     };

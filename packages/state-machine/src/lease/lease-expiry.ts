@@ -136,9 +136,21 @@ export class LeaseExpiry implements LeaseObserver {
    */
   adoptExpiries(expiriesMs: ReadonlyMap<bigint, number>): void {
     for (const lease of this.lessor.all()) {
-      if (lease.isExpiryEstimated)
-        lease.expiryMs = Math.min(lease.expiryMs, expiriesMs.get(lease.id) ?? lease.expiryMs);
+      const expiryMs = expiriesMs.get(lease.id);
+      if (expiryMs === undefined) continue;
+      if (lease.isExpiryEstimated) lease.expiryMs = Math.min(lease.expiryMs, expiryMs);
+      lease.isExpiryEstimated = false;
     }
+    this.reorder();
+  }
+
+  /** Takes back a part of the time that the promotion has added, from the leases that still have their estimates. */
+  shortenEstimates(byMs: number): void {
+    for (const lease of this.lessor.all()) if (lease.isExpiryEstimated) lease.expiryMs -= byMs;
+    this.reorder();
+  }
+
+  private reorder(): void {
     if (!this.isPromoted) return;
     this.expiries.clear();
     this.revokedInHeap = 0;

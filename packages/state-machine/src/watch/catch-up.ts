@@ -340,8 +340,8 @@ export class CatchUp {
       this.batch.beginEncoded(group.flags, long.body, long.count, scan.cursor - 1);
       for (let i = group.watchers.length - 1; i >= 0; i--) {
         const watcher = group.watchers[i] as Watcher;
-        const isSent = watcher.stream.sendHistory(watcher, this.batch);
-        if (!watcher.stream.isFull) continue;
+        const isSent = watcher.stream.sendHistory(watcher, this.batch, scan.cursor - 1);
+        if (isSent && (!watcher.stream.isFull || scan.cursor <= watcher.rescuedRevision)) continue;
         scan.remove(watcher, group);
         this.host.becomeBlocked(watcher, isSent ? scan.cursor : scan.cursor - 1, !isSent);
       }
@@ -398,12 +398,13 @@ export class CatchUp {
    * refuse the next part.
    */
   private send(group: CatchUpGroup, part: BatchPart, isLast: boolean): void {
+    const firstRevision = part.revisions[0] as number;
     for (let i = group.watchers.length - 1; i >= 0; i--) {
       const watcher = group.watchers[i] as Watcher;
-      const isSent = watcher.stream.sendHistory(watcher, this.batch);
-      if (isSent && (isLast || watcher.stream.mayTakeMoreHistory)) continue;
+      const isSent = watcher.stream.sendHistory(watcher, this.batch, firstRevision);
+      if (isSent && (isLast || watcher.stream.mayTakeHistory(watcher, part.nextRevision))) continue;
       group.remove(watcher);
-      this.host.becomeBlocked(watcher, isSent ? part.nextRevision : (part.revisions[0] as number), !isSent);
+      this.host.becomeBlocked(watcher, isSent ? part.nextRevision : firstRevision, !isSent);
     }
   }
 }

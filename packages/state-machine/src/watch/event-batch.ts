@@ -99,10 +99,6 @@ export class EventBatch {
     return revisions[0] === revisions.at(-1) ? revisions[0] : undefined;
   }
 
-  get revisionCount(): number {
-    return this.revisions === undefined ? 1 : new Set(this.revisions).size;
-  }
-
   /** Releases the events. */
   end(): void {
     this.times.end();

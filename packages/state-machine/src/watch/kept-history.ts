@@ -17,8 +17,8 @@ export interface KeptHistoryHost {
 }
 
 const checkIntervalMs: Readonly<Record<Urgency, number>> = { none: 100, caller: 20, room: 100 };
-/** While a caller waits, a stream that has been full for this long is rescued. */
-export const frozenMsMin = 200;
+/** While a caller waits, a watcher is rescued when it has been blocked for this time. */
+export const rescueAfterMs = 100;
 /** A watcher may keep compacted history while its stream is full for this time in total. */
 export const blockedMsMax: Readonly<Record<Urgency, number>> = { none: 10_000, caller: 2000, room: 500 };
 
@@ -26,15 +26,14 @@ export const blockedMsMax: Readonly<Record<Urgency, number>> = { none: 10_000, c
  * Keeps compacted history for the watchers that were admitted before the compaction. Only the time in which a client
  * does not read counts against its watcher. The time that the member needs for the catch-up does not.
  *
- * A caller does not wait for a client that has stopped reading. The stream of that client gets the next events into its
- * queue (see `StreamExcess`), and only the watchers that lack further events are canceled.
+ * A caller does not wait for a slow client. The stream of that client holds the compacted events instead, if they fit
+ * (see `HeldResponses`).
  */
 export class KeptHistory implements PinOwner {
   private readonly host: KeptHistoryHost;
   private pin: Pin | undefined;
   private timer: Timer | undefined;
   private checkedMs = 0;
-  private rescued = new WeakSet<Watcher>();
   private urgency: Urgency = 'none';
   /** The time for which each watcher was blocked before it reached the revision. */
   private readonly blocked = new WeakMap<Watcher, { readonly revision: number; ms: number }>();
@@ -46,7 +45,6 @@ export class KeptHistory implements PinOwner {
   /** Call it before a compaction deletes anything. The history is complete from `previousRevision` on. */
   compacted(previousRevision: number): void {
     this.urgency = 'none';
-    this.rescued = new WeakSet();
     if (this.pin !== undefined) return;
     this.pin = this.host.history.pins.addForWatchers(previousRevision, this);
     this.checkedMs = this.host.clock.nowMs();
@@ -79,12 +77,16 @@ export class KeptHistory implements PinOwner {
     const nowMs = host.clock.nowMs();
     const elapsedMs = Math.min(nowMs - this.checkedMs, checkIntervalMs.none);
     this.checkedMs = nowMs;
-    if (this.urgency === 'caller') this.rescueFrozenStreams();
     const { compactRevision } = host.history;
     let needed = Number.POSITIVE_INFINITY;
     for (const watcher of host.blockedWatchers()) {
       if (watcher.nextRevision > compactRevision) continue;
-      if (this.mayWait(watcher, elapsedMs)) needed = Math.min(needed, watcher.nextRevision);
+      // The compaction waits for a large revision anyway, as long as the client reads it.
+      const isSendingLarge = watcher.stream.pinnedRevision < watcher.nextRevision;
+      const blockedMs = isSendingLarge ? 0 : this.blockedMsOf(watcher, elapsedMs);
+      const mayBeRescued = this.urgency === 'caller' && watcher.rescuedRevision < compactRevision;
+      if (mayBeRescued && blockedMs >= rescueAfterMs) this.rescue(watcher);
+      else if (blockedMs < blockedMsMax[this.urgency]) needed = Math.min(needed, watcher.nextRevision);
       // A watcher at the compacted revision loses only the previous key-values of that revision.
       else if (watcher.nextRevision < compactRevision) this.endWait(watcher);
     }
@@ -100,30 +102,21 @@ export class KeptHistory implements PinOwner {
     this.timer = host.clock.setTimer(checkIntervalMs[this.urgency], () => this.check(pin));
   }
 
-  private rescueFrozenStreams(): void {
-    const { host, checkedMs } = this;
-    for (const watcher of host.blockedWatchers()) {
-      const { nextRevision, stream } = watcher;
-      const isFrozen = checkedMs - stream.fullSinceMs >= frozenMsMin;
-      if (!isFrozen || nextRevision > host.history.compactRevision || this.rescued.has(watcher)) continue;
-      this.rescued.add(watcher);
-      stream.excess.isRescue = true;
-      stream.blocked.delete(watcher);
-      host.unblock(watcher);
-    }
-  }
-
-  private mayWait(watcher: Watcher, elapsedMs: number): boolean {
-    // The compaction waits for a large revision anyway, as long as the client reads it.
-    if (watcher.stream.pinnedRevision < watcher.nextRevision) return true;
-    if (watcher.stream.excess.isRescueOver) return false;
+  /** Returns for how long the watcher has been blocked. A caller also counts the time before the compaction. */
+  private blockedMsOf(watcher: Watcher, elapsedMs: number): number {
     let blocked = this.blocked.get(watcher);
     if (blocked === undefined || watcher.nextRevision > blocked.revision) {
       blocked = { revision: this.host.history.compactRevision, ms: 0 };
       this.blocked.set(watcher, blocked);
     }
     blocked.ms += elapsedMs;
-    return blocked.ms < blockedMsMax[this.urgency];
+    return this.urgency === 'caller' ? Math.max(blocked.ms, this.checkedMs - watcher.stream.fullSinceMs) : blocked.ms;
+  }
+
+  private rescue(watcher: Watcher): void {
+    watcher.rescuedRevision = this.host.history.compactRevision;
+    watcher.stream.blocked.delete(watcher);
+    this.host.unblock(watcher);
   }
 
   /** Catch-up moves a watcher to its next event, which may be after the compaction. */

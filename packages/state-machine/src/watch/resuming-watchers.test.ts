@@ -26,7 +26,7 @@ function start(options: WatchHubOptions = {}) {
   const read = store.readChanges.bind(store);
   store.readChanges = (from, to, visit) => read(from, to, (...change) => ++visits > 0 && visit(...change));
   const open = (capacity?: number) => {
-    const output = Object.assign(new TestOutput(capacity), { acceptsExcess: true });
+    const output = new TestOutput(capacity);
     return { output, stream: hub.openStream(output) };
   };
   const watch = (key: string, startRevision: number) => {
@@ -100,7 +100,7 @@ test('a watcher does not wait for the history of one that has left its scan', ()
 });
 
 test('the watchers of one stream share a pass, although their responses do not fit into the stream', () => {
-  const { hub, open, run, passes } = start({ excessBytesMax: 8_000_000 });
+  const { hub, open, run, passes } = start({ heldBytesMax: 32_000_000 });
   const { output, stream } = open(4);
   for (let key = 0; key < keys; key++) {
     stream.create(createRequest({ key: `${key}`, startRevision: 2 }));
@@ -111,22 +111,24 @@ test('the watchers of one stream share a pass, although their responses do not f
     run(1);
     events += countEvents(output);
   }
-  assert.deepEqual([events, hub.excessBudget.bytes], [revisions, 0]);
+  assert.deepEqual([events, hub.heldBudget.bytes], [revisions, 0]);
   assert.ok(passes() < 1.1, `${passes()} passes`);
 });
 
-test('a full stream takes one response for each watcher, and a quarter of the budget', () => {
-  for (const excessBytesMax of [8_000_000, 40_000]) {
-    const { hub, open, run } = start({ excessBytesMax, revisionsPerBatchMax: 10 });
-    const { output, stream } = open(1);
+test('a full stream holds one response for each watcher, and a sixteenth of the budget', () => {
+  const heldBytes = (heldBytesMax: number) => {
+    const { hub, open, run } = start({ heldBytesMax, revisionsPerBatchMax: 10 });
+    const { stream } = open(1);
     for (let key = 0; key < keys; key++) stream.create(createRequest({ key: `${key}`, startRevision: 2 }));
     run(200);
-    assert.ok(hub.excessBudget.bytes > 0 && hub.excessBudget.bytes < excessBytesMax / 4 + 1000);
+    const { bytes } = hub.heldBudget;
     stream.close();
-    const responses = output.read().filter(({ events }) => events.length > 0);
-    assert.ok(responses.length <= keys, `${responses.length} responses`);
-    assert.equal(hub.excessBudget.bytes, 0);
-  }
+    assert.equal(hub.heldBudget.bytes, 0);
+    return bytes;
+  };
+  // A response with ten events has about 230 bytes.
+  assert.equal(Math.round(heldBytes(32_000_000) / keys / 100), 2);
+  assert.equal(Math.round(heldBytes(160_000) / 1000), 10);
 });
 
 test('the first watcher at a compacted revision is refused at once, and a loop of them ten times a second', () => {

@@ -22,8 +22,8 @@ export interface WatchHubOptions {
    * A watcher that lacks at most this many revisions is near. It may join any scan that is at most that far behind it.
    */
   readonly nearRevisions?: number;
-  /** Limits the responses of catch-up that all streams together queue although they are full. */
-  readonly excessBytesMax?: number;
+  /** Limits the responses of catch-up that all streams together hold while their outputs are full. */
+  readonly heldBytesMax?: number;
   /** Watchers share an encoded revision up to this size. Each of them reads a larger one while it is sent. */
   readonly revisionBytesMax?: number;
   /** If all watchers together need more memory, a stream that has several watchers gets no further one. */

@@ -14,11 +14,11 @@ import type { ChangeObserver, History, StoreEvent } from '../mvcc/contract.ts';
 import { CatchUp, type CatchUpHost } from './catch-up.ts';
 import { CompactedRefusals } from './compacted-refusals.ts';
 import { EventBatch } from './event-batch.ts';
+import type { HeldBudget } from './held-responses.ts';
 import { KeptHistory, type KeptHistoryHost } from './kept-history.ts';
 import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
-import type { ExcessBudget } from './stream-excess.ts';
 import { type Subscription, SubscriptionIndex } from './subscription-index.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
@@ -46,7 +46,7 @@ const defaults: Required<WatchHubOptions> = {
   revisionsPerBatchMax: 1000,
   batchBytesMax: 64 * 1024,
   nearRevisions: 1000,
-  excessBytesMax: 0,
+  heldBytesMax: 0,
   revisionBytesMax: Number.POSITIVE_INFINITY,
   watcherBytesMax: Number.POSITIVE_INFINITY,
 };
@@ -55,8 +55,8 @@ const defaults: Required<WatchHubOptions> = {
  * Manages all watchers of a member. It sends the events of each write transaction to the synced watchers at once.
  * Unsynced watchers read the history until they have caught up.
  *
- * The hub stores no events. A watcher whose stream is full becomes unsynced and reads the history later, so a slow
- * client loses no events and needs no memory here.
+ * A watcher whose stream is full becomes unsynced and reads the history later, so a slow client loses no events. It
+ * needs no memory here, except for {@link HeldBudget}.
  */
 export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   readonly clock: Clock;
@@ -65,7 +65,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
   readonly encoder: ResponseEncoder;
   readonly sendTimes: SendTimes;
   readonly options: Required<WatchHubOptions>;
-  readonly excessBudget: ExcessBudget;
+  readonly heldBudget: HeldBudget;
   private currentHistory: History;
   /**
    * Holds the revision of the last transaction that the store has reported. Watchers that were synced then have all
@@ -100,7 +100,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.clock = deps.clock;
     this.random = deps.random;
     this.options = { ...defaults, ...options };
-    this.excessBudget = { bytes: 0, bytesMax: this.options.excessBytesMax };
+    this.heldBudget = { bytes: 0, bytesMax: this.options.heldBytesMax };
     this.refusals = new CompactedRefusals(deps.clock, (watcher) => this.becomeCompacted(watcher));
     this.currentHistory = deps.history;
     this.notifiedRevision = deps.history.currentRevision;
@@ -311,7 +311,6 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
 
   private enterSynced(watcher: Watcher): void {
     watcher.state = 'synced';
-    watcher.wasSynced = true;
     watcher.subscription = this.index.add(watcher.key, watcher.end, watcher);
     watcher.stream.syncedCount++;
     this.syncedCount++;

@@ -12,10 +12,10 @@ import { isDamagedPage } from '@quorate/storage';
 import type { History } from '../mvcc/contract.ts';
 import { brokenPinError } from '../mvcc/pins.ts';
 import { type EventBatch, WatchFlags } from './event-batch.ts';
+import { type HeldBudget, type HeldResponse, HeldResponses } from './held-responses.ts';
 import { LargeRevision } from './large-revision.ts';
 import { type ControlFields, type ResponseEncoder, splitBody } from './response-encoder.ts';
 import type { SendTimes } from './send-times.ts';
-import { type ExcessBudget, StreamExcess } from './stream-excess.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { LongOutput, WatchOutput } from './watch-output.ts';
 import { bytesOfWatcher, Watcher } from './watcher.ts';
@@ -31,7 +31,7 @@ export interface StreamHost {
   readonly sendTimes: SendTimes;
   readonly isMarkingUnsynced: boolean;
   readonly watcherBytes: number;
-  readonly excessBudget: ExcessBudget;
+  readonly heldBudget: HeldBudget;
   register(watcher: Watcher): void;
   unregister(watcher: Watcher): void;
   unblock(watcher: Watcher): void;
@@ -139,14 +139,14 @@ export class WatchStream {
   private nextAutoId = 0;
   /** It is true when the output was full at the last check. */
   isFull = false;
+  /** The output has not drained since this time. It is Infinity unless the output is full. */
   fullSinceMs = Number.POSITIVE_INFINITY;
-  readonly excess: StreamExcess;
   /** The output counts as full until the last fragment of a large revision is sent. */
   private isSendingLarge = false;
   pinnedRevision = Number.POSITIVE_INFINITY;
   private isClosed = false;
-  /** Holds the responses without events that wait for the output. The list is empty unless the output is full. */
-  private controls: Uint8Array[] = [];
+  /** It is empty unless the output is full. */
+  private readonly held: HeldResponses;
   private progressTimer: Timer | undefined = undefined;
   private progressIntervalMs = 0;
 
@@ -155,7 +155,7 @@ export class WatchStream {
     this.output = output;
     this.endsAtDamage = options.endsAtDamage;
     this.options = options;
-    this.excess = new StreamExcess(hub.excessBudget);
+    this.held = new HeldResponses(hub.heldBudget);
     output.onDrain(() => this.handleDrain());
   }
 
@@ -169,7 +169,7 @@ export class WatchStream {
   }
 
   get isBacklogged(): boolean {
-    return this.controls.length >= queuedControlMax;
+    return this.held.controlCount >= queuedControlMax;
   }
 
   get watcherCount(): number {
@@ -240,33 +240,37 @@ export class WatchStream {
     this.isClosed = true;
     for (const watcher of this.watchers.values()) this.hub.unregister(watcher);
     this.watchers.clear();
-    this.controls = [];
-    this.excess.clear();
+    this.held.clear();
     this.progressTimer?.cancel();
     this.progressTimer = undefined;
     this.hub.removeStream(this);
   }
 
-  /** Sends a response of catch-up, unless the stream has no room for it. @returns whether the response is sent */
-  sendHistory(watcher: Watcher, batch: EventBatch): boolean {
-    if (!this.hasCapacity()) {
-      if (!this.mayExceed(watcher)) return false;
-      // The response that has created the watcher may be among these.
-      for (const control of this.controls.splice(0)) this.output.send(control, emptyTail);
-      this.excess.add(watcher, batch.body(watcher.flags).length, batch.revisionCount);
+  /**
+   * Sends or holds a response of catch-up, whose events begin with this revision.
+   * @returns false if the stream has no room for the response
+   */
+  sendHistory(watcher: Watcher, batch: EventBatch, revision: number): boolean {
+    if (this.hasCapacity()) {
+      this.sendEvents(watcher, batch);
+      return true;
     }
-    this.sendEvents(watcher, batch);
+    if (!this.mayHold(watcher, revision, watcher.heldResponses === 0)) return false;
+    batch.prepare(watcher.flags, watcher.id);
+    const whole = [[batch.head, batch.tail]] as const;
+    this.held.push({ watcher, parts: this.needsFragments(watcher, batch) ? this.fragmentsOf(watcher, batch) : whole });
+    this.countEvents(watcher, batch);
     return true;
   }
 
-  /** Tells whether a scan should go on reading for a watcher of this stream. */
-  get mayTakeMoreHistory(): boolean {
-    return !this.isFull || this.mayExceed();
+  /** Tells whether a scan should go on reading for a watcher. The output may drain before the next response. */
+  mayTakeHistory(watcher: Watcher, revision: number): boolean {
+    return !this.isFull || this.mayHold(watcher, revision, true);
   }
 
-  private mayExceed(watcher?: Watcher): boolean {
-    if (this.isSendingLarge || this.output.long?.lacksMemory() === true) return false;
-    return this.excess.allows(this.watchers.size, watcher);
+  private mayHold(watcher: Watcher, revision: number, isFirst: boolean): boolean {
+    if (this.output.long?.lacksMemory() === true) return false;
+    return this.held.accepts(watcher, revision, isFirst && this.watchers.size > 1);
   }
 
   private markFull(): void {
@@ -280,8 +284,7 @@ export class WatchStream {
    */
   sendEvents(watcher: Watcher, batch: EventBatch): void {
     batch.prepare(watcher.flags, watcher.id);
-    const { head, tail } = batch;
-    if (tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
+    if (batch.tail.length > ownEventBytes && this.sendsLarge && this.output.long?.lacksMemory() === true) {
       const revision = batch.onlyRevision;
       const { pins, compactRevision } = this.hub.history;
       if (revision !== undefined && revision > pins.oldestForWatchers(compactRevision)) {
@@ -289,14 +292,20 @@ export class WatchStream {
         return;
       }
     }
-    const count = batch.eventCount(watcher.flags);
-    if (watcher.fragment && count > 1 && head.length + tail.length >= this.hub.options.fragmentBytes) {
-      this.sendFragments(watcher, batch);
-    } else if (!this.sendResponse(watcher, batch)) {
-      this.markFull();
-    }
+    if (this.needsFragments(watcher, batch)) this.sendParts({ watcher, parts: this.fragmentsOf(watcher, batch) });
+    else if (!this.sendResponse(watcher, batch)) this.markFull();
+    this.countEvents(watcher, batch);
+  }
+
+  /** The batch must be prepared for the watcher. */
+  private needsFragments({ fragment, flags }: Watcher, batch: EventBatch): boolean {
+    const bytes = batch.head.length + batch.tail.length;
+    return fragment && batch.eventCount(flags) > 1 && bytes >= this.hub.options.fragmentBytes;
+  }
+
+  private countEvents(watcher: Watcher, batch: EventBatch): void {
     watcher.isIdle = false;
-    this.hub.sendTimes.sent(count);
+    this.hub.sendTimes.sent(batch.eventCount(watcher.flags));
   }
 
   private sendResponse({ key }: Watcher, batch: EventBatch): boolean {
@@ -364,16 +373,18 @@ export class WatchStream {
 
   /** Tells the client that the watcher is canceled because its next revision is compacted. Only the hub calls it. */
   sendCompacted(watcher: Watcher, compactRevision: number): void {
+    this.held.removeEventsOf(watcher);
     this.control(0, watcher.id, { canceled: true, compactRevision });
   }
 
-  private sendFragments(watcher: Watcher, batch: EventBatch): void {
+  private fragmentsOf(watcher: Watcher, batch: EventBatch): HeldResponse['parts'] {
     const headBytes = batch.fragmentHead(watcher.id, false).length;
-    const fragments = splitBody(batch.body(watcher.flags), this.hub.options.fragmentBytes - headBytes);
-    for (let i = 0; i < fragments.length; i++) {
-      const head = batch.fragmentHead(watcher.id, i === fragments.length - 1);
-      if (!this.output.send(head, fragments[i] as Uint8Array, watcher.key)) this.markFull();
-    }
+    const bodies = splitBody(batch.body(watcher.flags), this.hub.options.fragmentBytes - headBytes);
+    return bodies.map((body, i) => [batch.fragmentHead(watcher.id, i === bodies.length - 1), body]);
+  }
+
+  private sendParts({ watcher, parts }: HeldResponse): void {
+    for (const [head, body] of parts) if (!this.output.send(head, body, watcher?.key)) this.markFull();
   }
 
   /**
@@ -394,7 +405,7 @@ export class WatchStream {
     if (this.isClosed) return;
     this.hub.sendTimes.control(() => {
       const response = this.hub.encoder.control(revision, watchId, fields);
-      if (this.isFull) this.controls.push(response);
+      if (this.isFull) this.held.push({ watcher: undefined, parts: [[response, emptyTail]] });
       else if (!this.output.send(response, emptyTail)) this.markFull();
     });
   }
@@ -403,12 +414,8 @@ export class WatchStream {
     if (this.isClosed || this.isSendingLarge) return;
     this.isFull = false;
     this.fullSinceMs = Number.POSITIVE_INFINITY;
-    this.excess.clear();
-    let sent = 0;
-    while (sent < this.controls.length && !this.isFull) {
-      if (!this.output.send(this.controls[sent++] as Uint8Array, emptyTail)) this.markFull();
-    }
-    this.controls = sent === this.controls.length ? [] : this.controls.slice(sent);
+    for (let next = this.held.shift(); next !== undefined; next = this.isFull ? undefined : this.held.shift())
+      this.sendParts(next);
     if (this.isFull) return;
     for (const watcher of this.blocked) {
       this.blocked.delete(watcher);

@@ -11,11 +11,10 @@ export interface WatcherStream {
   syncedCount: number;
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
-  sendHistory(watcher: Watcher, batch: EventBatch): boolean;
-  readonly mayTakeMoreHistory: boolean;
-  /** The time at which the stream has become full, or Infinity. */
+  sendHistory(watcher: Watcher, batch: EventBatch, revision: number): boolean;
+  mayTakeHistory(watcher: Watcher, revision: number): boolean;
+  /** The output has not drained since this time, or it is Infinity. */
   readonly fullSinceMs: number;
-  readonly excess: { isRescue: boolean; readonly isRescueOver: boolean };
   readonly sendsLarge: boolean;
   /** The revision from which the large revision that is being sent keeps the history, or Infinity. */
   readonly pinnedRevision: number;
@@ -73,7 +72,10 @@ export class Watcher implements ListItem {
   isNew = false;
   /** In state `waiting`, it tells that the watcher has waited for the end of another scan. */
   hasWaited = false;
-  wasSynced = false;
+  /** Counts the responses that its stream holds for this watcher. */
+  heldResponses = 0;
+  /** The stream holds the events up to this revision while its output is full, because a compaction deletes them. */
+  rescuedRevision = 0;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;
   group: WatcherGroup | undefined = undefined;

@@ -44,7 +44,6 @@ export class WatchChecker {
   private readonly clock = new ManualClock();
   private store: NaiveStore;
   private readonly isReal: boolean;
-  private readonly hasExcess: boolean;
   private readonly hub: WatchHub;
   private readonly streams: CheckedStream[] = [];
   readonly counts = { events: 0, progress: 0, compacted: 0, fragments: 0, batches: 0 };
@@ -55,7 +54,6 @@ export class WatchChecker {
   constructor(seed: number, isReal: boolean) {
     this.random = new SeededRandom(seed);
     this.isReal = isReal;
-    this.hasExcess = seed % 2 === 0;
     this.store = isReal ? new CombinedStore(this.clock, this.random) : new NaiveStore();
     this.clock.stepMs = this.below(2) === 0 ? 0 : 0.7;
     this.hub = new WatchHub(
@@ -72,7 +70,7 @@ export class WatchChecker {
         progressIntervalMs: 1000,
         changesPerSliceMax: 2 + this.below(30),
         nearRevisions: this.below(20),
-        excessBytesMax: this.hasExcess ? 4000 : 0,
+        heldBytesMax: (seed % 2) * 16_000,
       },
     );
     this.store.setObserver(this.hub);
@@ -106,7 +104,6 @@ export class WatchChecker {
 
   private openStream(): void {
     const output = new TestOutput(this.below(3) === 0 ? 1 + this.below(4) : Number.POSITIVE_INFINITY);
-    output.acceptsExcess = this.hasExcess;
     const stream = this.hub.openStream(output);
     this.streams.push({ stream, output, watchers: new Map() });
   }
@@ -145,7 +142,11 @@ export class WatchChecker {
   private compact(): void {
     const { compactRevision, currentRevision } = this.store;
     const low = Math.max(compactRevision, 0);
-    if (low < currentRevision) this.store.compact(low + 1 + this.below(currentRevision - low));
+    if (low >= currentRevision) return;
+    this.store.compact(low + 1 + this.below(currentRevision - low));
+    if (this.isReal || this.below(2) === 0) return;
+    const wait = { clock: this.clock, idleMsMax: 20_000, urgency: () => 'caller' as const, isStopped: () => false };
+    void this.store.pins.waitBelow(this.store.compactRevision, wait);
   }
 
   /** Replaces the store with the snapshot of a leader that is some writes ahead. */

@@ -40,8 +40,6 @@ export const modRevisionOf = (keyValue: Uint8Array): number => mvccpb.KeyValue.d
 /** This output is full when it has `capacity` responses, until the test has read them all. */
 export class TestOutput implements WatchOutput {
   capacity: number;
-  /** The output accepts responses while it is full. */
-  acceptsExcess = false;
   /** It keeps the arrays as a transport does, so that a later change of them shows. */
   private readonly queue: Uint8Array[][] = [];
   private callback: (() => void) | undefined = undefined;
@@ -58,7 +56,7 @@ export class TestOutput implements WatchOutput {
 
   send(head: Uint8Array, body: Uint8Array): boolean {
     const message = concatBytes([head, body]);
-    if (this.isFull && !this.isInFragments && !this.acceptsExcess) throw new Error('sent to a full output');
+    if (this.isFull && !this.isInFragments) throw new Error('sent to a full output');
     this.isInFragments = decodeResponse(message).fragment;
     this.queue.push([head, body]);
     this.isFull ||= this.queue.length >= this.capacity;
