@@ -55,3 +55,15 @@ test('each message of a watch is one chunk, in the catch-up and for a long event
   }
   assert.deepEqual(lengths, [...Array(100).fill(2000), 1_000_000, 1]);
 });
+
+test('short messages of a watch that are sent in the same turn are separate chunks', async (t) => {
+  const { put, open } = await start(t);
+  const count = 50;
+  let events = 0;
+  for await (const piece of open('watch', { create_request: prefix })) {
+    const { result } = JSON.parse(piece);
+    if (result.created) await Promise.all(Array.from({ length: count }, (_, i) => put(`p/${i}`, 1)));
+    events += result.events?.length ?? 0;
+    if (events === count) break;
+  }
+});
