@@ -88,7 +88,7 @@ test('a lease whose time is reported during the handover keeps that time', async
   elect(3, 2n, 1n);
   assert.equal(expiry.remainingSeconds(lessor.get(2n) ?? assert.fail()), 8);
   await clock.advanceAsync(latencyMs);
-  assert.deepEqual([1n, 2n].map(expiryMs), [8_000 + latencyMs, 5_000 + fullMs]);
+  assert.deepEqual([1n, 2n].map(expiryMs), [8_000 + latencyMs, 13_000]);
 });
 
 test('a request for a TTL waits for the handover, but only briefly for a silent former leader', async () => {

@@ -102,7 +102,7 @@ export const slowMembers = [
     name: 'lease bound: reported lease adopts its old time',
     why: 'The new leader reports its estimate, and then ends the lease sooner.',
     detectedAt: 5,
-    edits: [edit('lease/lease-expiry.js', 'secondsMax);\n        lease.isExpiryEstimated = false;', 'secondsMax);')],
+    edits: [edit('lease/lease-expiry.js', 'Math.max(expiryMs, lease.reportedMs)', 'expiryMs')],
   },
   {
     name: 'lease bound: request for the TTL does not wait for the handover',

@@ -147,6 +147,20 @@ test('the primary reports no longer time than the next primary would start with'
   assert.equal(remainingSeconds(-1n), 999);
 });
 
+test('a shorter estimate ends no lease before a time that a client has been told', () => {
+  const { clock, lessor, expiry, remainingSeconds } = start();
+  for (const id of [1n, 2n, 3n]) lessor.grant(id, 10);
+  expiry.promote(9000);
+  clock.advance(6000);
+  assert.equal(remainingSeconds(2n), 10);
+  expiry.renew(3n);
+  expiry.shortenEstimates(4000);
+  assert.deepEqual(
+    [1n, 2n, 3n].map((id) => lessor.get(id)?.expiryMs),
+    [15_000, 16_000, 19_000],
+  );
+});
+
 test('a proposed checkpoint limits the reported time until a renewal has cleared it', async () => {
   const clock = new ManualClock();
   const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });

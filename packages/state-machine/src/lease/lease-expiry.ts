@@ -115,6 +115,7 @@ export class LeaseExpiry implements LeaseObserver {
     this.pausedMs = undefined;
     for (const lease of spreadExpiries(this.lessor.all(), now + extendMs)) {
       lease.isExpiryEstimated = true;
+      lease.reportedMs = 0;
       lease.pendingCheckpointSeconds = 0;
       this.expiries.push(lease.expiryMs, lease);
       this.scheduleCheckpoint(lease, now);
@@ -132,13 +133,13 @@ export class LeaseExpiry implements LeaseObserver {
 
   /**
    * Replaces the estimates of the promotion with the expiries that the previous primary has handed over. A lease that
-   * was granted, renewed or reported meanwhile keeps its expiry.
+   * was granted or renewed meanwhile keeps its expiry.
    */
   adoptExpiries(expiriesMs: ReadonlyMap<bigint, number>): void {
     for (const lease of this.lessor.all()) {
       const expiryMs = expiriesMs.get(lease.id);
       if (expiryMs === undefined) continue;
-      if (lease.isExpiryEstimated) lease.expiryMs = Math.min(lease.expiryMs, expiryMs);
+      if (lease.isExpiryEstimated) lease.expiryMs = Math.min(lease.expiryMs, Math.max(expiryMs, lease.reportedMs));
       lease.isExpiryEstimated = false;
     }
     this.reorder();
@@ -146,7 +147,8 @@ export class LeaseExpiry implements LeaseObserver {
 
   /** Takes back a part of the time that the promotion has added, from the leases that still have their estimates. */
   shortenEstimates(byMs: number): void {
-    for (const lease of this.lessor.all()) if (lease.isExpiryEstimated) lease.expiryMs -= byMs;
+    for (const lease of this.lessor.all())
+      if (lease.isExpiryEstimated) lease.expiryMs = Math.max(lease.expiryMs - byMs, lease.reportedMs);
     this.reorder();
   }
 
@@ -216,8 +218,8 @@ export class LeaseExpiry implements LeaseObserver {
    * Returns the whole seconds left, truncated toward zero, or undefined when this member is not the primary. The number
    * is negative when an expired lease is not revoked yet.
    *
-   * The result is a promise to a client. So it does not exceed the TTL with which the next leader would start, and the
-   * times of the previous leader no longer shorten the lease.
+   * The result is a promise to a client. So it does not exceed the TTL with which the next leader would start, and
+   * a better estimate does not end the lease sooner.
    */
   remainingSeconds(lease: Lease): number | undefined {
     if (!this.isPromoted) return undefined;
@@ -225,7 +227,7 @@ export class LeaseExpiry implements LeaseObserver {
     const { ttlSeconds, remainingTtlSeconds, pendingCheckpointSeconds } = lease;
     const secondsMax = Math.min(ttlSeconds, remainingTtlSeconds || ttlSeconds, pendingCheckpointSeconds || ttlSeconds);
     const seconds = Math.min(Math.trunc((lease.expiryMs - now) / 1000), secondsMax);
-    lease.isExpiryEstimated = false;
+    if (lease.isExpiryEstimated) lease.reportedMs = Math.max(lease.reportedMs, now + seconds * 1000);
     return seconds < 0 && this.isExpired(lease, now) ? seconds : Math.max(0, seconds);
   }
 

@@ -15,11 +15,10 @@ export class Lease {
    * primary.
    */
   expiryMs = Number.POSITIVE_INFINITY;
-  /**
-   * Tells whether the expiry is still the estimate from the promotion of this member, because no client has been told a
-   * time since then.
-   */
+  /** Tells whether the expiry is still the estimate from the promotion of this member. */
   isExpiryEstimated = false;
+  /** Holds the latest end that LeaseTimeToLive has reported. A better estimate must not be earlier. */
+  reportedMs = 0;
   /** Holds the seconds of a checkpoint that the primary has proposed and that may still be applied, or 0. */
   pendingCheckpointSeconds = 0;
 
