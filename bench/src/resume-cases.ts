@@ -6,7 +6,7 @@ import type { GrpcClient } from '@quorate/transport';
 import { call, openStream } from './calls.ts';
 import type { Case, Figure } from './cases.ts';
 import { connect, runCalls } from './loads.ts';
-import type { Server } from './servers.ts';
+import { type Server, startServer } from './servers.ts';
 
 const { PutRequest, RequestOp, TxnRequest, WatchCreateRequest } = etcdserverpb;
 const { Put, Txn } = services.KV.methods;
@@ -26,6 +26,7 @@ interface Shape {
 }
 
 const shapes: readonly Shape[] = [
+  { name: '200 after a start', watchers: 200 },
   { name: '10', watchers: 10 },
   { name: '200', watchers: 200 },
   { name: '5000', watchers: 5000 },
@@ -45,10 +46,10 @@ function writeHistory(client: GrpcClient): Promise<void> {
 }
 
 /** Measures the time from the last watcher's request until all watchers have the event that was written before them. */
-async function resume(server: Server, shape: Shape, round: string): Promise<Figure[]> {
+async function resume(server: Server, shape: Shape): Promise<Figure[]> {
   const { name, watchers, isBusy = false, sharesStream = false, arrivalMs = 0 } = shape;
   const clients = Array.from({ length: 10 }, () => connect(server.port));
-  const prefixes = isBusy ? Array.from({ length: prefixCount }, (_, i) => `${i}`) : [`quiet ${round}`];
+  const prefixes = isBusy ? Array.from({ length: prefixCount }, (_, i) => `${i}`) : [`quiet ${name}`];
   let newRevision = Number.POSITIVE_INFINITY;
   for (const [i, prefix] of prefixes.entries()) {
     const { header } = await call(clients[i % clients.length] as GrpcClient, Put, {
@@ -85,17 +86,22 @@ export const resumeCases: readonly Case[] = [
   {
     name: 'resume',
     meaning: 'watchers resume from different points of a history of 12,000 revisions with ten puts of 500 bytes each',
-    async run(server) {
-      const client = connect(server.port);
-      await writeHistory(client).finally(() => client.close());
-      await resume(server, { name: 'warm-up', watchers: 1 }, 'warm-up');
-      const figures: Figure[] = [];
-      for (const shape of shapes) {
-        // The server ends the streams of the previous shape, and collects its garbage.
-        await setTimeout(1000);
-        figures.push(...(await resume(server, shape, shape.name)));
+    async runKind(kind) {
+      let server = await startServer(kind, { isSecure: false });
+      try {
+        const client = connect(server.port);
+        await writeHistory(client).finally(() => client.close());
+        server = await server.restart();
+        const figures: Figure[] = [];
+        for (const shape of shapes) {
+          // The server ends its start or the streams of the previous shape, and collects its garbage.
+          await setTimeout(1000);
+          figures.push(...(await resume(server, shape)));
+        }
+        return figures;
+      } finally {
+        await server.stop();
       }
-      return figures;
     },
   },
 ];

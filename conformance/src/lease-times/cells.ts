@@ -40,8 +40,10 @@ export function referenceOf(cell: Cell, reference: ServerKind): Cell {
 /** Leaders look for expired leases every 500 ms, which can hide a too early election at the default timing. */
 function isQuick(cell: Cell): boolean {
   const { timing, fault, oldLeader } = cell;
-  if (timing === slowTiming) return fault === 'reset' && isMixed(cell) && oldLeader !== 'quorate';
-  return hasOnly(cell, 'quorate') && (fault === 'reset' || fault === 'transfer');
+  // With the slow timing, a busy machine cannot make an early election look like a normal one.
+  if (timing === slowTiming)
+    return fault === 'reset' && (isMixed(cell) ? oldLeader !== 'quorate' : oldLeader === 'quorate');
+  return hasOnly(cell, 'quorate') && fault === 'transfer';
 }
 
 /** Returns the cells that the options select, and the references of the mixed cells among them. */
