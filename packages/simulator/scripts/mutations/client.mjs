@@ -7,7 +7,7 @@ export const client = [
     name: 'client trusts an expired lease',
     why: 'The client believes that it holds a lock, but another client holds the lock now.',
     seeds: 60,
-    detectedAt: 10,
+    detectedAt: 2,
     edits: [edit('leases/lease.js', 'this.ttl * 1000 - elapsedMs', 'this.ttl * 4000 - elapsedMs')],
   },
   {

@@ -14,7 +14,7 @@ export const leases = [
     name: 'expired lease is renewed',
     why: 'The log already contains the revocation of the lease. So the client loses a lease that it has just renewed.',
     seeds: 450,
-    detectedAt: 8,
+    detectedAt: 59,
     edits: [
       edit(
         'lease/lease-expiry.js',

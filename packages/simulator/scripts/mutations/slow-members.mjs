@@ -20,13 +20,13 @@ export const slowMembers = [
   {
     name: 'vote request does not wait for the sync',
     why: 'A candidate wins without its own vote, and forgets its term in a power loss. It can then lead that term again.',
-    detectedAt: 10,
+    detectedAt: 15,
     edits: [edit('loop/ready-messages.js', 'message.type === MessageType.MsgVote)', 'false)')],
   },
   {
     name: 'leader counts itself before its sync',
     why: 'An entry is committed although only a minority has it on disk. A power loss then removes an acknowledged write.',
-    detectedAt: 10,
+    detectedAt: 23,
     edits: [
       edit(
         'loop/replica-loop.js',
@@ -69,13 +69,13 @@ export const slowMembers = [
   {
     name: 'lease bound: confirmation lasts beyond the election timeout',
     why: 'A replaced leader promises more time than its successor has added to the lease.',
-    detectedAt: 20,
+    detectedAt: 125,
     edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 1.3')],
   },
   {
     name: 'lease bound: new leader adds half an election timeout',
     why: 'The lease ends before the TTL of the last renewal at the replaced leader.',
-    detectedAt: 70,
+    detectedAt: 170,
     edits: [
       edit('member/leadership.js', 'promote(this.options.electionMs + ', 'promote(this.options.electionMs / 2 + '),
     ],
@@ -83,13 +83,13 @@ export const slowMembers = [
   {
     name: 'lease bound: followers replace etcd early',
     why: 'etcd renews leases for up to two election timeouts, and its successor adds only one.',
-    detectedAt: 5,
+    detectedAt: 190,
     edits: [edit('member/peer-request-handler.js', 'this.deps.releases.isQuorate(id)', 'true')],
   },
   {
     name: 'lease bound: returned majority adds no time',
     why: 'Restarted followers elect a leader early, while etcd still renews leases.',
-    detectedAt: 5,
+    detectedAt: 20,
     edits: [edit('member/leadership.js', 'this.etcdMarginMs = this.savedElectionMs();', '')],
   },
   {
@@ -101,19 +101,19 @@ export const slowMembers = [
   {
     name: 'lease bound: reported lease adopts its old time',
     why: 'The new leader reports its estimate, and then ends the lease sooner.',
-    detectedAt: 5,
+    detectedAt: 10,
     edits: [edit('lease/lease-expiry.js', 'Math.max(expiryMs, lease.reportedMs)', 'expiryMs')],
   },
   {
     name: 'lease bound: request for the TTL does not wait for the handover',
     why: 'A client that polls the TTL restarts the lease at each transfer.',
-    detectedAt: 5,
+    detectedAt: 40,
     edits: [edit('services/leader-leases.js', 'this.deps.whenAdopted()', 'undefined')],
   },
   {
     name: 'lease bound: confirmation is short',
     why: 'Nearly every renewal waits for a round.',
-    detectedAt: 50,
+    detectedAt: 60,
     edits: [edit('services/leader-leases.js', 'renewalShare = 0.9', 'renewalShare = 0.05')],
   },
   {
@@ -125,7 +125,7 @@ export const slowMembers = [
   {
     name: 'lease bound: renewal ignores a proposed checkpoint',
     why: 'The next leader uses the remaining time from before the renewal.',
-    detectedAt: 10,
+    detectedAt: 25,
     edits: [edit('lease/lease-expiry.js', ' || lease.pendingCheckpointSeconds > 0', '')],
   },
   {

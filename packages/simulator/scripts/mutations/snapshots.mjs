@@ -77,7 +77,7 @@ export const snapshots = [
     name: 'lessor keeps the old leases after a snapshot',
     why: 'The member keeps leases that expired while it was isolated, and lacks the leases that were granted in that time.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 5,
     edits: [edit('member/member-state.js', 'this.lessor.restore(backend);', '')],
   },
   {

@@ -20,7 +20,7 @@ export const watches = [
     name: 'header of a watch runs ahead of its events',
     why: 'A client that resumes after the header loses the rest of its backlog.',
     seeds: 300,
-    detectedAt: 1,
+    detectedAt: 4,
     edits: [edit('watch/catch-up.js', 'part.nextRevision - 1', 'history.currentRevision')],
   },
   {
@@ -115,14 +115,14 @@ export const watches = [
     name: 'watch ignores the compaction of a snapshot',
     why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
-    detectedAt: 120,
+    detectedAt: 31,
     edits: [edit('watch/watch-hub.js', 'this.cancelBelow(history.compactRevision);', '')],
   },
   {
     name: 'watches keep the old store after a snapshot',
     why: 'The watches read the old database, which gets no more changes.',
     seeds: 20,
-    detectedAt: 2,
+    detectedAt: 5,
     edits: [edit('member/member-parts.js', 'hub.restore(state.store);', '')],
   },
 ];
