@@ -3,8 +3,7 @@ import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/bas
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
 import type { Warnings } from '../warnings.ts';
-import { hasTime } from './read-back.ts';
-import { SchemaUpdate } from './schema-update.ts';
+import { SchemaUpdate, type UpdateCalls } from './schema-update.ts';
 import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
@@ -106,9 +105,12 @@ export function json<Value = unknown, Input = unknown>(
   };
   const update = (source: string | undefined, isStoredForm: boolean): Update<unknown> => {
     const write = (changed: string) => utf8ToBytes(source === undefined ? changed : keepNumbers(source, changed));
-    if (schema !== undefined && !isStoredForm) {
-      const merger = new SchemaUpdate(parse, source);
-      return { given: merger.given, encode: (value) => write(merger.apply(value, stringify)), hasTime };
+    // For a missing key, the function has no output to change. Its result is stored as `put` stores it.
+    if (schema !== undefined && source !== undefined && !isStoredForm) {
+      const update = new SchemaUpdate({ parse, stringify }, source);
+      const run = (calls: UpdateCalls<unknown>) =>
+        update.run(calls).then((result) => ({ value: result.value, encoded: write(result.source) }));
+      return { given: update.given, encode: (value) => write(update.apply(value)), run };
     }
     return {
       given: source === undefined ? undefined : json().decode(utf8ToBytes(source)),
@@ -119,13 +121,18 @@ export function json<Value = unknown, Input = unknown>(
   return codec;
 }
 
-/** One attempt of an update. */
+interface Updated<Value> {
+  readonly value: Value;
+  readonly encoded: Uint8Array;
+}
+
+/** One attempt of an update. The codec and the client may come from different releases of this package. */
 interface Update<Value> {
   /** The program's function gets this value. */
   readonly given: Value | undefined;
   encode(value: Value): Uint8Array;
-  /** If it returns true, `encode` must run after the clock has advanced, to notice a schema that reads the clock. */
-  hasTime?(value: Value): boolean;
+  /** Replaces both of these for a codec that may need several calls of the function. */
+  run?(calls: UpdateCalls<Value>): Promise<Updated<Value>>;
 }
 
 interface JsonInternals extends ValueCodec<unknown> {
@@ -153,6 +160,13 @@ export function beginUpdate<Value>(
   const given = stored && !(own && isStoredForm) ? codec.decode(stored) : undefined;
   const update = own?.update(stored && text.decode(stored), isStoredForm) as Update<Value> | undefined;
   return update ?? { given, encode: (value) => codec.encode(value) };
+}
+
+/** Calls the program's function, and returns its result with the bytes to store. */
+export async function runUpdate<Value>(update: Update<Value>, calls: UpdateCalls<Value>): Promise<Updated<Value>> {
+  if (update.run !== undefined) return await update.run(calls);
+  const value = await calls.change(update.given);
+  return { value, encoded: copyBytes(update.encode(value)) };
 }
 
 /** Returns a codec that writes `value` as it is now, because the program may change it before a later write. */

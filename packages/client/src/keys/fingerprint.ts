@@ -11,6 +11,11 @@ export function hasFields(value: unknown): value is Fields {
   return isData && !(Symbol.iterator in value || hasToJson(value));
 }
 
+export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
+
+/** Returns a text that is equal for the same field of all items of a list. */
+export const columnOf = (path: Path): string => JSON.stringify(path.map((name) => (/^\d+$/.test(name) ? 0 : name)));
+
 /** Reads a field, but not an inherited property such as `constructor`. */
 export const fieldOf = (fields: Fields, name: string): unknown =>
   Object.hasOwn(fields, name) ? fields[name] : undefined;

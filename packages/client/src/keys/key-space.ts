@@ -17,7 +17,15 @@ import { runLocked } from '../locks/run-locked.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import { beginUpdate, bytes, codecForValue, codecWithWarnings, type JsonCodec, type ValueCodec } from './codecs.ts';
+import {
+  beginUpdate,
+  bytes,
+  codecForValue,
+  codecWithWarnings,
+  type JsonCodec,
+  runUpdate,
+  type ValueCodec,
+} from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
@@ -77,6 +85,8 @@ export class KeySpace<Value = string, Stored = never> {
   namespace(prefix: Key): KeySpace<Value, Stored>;
   /** Returns a key space for the keys that begin with a prefix, and converts their values with `codec`. */
   namespace<Other, Input = never>(prefix: Key, codec: JsonCodec<Other, Input>): KeySpace<Other, Input>;
+  /** With one type argument, `put` takes only values of that type. */
+  namespace<Other>(prefix: Key, codec: ValueCodec<Other>): KeySpace<Other>;
   namespace<Other>(prefix: Key, codec?: ValueCodec<Other>): KeySpace<Value> | KeySpace<Other> {
     const namespace = this.reader.namespace.child(prefix);
     return codec === undefined
@@ -85,7 +95,10 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   /** Returns a key space with the same keys and another type of values, for example `client.withValues(bytes)`. */
-  withValues<Other, Input = never>(codec: JsonCodec<Other, Input>): KeySpace<Other, Input> {
+  withValues<Other, Input = never>(codec: JsonCodec<Other, Input>): KeySpace<Other, Input>;
+  /** With one type argument, `put` takes only values of that type. */
+  withValues<Other>(codec: ValueCodec<Other>): KeySpace<Other>;
+  withValues<Other>(codec: ValueCodec<Other>): KeySpace<Other> {
     return new KeySpace(this.parts, this.reader.namespace, codec);
   }
 
@@ -150,10 +163,11 @@ export class KeySpace<Value = string, Stored = never> {
   /**
    * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
    * another client writes the key in between, `change` runs again. The updates of this client take turns. The key keeps
-   * its lease unless the options say otherwise. With `json(schema)`, the fields that `change` leaves alone keep their
-   * stored form. Fields that the schema does not know stay with their object if `change` edits or spreads it.
+   * its lease unless the options say otherwise. With `json(schema)`, only the fields that `change` has changed are
+   * written. If `change` copies an inner object with fields that the schema does not know, it runs again to show which
+   * copy owns them.
    * @throws ConflictError if conflicts continue until the timeout
-   * @throws InvalidValueError if a read might not return the result, or unknown fields might be lost; use
+   * @throws InvalidValueError if a read might not return a changed field, or unknown fields might be lost; use
    * `updateStored`
    */
   async update(
@@ -201,14 +215,13 @@ export class KeySpace<Value = string, Stored = never> {
     const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
     const call = { timeoutMs, signal };
     const { codec } = this.reader;
+    const whenClockHasTicked = () => delay(clock, clockTickMs);
     const endMs = clock.nowMs() + timeoutOr(defaultTimeoutMs, timeoutMs);
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.withValues(bytes).get(key, call);
       const update = beginUpdate(codec, current?.value, isStoredForm);
-      const value = await change(update.given);
-      if (update.hasTime?.(value)) await delay(clock, clockTickMs);
-      const encoded = copyBytes(update.encode(value));
+      const { value, encoded } = await runUpdate(update, { change, whenClockHasTicked });
       const writer = this.withValues({ encode: () => encoded, decode: (stored) => codec.decode(stored) });
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {

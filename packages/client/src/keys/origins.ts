@@ -1,99 +1,99 @@
-import { type Fields, fieldOf, fingerprint, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
+import { hasToJson, typeOf } from '@quorate/base';
+import { type Fields, fieldOf, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
+import { isConverted, isRespelled, storedItemsOf } from './stored-form.ts';
 
-/** The stored form of a part of the schema's output. */
+/** A part of the value that the function of an update gets, with its stored form. */
 export interface Origin {
   readonly path: Path;
-  /** It is undefined if the schema has supplied the part. */
+  readonly value: unknown;
+  /** The fingerprint of the value before the call. */
+  readonly print: string;
+  /** The same for the fields that `toJSON` of an instance hides. */
+  readonly innerPrint: string;
+  /** It is undefined if the schema has supplied the part, as a default or by a computation. */
   readonly stored: unknown;
-  /** An unchanged copy of the part. */
-  readonly before: unknown;
-  /** The origins of the fields or items. It is undefined if they cannot be traced. */
-  readonly parts?: ReadonlyMap<string, Origin> | undefined;
-  /** The part has unknown fields or converted values. Those of a traced object within it do not count. */
+  readonly parts: ReadonlyMap<string, Origin>;
+  /** Each of the parts has a known stored form. */
+  readonly isTraced: boolean;
+  /**
+   * The part has unknown fields, or values that the schema converts. Those of the traced objects within it do not
+   * count.
+   */
   readonly hidesData: boolean;
+  /** The schema supplies another value at each read, such as a random id. */
+  readonly isUnstable: boolean;
 }
 
-export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
+export const idOf = (path: Path): string => JSON.stringify(path);
+export const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
 export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
-export const normalize = (one: unknown) => (typeof one === 'string' ? one.normalize().trim().toLowerCase() : one);
-const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
-const leavesOf = (part: unknown, at = ''): [string, string][] =>
-  isContainer(part) ? namesOf(part).flatMap((key) => leavesOf(part[key], `${at}/${key}`)) : [[at, fingerprint(part)]];
+export const isTracedObject = ({ isTraced, value }: Origin): boolean => isTraced && !Array.isArray(value);
+export const innerPrintOf = (value: unknown): string =>
+  typeOf(value) === 'Object' && hasToJson(value as object)
+    ? fingerprint({ ...(value as object), toJSON: undefined })
+    : '';
 
-export const hidingPartsOf = (origin: Origin): Origin[] =>
-  origin.parts ? [...(origin.hidesData ? [origin] : []), ...[...origin.parts.values()].flatMap(hidingPartsOf)] : [];
-
-/** Returns each field in which all items differ, with the index of the item for each value. */
-export const keysOf = (items: readonly unknown[]): [string, Map<unknown, number>][] =>
-  (hasFields(items[0]) ? namesOf(items[0]) : [])
-    .map((name): [string, Map<unknown, number>] => [name, new Map(items.map((item, i) => [partAt(item, [name]), i]))])
-    .filter(([, indexes]) => indexes.size === items.length && !indexes.has(undefined));
-
-/** A schema may sort a list. The order is proven if no value has moved, and converted items keep a unique value. */
-function keepsOrder(stored: readonly unknown[], read: readonly unknown[]): boolean {
-  if (stored.length !== read.length || read.length === 1) return stored.length === read.length;
-  const [olds = [], reads = []] = [stored, read].map((items) => items.map((item) => new Map(leavesOf(item))));
-  const only = (items: typeof olds, others: typeof olds) =>
-    items.flatMap((item, i) => [...item].filter(([path, print]) => others[i]?.get(path) !== print).map(String));
-  const gained = new Set(only(reads, olds));
-  if (only(olds, reads).some((leaf) => gained.has(leaf))) return false;
-  if (olds.every((old, i) => [...old].every(([path, print]) => (reads[i]?.get(path) ?? print) === print))) return true;
-  return keysOf(stored).some(([name, indexes]) => read.every((one, i) => indexes.get(partAt(one, [name])) === i));
+/** Copies the plain objects and lists of an output, because a schema may freeze them, or use one in several places. */
+function copyOf(value: unknown): unknown {
+  if (Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype) return value.map(copyOf);
+  // A copy of an instance would lack its private fields.
+  if (!hasFields(value) || !isPlain(value)) return value;
+  const copy = Object.create(Object.getPrototypeOf(value));
+  for (const key of Reflect.ownKeys(value)) {
+    const enumerable = Object.prototype.propertyIsEnumerable.call(value, key);
+    const field = Reflect.get(value, key);
+    const part = enumerable ? copyOf(field) : field;
+    Object.defineProperty(copy, key, { value: part, enumerable, writable: true, configurable: true });
+  }
+  return copy;
 }
 
-/** Tells whether the output lacks anything of a stored part, apart from the normalizations of a list. */
-function isConverted(stored: unknown, read: unknown): boolean {
-  if (!Array.isArray(stored) || !Array.isArray(read)) return (stored ?? read) !== read && !isSame(stored, read);
-  const prints = new Set(read.map(normalize).map(fingerprint));
-  return !stored.every((item) => item === null || prints.has(fingerprint(normalize(item))));
-}
+/** The value of one call of the function. It knows each object of the value by its identity. */
+export class Origins {
+  readonly root: Origin;
+  /** The objects whose stored form is known, without the root. */
+  readonly objects = new Map<string, Origin>();
+  private readonly byValue = new Map<unknown, Origin>();
 
-export function trace(stored: unknown, before: unknown, path: Path = []): Origin {
-  const untraced = () => ({ path, stored, before, hidesData: isConverted(stored, before) });
-  const areLists = Array.isArray(stored) && Array.isArray(before);
-  if (!(areLists ? keepsOrder(stored, before) : hasFields(stored) && hasFields(before))) return untraced();
-  const [old, read] = [stored as Fields, before as Fields];
-  const parts = new Map(namesOf(read).map((name) => [name, trace(fieldOf(old, name), read[name], [...path, name])]));
-  const isHidden = (part?: Origin) => part === undefined || (part.hidesData && part.parts === undefined);
-  const hidesData = Object.keys(old).some((name) => isHidden(parts.get(name)));
-  return areLists && hidesData ? untraced() : { path, stored, before, parts, hidesData };
-}
+  /** @param earlier the output of an earlier read of the same stored value */
+  constructor(stored: unknown, output: unknown, earlier: unknown) {
+    this.root = this.trace(stored, copyOf(output), earlier, []);
+  }
 
-/** Links the objects of an output to their origins. A symbol on an object also links the copies that a spread makes. */
-export class Links {
-  /** The field names of the objects that hide data. Objects without such a field need no symbol. */
-  readonly names = new Set<string>();
-  private readonly origins = new Map<unknown, Origin>();
-  private readonly visited = new Set<object>();
+  of(value: unknown): Origin | undefined {
+    return this.byValue.get(value);
+  }
 
-  /** Returns a linked copy of `value`. A schema may freeze its output, or return a constant. */
-  add(value: unknown, origin: Origin): unknown {
-    if (typeof value !== 'object' || value === null) return value;
-    // A copy of an instance would lack its private fields.
-    const copy = Array.isArray(value) ? [...value] : isPlain(value) ? { ...value } : value;
-    this.origins.set(copy, origin);
-    for (const [name, part] of isContainer(value) ? Object.entries(value) : []) {
-      const untraced = { ...origin, stored: undefined, parts: undefined, before: partAt(origin.before, [name]) };
-      Reflect.set(copy, name, this.add(part, origin.parts?.get(name) ?? untraced));
+  /** Tells whether the function has left a part alone that has no traced parts. */
+  isUnchanged(origin: Origin, after: unknown): boolean {
+    if (origin.print !== fingerprint(after) || origin.innerPrint !== innerPrintOf(after)) return false;
+    if (typeof after !== 'object' || after === null) return true;
+    // Objects that look equal may have changed their places.
+    if (isContainer(after))
+      return (
+        (this.of(after) ?? origin) === origin &&
+        [...origin.parts].every(([name, part]) => this.isUnchanged(part, fieldOf(after, name)))
+      );
+    // The fingerprint of some instances is only their type.
+    return after === origin.value || origin.print !== typeOf(after);
+  }
+
+  private trace(stored: unknown, value: unknown, earlier: unknown, path: Path): Origin {
+    const forms = Array.isArray(value) ? storedItemsOf(stored, value) : hasFields(stored) && hasFields(value) && stored;
+    const parts = new Map<string, Origin>();
+    for (const name of isContainer(value) ? namesOf(value) : []) {
+      const [form, part, other] = [forms || {}, value, Object(earlier)].map((one) => fieldOf(one as Fields, name));
+      parts.set(name, this.trace(form, part, other, [...path, name]));
     }
-    const symbol = Symbol('origin');
-    if (hasFields(copy) && this.isMarked(origin) && Reflect.set(copy, symbol, true)) this.origins.set(symbol, origin);
-    this.visited.add(copy);
-    return copy;
-  }
-
-  readonly isMarked = ({ before, hidesData }: Partial<Origin>): boolean =>
-    hidesData || Object.keys(Object(before)).some((name) => this.names.has(name));
-
-  /** Returns the origin of an object, and those of the objects that the program has spread into it. */
-  of(value: object): Origin[] {
-    this.visited.add(value);
-    return [...new Set([value, ...Object.getOwnPropertySymbols(value)].flatMap((one) => this.origins.get(one) ?? []))];
-  }
-
-  /** Removes the symbols, because the program may keep the objects. */
-  close(): void {
-    for (const one of this.visited)
-      for (const key of Object.getOwnPropertySymbols(one)) if (this.origins.has(key)) Reflect.deleteProperty(one, key);
+    const isHidden = (part?: Origin) => part === undefined || (part.hidesData && !isTracedObject(part));
+    const hidesData = forms
+      ? Object.keys(forms).some((name) => isHidden(parts.get(name)))
+      : isConverted(stored, value) && !isRespelled(stored, value);
+    const isUnstable = stored === undefined && !isSame(value, earlier);
+    const [print, innerPrint] = [fingerprint(value), innerPrintOf(value)];
+    const origin = { path, value, print, innerPrint, stored, parts, isTraced: Boolean(forms), hidesData, isUnstable };
+    if (isContainer(value)) this.byValue.set(value, origin);
+    if (path.length > 0 && isTracedObject(origin)) this.objects.set(idOf(path), origin);
+    return origin;
   }
 }

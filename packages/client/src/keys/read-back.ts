@@ -1,71 +1,214 @@
-import { attempt } from '@quorate/base';
+import { attempt, groupBy, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { fingerprint, hasFields, isSame, type Path, partAt } from './fingerprint.ts';
-import { normalize } from './origins.ts';
+import {
+  columnOf,
+  type Fields,
+  fieldOf,
+  fingerprint,
+  hasFields,
+  isContainer,
+  isSame,
+  type Path,
+  partAt,
+} from './fingerprint.ts';
+import type { Origin } from './origins.ts';
+import { normalize } from './stored-form.ts';
+
+/** A part of a function's result, and the form in which the update stores it. */
+export interface Written {
+  /**
+   * - `kept`: the function has left the part alone, so it is not read back.
+   * - `same`: the part keeps its stored form in another place, where it must read as before.
+   * - `assumed`: the same for a field of a new object that looks like a field of a gone object.
+   * - `hidden`: the part is a field that the schema does not know.
+   * - `changed`: the part is stored as the function has returned it, or is removed.
+   * - `object`, `list`: the part has parts.
+   */
+  readonly kind: 'kept' | 'same' | 'assumed' | 'hidden' | 'changed' | 'object' | 'list';
+  readonly wanted: unknown;
+  readonly form: unknown;
+  /** The part that was in this place. */
+  readonly place?: Origin | undefined;
+  readonly parts?: ReadonlyMap<string, Written>;
+}
+
+/** The place of a part in the stored value, and in the output. They differ in a list that the schema sorts. */
+interface Paths {
+  readonly stored: Path;
+  readonly read: Path;
+}
+
+/** A changed part that the schema reads as another value. */
+interface Conversion extends Paths {
+  readonly part: Written;
+  readonly output: unknown;
+}
 
 export function refusal(path: Path, reason = 'the schema converts or hides a part of it'): InvalidValueError {
   const problem = `update cannot store the change of ${path.join('.') || 'the value'}, because ${reason}`;
   return new InvalidValueError(`${problem}; updateStored changes the stored form`);
 }
 
-/** Tells whether a value may contain a date, or a number of seconds or milliseconds since 1970. */
-export const hasTime = (value: unknown): boolean =>
-  /\b([12]\d{9}|[12]\d{12})\b|\b20\d\d[-/. ]|[-/. ]20\d\d\b/.test(fingerprint(value));
+/** Returns another value of the same type. */
+export const another = (leaf: unknown): unknown => (typeof leaf === 'boolean' ? !leaf : (leaf as number) + 1);
 
-/** A schema may trim a text or change its case. It may sort a list of texts or numbers, and remove duplicates. */
-function isNormalized(wanted: unknown, read: unknown): boolean {
-  if (!Array.isArray(wanted) || wanted.some((item) => typeof item === 'object'))
-    return normalize(wanted) === normalize(read);
-  const sorted = wanted.toSorted((a, b) => (a < b ? -1 : 1));
-  return [sorted, [...new Set(sorted)], [...new Set(wanted)]].some((form) => isSame(form, read));
+const misread = (path: Path): InvalidValueError => refusal(path, 'the schema would read it as another value');
+const below = ({ stored, read }: Paths, name: string, readName = name): Paths => ({
+  stored: [...stored, name],
+  read: [...read, readName],
+});
+
+/** The schema may compute a field that was not stored, and so ignore what the update writes there. */
+const isIgnored = (place: Origin, wanted: unknown, read: unknown): boolean =>
+  fingerprint(read) === place.print ||
+  (typeOf(wanted) === typeOf(read) && !Array.isArray(read) && normalize(wanted) !== normalize(read));
+
+/** Returns a copy of a stored value with other parts at these paths. */
+function replaced(root: unknown, changes: readonly (readonly [Path, unknown])[]): string {
+  const holder = { root: JSON.parse(JSON.stringify(root)) };
+  for (const [path, value] of changes) {
+    const steps = ['root', ...path];
+    const name = steps.pop() as string;
+    Object.defineProperty(partAt(holder, steps), name, { value, enumerable: true });
+  }
+  return JSON.stringify(holder.root);
 }
 
-/** Asks the schema how it reads a stored form. */
+/** Asks the schema how it reads the changes of an update. A schema cannot be inverted, so this is the only way. */
 export class ReadBack {
-  /** The stored objects that hide data, each with the names of its known fields. */
-  readonly known = new Map<unknown, Pick<ReadonlySet<string>, 'has'>>();
-  readonly parse: (source: string) => unknown;
-  private readonly probes = new Map<unknown, unknown[]>();
+  /** A field that the merge has only assumed to be unchanged reads as another value. */
+  hasWrongAssumption = false;
+  private readonly parse: (source: string) => unknown;
+  private readonly stored: unknown;
   private readonly inputs = new Map<string, boolean>();
+  private root: Written | undefined;
+  private conversions: Conversion[] = [];
+  private probes: unknown[] | undefined;
 
-  constructor(parse: (source: string) => unknown) {
+  constructor(parse: (source: string) => unknown, stored: unknown) {
     this.parse = parse;
+    this.stored = stored;
   }
 
   /** Tells whether the schema would read a stored field at this path. It ignores a field that it computes. */
-  isInput(root: unknown, path: Path, value: unknown): boolean {
-    const [object, name = '', shape] = [partAt(root, path.slice(0, -1)), path.at(-1), `${path.length} ${path.at(-1)}`];
-    const reads = (field: unknown) => {
-      const source = JSON.stringify(root, (_, part) => (part === object ? { ...part, [name]: field } : part));
-      return attempt(() => isSame(partAt(this.parse(source), path), value));
-    };
-    if (!this.inputs.has(shape)) this.inputs.set(shape, reads(value) === true && !reads([[]]));
-    return this.inputs.get(shape) === true;
+  isInput(path: Path, value: unknown): boolean {
+    const column = columnOf(path);
+    const reads = (field: unknown) =>
+      attempt(() => isSame(partAt(this.parse(replaced(this.stored, [[path, field]])), path), value));
+    if (!this.inputs.has(column)) this.inputs.set(column, reads(value) === true && !reads([[]]));
+    return this.inputs.get(column) === true;
   }
 
-  /** Refuses if a part of the output depends on a field that the output lacks, as after a renaming. */
-  checkIndependent(root: unknown, path: Path): void {
-    const { known, probes } = this;
-    if (!known.has(partAt(root, path.slice(0, -1)))) return;
-    function strip(this: unknown, name: string, part: unknown): unknown {
-      return known.get(this)?.has(name) === false ? undefined : part;
+  /** @throws InvalidValueError unless the schema reads each change as it is meant */
+  check(root: Written, source: string): void {
+    [this.root, this.conversions, this.probes] = [root, [], undefined];
+    this.checkPart(root, this.parse(source), { stored: [], read: [] });
+    // One rejected output must not hide the other conversions. The items of a list are tried together.
+    for (const group of groupBy(this.conversions, ({ stored }) => columnOf(stored)).values())
+      this.checkConversions(group);
+  }
+
+  private checkPart(part: Written, read: unknown, paths: Paths, parent?: Written): void {
+    const { kind, wanted, place } = part;
+    const isSupplied = place !== undefined && place.stored === undefined && place.value !== undefined;
+    if (kind === 'kept') return;
+    if (kind === 'hidden') {
+      // Hidden data must not appear, as it could in another place or another variant of a union.
+      if (read !== undefined) throw refusal(paths.stored);
+      return;
     }
-    const read = (replacer?: typeof strip) => attempt(() => this.parse(JSON.stringify(root, replacer)));
-    // The third output shows a random default.
-    if (!probes.has(root)) probes.set(root, [read(), read(strip), read()]);
-    const [first, bare, again] = (probes.get(root) ?? []).map((output) => partAt(output, path));
-    if (bare === undefined || (!isSame(first, bare) && isSame(first, again)))
-      throw refusal(path, 'the schema computes it from other fields');
+    if (isSupplied && (wanted === undefined || isContainer(wanted))) this.checkIndependent(paths, parent);
+    if (wanted === undefined || isSame(wanted, read)) return;
+    this.hasWrongAssumption ||= kind === 'assumed';
+    if (kind === 'same' || kind === 'assumed') throw misread(paths.stored);
+    if (kind === 'object' && hasFields(read)) this.checkFields(part, read, paths);
+    else if (kind === 'list' && Array.isArray(read) && read.length === part.parts?.size)
+      this.checkItems(part, read, paths);
+    else if (!isSame(part.form, wanted)) throw misread(paths.stored);
+    else if (isSupplied && isIgnored(place, wanted, read)) throw misread(paths.stored);
+    else this.conversions.push({ ...paths, part, output: read });
   }
 
-  /** Refuses unless `read`, the output for `root`, equals `wanted` apart from defaults and normalizations. */
-  check(root: unknown, wanted: unknown, read: unknown, path: Path = []): void {
-    if (isSame(wanted, read)) return;
-    const areLists = Array.isArray(wanted) && Array.isArray(read);
-    if (wanted === undefined || isNormalized(wanted, read)) this.checkIndependent(root, path);
-    else if (areLists ? wanted.length === read.length : hasFields(wanted) && hasFields(read))
-      for (const name of new Set([wanted, read].flatMap((one) => Object.keys(one as object))))
-        this.check(root, partAt(wanted, [name]), partAt(read, [name]), [...path, name]);
-    else throw refusal(path, 'the schema would read it as another value');
+  private checkFields(object: Written, read: Fields, paths: Paths): void {
+    for (const [name, part] of object.parts ?? []) {
+      // As `put` does, an update stores a new field that the schema does not know.
+      const isUnknown = part.place === undefined && !Object.hasOwn(read, name) && isSame(part.form, part.wanted);
+      if (isUnknown) continue;
+      const field = fieldOf(read, name);
+      if (field === undefined && part.wanted !== undefined && part.kind !== 'kept') {
+        this.hasWrongAssumption ||= part.kind === 'assumed';
+        throw misread([...paths.stored, name]);
+      }
+      this.checkPart(part, field, below(paths, name), object);
+    }
+  }
+
+  /** The schema may sort a list. So equal items are paired first, and then the others in their order. */
+  private checkItems(list: Written, read: readonly unknown[], paths: Paths): void {
+    const items = [...(list.parts?.values() ?? [])];
+    const [prints, readPrints] = [items.map(({ wanted }) => fingerprint(wanted)), read.map(fingerprint)];
+    const moved = [...read.keys()].filter((i) => prints[i] !== readPrints[i]);
+    const free = groupBy(moved.toReversed(), (i) => readPrints[i]);
+    const equals = prints.map((print, i) => (print === readPrints[i] ? i : free.get(print)?.pop()));
+    const rest = [...free.values()].flat().sort((a, b) => b - a);
+    const indexes = equals.map((index) => index ?? (rest.pop() as number));
+    if (indexes.some((index, i) => index !== i)) {
+      // A second sort changes nothing, unlike a second reversal.
+      const sorted: unknown[] = [];
+      for (const [i, index] of indexes.entries()) sorted[index] = items[i]?.form;
+      const again = attempt(() => partAt(this.parse(replaced(this.root?.form, [[paths.stored, sorted]])), paths.read));
+      if (equals.some((index) => index !== undefined && !isSame(partAt(again, [`${index}`]), read[index])))
+        throw misread(paths.stored);
+    }
+    for (const [i, index] of indexes.entries())
+      this.checkPart(items[i] as Written, read[index], below(paths, `${i}`, `${index}`));
+  }
+
+  /**
+   * A conversion is harmless if a second one changes nothing, as with `trim`. It is also harmless if the function has
+   * returned the stored form, which shows in its type. Otherwise, as with a change of the unit, nobody can tell which
+   * form the program means.
+   */
+  private checkConversions(group: readonly Conversion[]): void {
+    const changes = group.map(({ stored, output }) => [stored, output] as const);
+    const again = attempt(() => ({ root: this.parse(replaced(this.root?.form, changes)) }));
+    for (const { stored, read, part, output } of group) {
+      const { wanted, place } = part;
+      const hasOtherUnit = typeof wanted === 'number' && typeof output === 'number' && place?.hidesData === true;
+      const isHarmless =
+        again === undefined ? typeOf(wanted) !== typeOf(output) : isSame(partAt(again.root, read), output);
+      if (hasOtherUnit || !isHarmless) throw misread(stored);
+    }
+    const [first] = group as [Conversion];
+    if (first.stored.length > 0 && this.isConstant(first)) throw misread(first.stored);
+  }
+
+  /** Tells whether the output depends neither on the written field nor on its siblings, as a renamed default does. */
+  private isConstant({ stored, read, output }: Conversion): boolean {
+    const parent = stored.slice(0, -1);
+    const readWith = (path: Path, value: unknown) =>
+      attempt(() => ({ part: partAt(this.parse(replaced(this.root?.form, [[path, value]])), read) }));
+    const own = readWith(stored, [[]]);
+    if (own === undefined || !isSame(own.part, output)) return false;
+    return Object.entries(partAt(this.root?.form, parent) as Fields).every(([name, sibling]) => {
+      const other = isContainer(sibling) ? undefined : readWith([...parent, name], another(sibling));
+      return other === undefined || isSame(other.part, output);
+    });
+  }
+
+  /** Refuses if a part of the output depends on a hidden field of its object, as after a renaming. */
+  private checkIndependent(paths: Paths, parent: Written | undefined): void {
+    if (![...(parent?.parts?.values() ?? [])].some(({ kind }) => kind === 'hidden')) return;
+    const strip = ({ kind, form, parts }: Written): unknown => {
+      if (parts === undefined) return kind === 'hidden' ? undefined : form;
+      const entries = [...parts].map(([name, part]) => [name, strip(part)] as const);
+      return Array.isArray(form) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
+    };
+    const root = this.root as Written;
+    // The third output shows a random default.
+    this.probes ??= [root.form, strip(root), root.form].map((form) => attempt(() => this.parse(JSON.stringify(form))));
+    const [first, bare, again] = this.probes.map((output) => partAt(output, paths.read));
+    if (this.probes[1] === undefined || (!isSame(first, bare) && isSame(first, again)))
+      throw refusal(paths.stored, 'the schema computes it from other fields');
   }
 }

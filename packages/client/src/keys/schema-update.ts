@@ -1,125 +1,188 @@
-import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
-import { type Fields, fieldOf, hasFields, isSame, partAt } from './fingerprint.ts';
-import { hidingPartsOf, isContainer, isPlain, keysOf, Links, type Origin, trace } from './origins.ts';
-import { hasTime, ReadBack, refusal } from './read-back.ts';
+import { hasFields, isSame } from './fingerprint.ts';
+import { type Call, describeChanges, type Lineage, Marks } from './marks.ts';
+import { Merge } from './merge.ts';
+import { idOf, isPlain, isTracedObject, type Origin, Origins } from './origins.ts';
+import { Owners } from './owners.ts';
+import { ReadBack, refusal } from './read-back.ts';
 
-/** One `update` with a schema. It applies the changes of the schema's output to the stored forms of its objects. */
+export interface SchemaUpdateDeps {
+  /** Validates a JSON text, and returns the output of the schema. */
+  readonly parse: (source: string) => unknown;
+  readonly stringify: (value: unknown) => string;
+}
+
+export interface UpdateCalls<Value> {
+  /** The program's function. */
+  readonly change: (value: Value | undefined) => Promise<Value>;
+  /** Resolves when `Date.now()` has changed. */
+  readonly whenClockHasTicked: () => Promise<void>;
+}
+
+interface Result {
+  /** The result of the last call of the function. */
+  readonly value: unknown;
+  readonly source: string;
+}
+
+/** Matches a date, or a number of milliseconds since 1970. */
+const time = /\b[12]\d{12}\b|\b20\d\d-/;
+
+type Change = UpdateCalls<unknown>['change'];
+
+const callWith = async (change: Change, origins: Origins): Promise<Call> => ({
+  origins,
+  result: await change(origins.root.value),
+});
+const hasPart = (origin: Origin, matches: (part: Origin) => boolean): boolean =>
+  matches(origin) || [...origin.parts.values()].some((part) => hasPart(part, matches));
+const isOpaque = ({ value, parts }: Origin): boolean => hasFields(value) && !isPlain(value) && parts.size === 0;
+
+/**
+ * One `update` with a schema. The program changes the output of the schema, but the cluster stores its input.
+ *
+ * A call on plain values is the truth. {@link Owners} finds the stored form of each object of its result, {@link Merge}
+ * applies the changed fields to these forms, and {@link ReadBack} checks how the schema reads them. Calls on marked
+ * values only tell which new object is the copy of which old one.
+ */
 export class SchemaUpdate {
-  readonly given: unknown;
-  private readonly root: Origin;
-  private readonly links = new Links();
-  private readonly readBack: ReadBack;
-  private state = { storesDefaults: false, builtCount: 0, kept: new Set<Origin>(), replaced: [] as Origin[][] };
+  private readonly deps: SchemaUpdateDeps;
+  private readonly source: string;
+  private readonly stored: unknown;
+  private readonly firstOutput: unknown;
+  private readonly origins: Origins;
 
-  constructor(parse: (source: string) => unknown, source: string | undefined) {
-    const [output, before, stored] = [parse, parse, JSON.parse].map((read) => source && read(source));
-    this.root = trace(stored, before);
-    this.readBack = new ReadBack(parse);
-    for (const { stored, parts = new Map() } of hidingPartsOf(this.root)) {
-      this.readBack.known.set(stored, parts);
-      for (const name of parts.keys()) this.links.names.add(name);
-    }
-    this.given = this.links.add(output, this.root);
+  constructor(deps: SchemaUpdateDeps, source: string) {
+    this.deps = deps;
+    this.source = source;
+    this.firstOutput = deps.parse(source);
+    this.stored = JSON.parse(source);
+    this.origins = this.trace();
   }
 
-  /** Returns the JSON text to store. @throws InvalidValueError */
-  apply(wanted: unknown, stringify: (value: unknown) => string): string {
-    const write = (storesDefaults: boolean): string => {
-      this.state = { storesDefaults, builtCount: 0, kept: new Set(), replaced: [] };
-      const merged = this.merge(wanted, this.root);
-      const [lost] = this.state.replaced.find((all) => !all.some((one) => this.state.kept.has(one))) ?? [];
-      if (lost) throw refusal(lost.path, 'a new object takes its place, and lacks its stored data');
-      const source = stringify(merged);
-      this.readBack.check(merged, wanted, this.readBack.parse(source));
-      return source;
-    };
+  get given(): unknown {
+    return this.origins.root.value;
+  }
+
+  /** Returns the text to store for the result of a single call with {@link given}. It refuses in doubt. */
+  apply(result: unknown): string {
+    return this.write({ origins: this.origins, result }, undefined, new ReadBack(this.deps.parse, this.stored)).source;
+  }
+
+  /** @throws InvalidValueError, and the errors of the function */
+  async run({ change, whenClockHasTicked }: UpdateCalls<unknown>): Promise<Result> {
+    let { origins } = this;
+    // Two reads within a millisecond do not show that a default is the current time.
+    if (
+      hasPart(origins.root, ({ stored, print, isUnstable }) => stored === undefined && !isUnstable && time.test(print))
+    ) {
+      await whenClockHasTicked();
+      origins = this.trace();
+    }
+    const first = await callWith(change, origins);
+    const owners = guard(() => new Owners(first));
+    if (!owners.isInDoubt) {
+      const readBack = new ReadBack(this.deps.parse, this.stored);
+      try {
+        return this.write(first, undefined, readBack);
+      } catch (error) {
+        if (!readBack.hasWrongAssumption) throw error;
+      }
+    }
+    const { call, lineage } = await this.learnOwners(change, first, owners.gone);
+    return this.write(call, lineage, new ReadBack(this.deps.parse, this.stored));
+  }
+
+  private trace(): Origins {
+    return new Origins(this.stored, this.deps.parse(this.source), this.firstOutput);
+  }
+
+  /**
+   * Marks can disturb a function that lists the fields of an object, or compares objects. So each further call has
+   * fewer marks. The last one marks only the objects around the others.
+   */
+  private async learnOwners(
+    change: Change,
+    first: Call,
+    gone: readonly Origin[],
+  ): Promise<{ call: Call; lineage?: Lineage }> {
+    const parents = new Set(gone.flatMap(({ path }) => path.map((_, length) => idOf(path.slice(0, length)))));
+    const outer = gone.filter(({ path }) => parents.has(idOf(path)));
+    for (const [marked, survivesClones] of [
+      [gone, true],
+      [gone, false],
+      [outer, false],
+    ] as const) {
+      const found = marked.length === 0 ? undefined : await this.callWithMarks(change, marked, survivesClones);
+      if (found === undefined || found.changes !== describeChanges(first, found.lineage)) continue;
+      if (isSame(found.result, first.result)) return { call: first, lineage: found.lineage };
+      // A program may remember what its function has returned last, such as a random id.
+      const call = await callWith(change, this.trace());
+      if (found.changes !== guard(() => describeChanges(call, found.lineage)))
+        throw refusal([], 'the function changes other fields in each call');
+      return { call, lineage: found.lineage };
+    }
+    return { call: await callWith(change, this.trace()) };
+  }
+
+  /** Returns undefined if the function fails. */
+  private async callWithMarks(change: Change, marked: readonly Origin[], survivesClones: boolean) {
+    const [origins, marks] = [this.trace(), new Marks()];
+    for (const { path, hidesData, parts } of marked) {
+      const origin = origins.objects.get(idOf(path));
+      // A function is likely to list the fields of a record of objects.
+      const isRecord = !hidesData && [...parts.values()].every(isTracedObject);
+      if (origin !== undefined) marks.add(origin, survivesClones && !isRecord);
+    }
     try {
-      // An object may have other defaults in its new place.
-      return attempt(() => write(false)) ?? write(true);
-    } catch (cause) {
-      if (cause instanceof RangeError) throw new InvalidValueError('the value contains itself', { cause });
-      if (!(cause instanceof InvalidValueError && cause.cause)) throw cause;
-      throw new InvalidValueError(`${cause.message}; if the schema converts values, use updateStored`, cause);
+      const call = await callWith(change, origins);
+      const lineage = marks.find(call.result);
+      return { result: call.result, lineage, changes: describeChanges(call, lineage) };
+    } catch {
+      return undefined;
     } finally {
-      this.links.close();
+      marks.remove();
     }
   }
 
-  /** @param place the origin of the part that was in this place */
-  private merge(after: unknown, place?: Origin): unknown {
-    const { kept, replaced, builtCount, storesDefaults } = this.state;
-    if (place !== undefined && place.parts === undefined) {
-      const looksSame = isSame(place.before, after);
-      const isUnchanged = looksSame && this.isInPlace(after, place.before);
-      if (isUnchanged && (place.stored !== undefined || !storesDefaults)) return place.stored;
-      const isPrivate = looksSame && !isUnchanged && typeOf(after) === 'Object' && !hasFields(after);
-      if (isPrivate || (place.hidesData && isContainer(place.stored))) throw refusal(place.path);
-    }
-    if (!isContainer(after)) return after;
-    const [origins, keptCount, replacedCount] = [this.links.of(after), kept.size, replaced.length];
-    const hiding = origins.find(({ hidesData }) => hidesData);
-    if (hiding && !hiding.parts) throw refusal(hiding.path);
-    // Of two spread objects, the one of this place remains, unless the other replaces all its fields.
-    const names = [...(place?.parts?.keys() ?? [])];
-    const isMixed = place && !this.links.isMarked(place) && names.some((name) => name in after);
-    const isRival = (one: Origin) => place !== hiding || one.hidesData || names.every((name) => one.parts?.has(name));
-    if (hiding && (isMixed || kept.has(hiding) || origins.some((one) => one !== hiding && isRival(one))))
-      throw refusal(hiding.path, 'its stored data would reach another object');
-    const isBuilt = hasFields(after) && (origins.length === 0 || origins.some((origin) => kept.has(origin)));
-    for (const origin of origins) kept.add(origin);
-    if (isBuilt && this.links.isMarked({ before: after })) this.state.builtCount++;
-    if (isBuilt && place?.hidesData) replaced.push([place]);
-    // A place without hidden data only tells which defaults need not be stored.
-    const origin = hiding ?? origins[0] ?? (place?.hidesData ? undefined : place);
-    const merged = Array.isArray(after) ? this.mergeItems(after, origin) : this.mergeFields(after, origin);
-    // A part that has only new objects may be a deep copy.
-    if (place && kept.size === keptCount && this.state.builtCount > builtCount)
-      for (const part of hidingPartsOf(place)) replaced.push([part]);
-    // The new object replaces nothing if the old one has only moved.
-    if (isBuilt && place) for (const all of replaced.slice(replacedCount)) all.push(place);
-    return merged;
-  }
-
-  /** Objects that look equal may hide different data, and an instance without public fields may have changed. */
-  private isInPlace(value: unknown, before: unknown): boolean {
-    if (typeof value !== 'object' || value === null) return true;
-    if (hasFields(value) && !isPlain(value) && Object.keys(value).length === 0) return false;
-    const isOwn = Array.isArray(value) || this.links.of(value).some((origin) => origin.before === before);
-    return isOwn && Object.entries(value).every(([name, part]) => this.isInPlace(part, partAt(before, [name])));
-  }
-
-  /** A new item takes the place of the item that had its key, such as an id, or else its index. */
-  private mergeItems(after: readonly unknown[], list?: Origin): unknown[] {
-    const places = [...(list?.parts?.values() ?? [])];
-    const areEqual = (key: 'before' | 'stored') => places.every((one) => isSame(one[key], places[0]?.[key]));
-    // If all items look equal, only a changed item shows whether the schema reorders them.
-    const changed = (value: unknown) => (typeof value === 'boolean' ? !value : (value as number) + 1);
-    const follows = ({ path, before }: Origin) => this.readBack.isInput(this.root.stored, path, changed(before));
-    const areTwins = after.length > 0 && after.length < places.length && areEqual('before') && !areEqual('stored');
-    if (list && areTwins && ![...(places[0]?.parts?.values() ?? [])].some(follows)) throw refusal(list.path);
-    const keys = keysOf(places.map(({ before }) => before));
-    return Array.from(after, (item, index) => {
-      const keyed = keys.map(([name, indexes]) => places[indexes.get(partAt(item, [name])) ?? -1]);
-      return this.merge(item, keyed.find((place) => place && hidingPartsOf(place).length > 0) ?? places[index]);
+  private write(call: Call, lineage: Lineage | undefined, readBack: ReadBack): Result {
+    return guard(() => {
+      const owners = new Owners(call);
+      owners.assign(lineage);
+      const attempt = (assumesCopies: boolean, movesForms: boolean): string => {
+        const merge = new Merge(call, owners, readBack, { assumesCopies, movesForms });
+        const written = merge.run();
+        const source = this.deps.stringify(written.form);
+        try {
+          readBack.check(written, source);
+          return source;
+        } catch (error) {
+          // The new place of an object may have another schema.
+          if (movesForms && merge.hasMoves) return attempt(assumesCopies, false);
+          if (merge.hasAssumed && isInvalid(error)) return attempt(false, movesForms);
+          throw error;
+        }
+      };
+      const source = attempt(true, true);
+      const { root } = call.origins;
+      if (hasPart(root, isOpaque) && isSame(JSON.parse(source), this.stored))
+        throw refusal([], 'a change of private fields does not show');
+      return { value: call.result, source };
     });
   }
+}
 
-  private mergeFields(after: Fields, origin?: Origin): Fields {
-    const [stored, parts] = origin?.parts && hasFields(origin.stored) ? [origin.stored, origin.parts] : [{}, undefined];
-    const entries = [...new Set([origin?.hidesData ? stored : {}, after].flatMap(Object.keys))].map((name) => {
-      const [place, value, old] = [parts?.get(name), fieldOf(after, name), fieldOf(stored, name)];
-      if (place === undefined && value === undefined) return [name, old];
-      if (place === undefined && isContainer(old)) throw refusal([...(origin?.path ?? []), name]);
-      const merged = this.merge(value, place);
-      if (place === undefined || (old ?? undefined) !== undefined) return [name, merged];
-      if (isContainer(merged)) this.readBack.checkIndependent(this.root.stored, place.path);
-      // A default with the current time would be another at the next read.
-      const isTime = merged === old && hasTime(value) && this.readBack.isInput(this.root.stored, place.path, value);
-      return [name, isTime ? value : merged];
-    });
-    const result = Object.fromEntries(entries);
-    if (origin?.hidesData) this.readBack.known.set(result, { has: (name) => parts?.has(name) || name in after });
-    return result;
+/** The cause of such an error is the list of the schema's issues. */
+const isInvalid = (error: unknown): error is InvalidValueError =>
+  error instanceof InvalidValueError && Array.isArray(error.cause);
+
+/** Gives the errors of a step a message that helps. */
+function guard<Result>(step: () => Result): Result {
+  try {
+    return step();
+  } catch (error) {
+    if (error instanceof RangeError) throw new InvalidValueError('the value contains itself', { cause: error });
+    if (!(error instanceof InvalidValueError && error.cause)) throw error;
+    throw new InvalidValueError(`${error.message}; if the schema converts values, use updateStored`, error);
   }
 }

@@ -1,14 +1,13 @@
-// Checks the rule of `update` with random schemas, values and edits. The checks use only the public interface.
+// Checks the rule of `update` with random schemas, values and edits.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nextBelow, type Random, SeededRandom } from '@quorate/base';
-import { type Client, json } from '../index.ts';
+import { nextBelow, SeededRandom } from '@quorate/base';
+import { InvalidValueError } from '../errors.ts';
+import { type Ancestor, clearStyles, doubtfulStyles, RandomEditor } from '../testing/random-editor.ts';
 import {
   type Any,
-  drawLeaf,
   drawShape,
   drawStored,
-  mapFields,
   type ObjectShape,
   pick,
   type Shape,
@@ -16,20 +15,24 @@ import {
   valibotSchema,
   zodSchema,
 } from '../testing/random-schemas.ts';
-import { startClients } from '../testing/start-clients.ts';
+import { runWithSchema } from '../testing/update-value.ts';
+import { fingerprint } from './fingerprint.ts';
 
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 150);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 
+/** @param lists the number of lists and records around the object */
+type Visitor = (object: Any, stored: Any, lists: number) => void;
+
 /** Calls `visit` for each object of an output, with its stored form. */
-function visitObjects(shape: Shape, output: Any, stored: Any, visit: (object: Any, stored: Any) => void): void {
+function visitObjects(shape: Shape, output: Any, stored: Any, visit: Visitor, lists = 0): void {
   if ('item' in shape) {
     const [items, kept] = shape.kind === 'sorted' ? [sortById(output), sortById(stored)] : [output, stored];
-    for (const name of Object.keys(items)) visitObjects(shape.item, items[name], kept[name], visit);
+    for (const name of Object.keys(items)) visitObjects(shape.item, items[name], kept[name], visit, lists + 1);
   } else if (shape.kind === 'object') {
-    visit(output, stored);
+    visit(output, stored, lists);
     for (const [name, field] of Object.entries(shape.fields))
-      visitObjects(field, output[name], stored[shape.form === 'renamed' && name === 'a' ? 'old' : name], visit);
+      visitObjects(field, output[name], stored[shape.form === 'renamed' && name === 'a' ? 'old' : name], visit, lists);
   }
 }
 
@@ -44,106 +47,96 @@ function assertReadsAs(shape: Shape, read: Any, wanted: Any): void {
     assert.equal(read, shape.kind === 'trimmed' ? wanted.trim() : wanted);
 }
 
-/** Edits a value as programs do, and remembers which secret belongs to which object. */
-class Editor {
-  readonly secrets = new Map<Any, number | undefined>();
-  /** The program has built an object anew, put a new one into the place of another, or duplicated one. */
-  isAmbiguous = false;
-  private readonly random: Random;
-  private readonly create: (shape: ObjectShape) => Any;
-  private readonly actions: readonly string[];
-
-  constructor(random: Random, create: (shape: ObjectShape) => Any, actions: readonly string[]) {
-    this.random = random;
-    this.create = create;
-    this.actions = actions;
-  }
-
-  edit(shape: Shape, value: Any, isItem = false): Any {
-    const { random } = this;
-    if (nextBelow(random, 3) === 0) return value;
-    if ('item' in shape) {
-      if (shape.kind !== 'record') return this.editItems(shape.item, value, !isItem);
-      return Object.fromEntries(this.editItems(shape.item, Object.values(value)).map((item, i) => [`k${i}`, item]));
-    }
-    if (shape.kind !== 'object') return nextBelow(random, 2) === 0 ? value : drawLeaf(random, shape);
-    const changes = mapFields(shape.fields, (field, name) => this.edit(field, value[name], isItem));
-    if (nextBelow(random, 2) === 0 && !Object.isFrozen(value)) return Object.assign(value, changes);
-    const isRebuilt = pick(random, this.actions) === 'rebuild';
-    const copy = { ...(isRebuilt ? Object.fromEntries(Object.entries(value)) : value), ...changes };
-    this.isAmbiguous ||= isRebuilt;
-    // An item that the program builds anew may be another item. It must only not get a secret.
-    if (!(isRebuilt && isItem)) this.secrets.set(copy, this.secrets.get(value));
-    return copy;
-  }
-
-  private editItems(shape: ObjectShape, old: readonly Any[], isOwnList = false): Any[] {
-    const before = old.map((item) => ({ id: item.id, secret: this.secrets.get(item) }));
-    const items = old.map((item) => this.edit(shape, item, true));
-    const at = nextBelow(this.random, items.length);
-    const action = pick(this.random, this.actions);
-    // A rebuilt item that keeps its unique id in its own list is the same item.
-    if (isOwnList && new Set(before.map(({ id }) => id)).size === before.length)
-      for (const [i, { id, secret }] of before.entries()) if (items[i].id === id) this.secrets.set(items[i], secret);
-    this.isAmbiguous ||= action === 'replace' || action === 'template';
-    if (action === 'reverse') items.reverse();
-    if (action === 'remove' || action === 'replace') items.splice(at, 1);
-    if (action === 'add' || action === 'replace') items.splice(at, 0, this.create(shape));
-    if (action === 'template' && items.length > 0) items.push({ ...items[at], id: 9 });
-    return items;
-  }
+/** What one call of the function has seen and done. */
+interface Call {
+  readonly result: Any;
+  readonly ancestors: ReadonlyMap<Any, Ancestor | undefined>;
+  /** The secrets of the objects that the function has got, by their fingerprints. */
+  readonly equals: ReadonlyMap<string, readonly (number | undefined)[]>;
+  readonly hasMarks: boolean;
 }
 
-async function runCase(client: Client, seed: number): Promise<string> {
-  const random = new SeededRandom(seed);
-  const [converts, isWild] = [nextBelow(random, 2) === 0, nextBelow(random, 3) === 0];
-  const shape = drawShape(random, converts);
-  let [aheadMs, secrets] = [0, 0];
-  const now = () => Date.now() + aheadMs;
-  const schemaOf = pick(random, [zodSchema, valibotSchema]);
-  const create = (item: ObjectShape) =>
-    schemaOf(item, now)['~standard'].validate(drawStored(random, item, () => undefined)).value;
-  const actions = isWild ? ['rebuild', 'replace', 'template', 'add', 'remove'] : [pick(random, ['add', 'remove'])];
-  const editor = new Editor(random, create, ['none', 'reverse', ...actions]);
-  const source = JSON.stringify(drawStored(random, shape, () => (nextBelow(random, 3) > 0 ? ++secrets : undefined)));
-  const key = `key-${seed % 16}`;
-  const values = client.withValues(json<Any>(schemaOf(shape, now)));
-  await client.put(key, source);
-  let wanted: Any;
-  const refusal = await values
-    .update(key, (given) => {
-      visitObjects(shape, given, JSON.parse(source), (object, { secret }) => editor.secrets.set(object, secret));
-      wanted = editor.edit(shape, given);
-      return wanted;
-    })
-    .then(
-      () => undefined,
-      (error: Error) => error,
-    );
-  aheadMs += 60_000;
-  const stored = (await client.get(key))?.value as string;
-  if (refusal !== undefined) {
-    assert.ok((converts || editor.isAmbiguous) && /updateStored/.test(refusal.message), refusal);
-    assert.equal(stored, source);
-    return 'refused';
-  }
-  assertReadsAs(shape, (await values.get(key))?.value, wanted);
-  visitObjects(shape, wanted, JSON.parse(stored), (object, { secret }) => {
-    assert.equal(secret, editor.secrets.get(object));
+/**
+ * Checks that each object has the secret of its ancestor, and that no computed field is stored.
+ * @param compares the function compares objects, so that no marks may have helped
+ */
+function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: Any, compares: boolean): void {
+  const prints: [Any, string][] = [];
+  visitObjects(shape, result, stored, (object) => prints.push([object, fingerprint(object)]));
+  visitObjects(shape, result, stored, (object, { secret, c }, lists) => {
     assert.deepEqual(Object.getOwnPropertySymbols(object), []);
+    const ancestor = ancestors.get(object);
+    const isUnmarked = ancestor === undefined || ancestor.isRebuilt === true;
+    // Hidden data stays with an equal copy, and a rebuilt item that has moved and changed is a new item.
+    const allowed = [ancestor?.secret, ...(isUnmarked || compares ? (equals.get(fingerprint(object)) ?? []) : [])];
+    const keepsId = object.id === ancestor?.id && object.id !== 0 && lists === 1;
+    const hasEqualRival =
+      ancestor !== undefined &&
+      prints.some(
+        ([other, print]) =>
+          other !== object && print === ancestor.print && ancestors.get(other)?.secret !== ancestor.secret,
+      );
+    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival) allowed.push(undefined);
+    assert.ok(allowed.includes(secret), `${JSON.stringify(object)} has the secret ${secret}, and not ${allowed}`);
+    if (!isUnmarked) assert.equal(c, undefined);
   });
-  return converts ? 'converted' : 'plain';
 }
 
-test('an update stores what the function has returned, with the unknown fields of each object, or nothing', async (t) => {
-  const { client } = await startClients(t);
+async function runCase(seed: number): Promise<string> {
+  const random = new SeededRandom(seed);
+  const [converts, isDoubtful] = [nextBelow(random, 3) === 0, nextBelow(random, 2) === 0];
+  const shape = drawShape(random, converts);
+  let [nowMs, secrets] = [1_900_000_000_000, 0];
+  const schemaOf = pick(random, [zodSchema, valibotSchema]);
+  const schema = schemaOf(shape, () => nowMs);
+  const styles = [1, 2, 3, 4].map((i) => pick(random, isDoubtful && i > 2 ? doubtfulStyles : clearStyles));
+  const source = JSON.stringify(drawStored(random, shape, () => (nextBelow(random, 3) > 0 ? ++secrets : undefined)));
+  const editSeed = random.nextUint32();
+  const calls: Call[] = [];
+  const change = (given: Any) => {
+    const draws = new SeededRandom(editSeed);
+    const create = (item: ObjectShape) =>
+      schemaOf(item, () => nowMs)['~standard'].validate(drawStored(draws, item, () => undefined)).value;
+    const [editor, equals] = [new RandomEditor(draws, create, styles), new Map()];
+    let hasMarks = false;
+    visitObjects(shape, given, JSON.parse(source), (object, { secret }) => {
+      editor.ancestors.set(object, { secret, id: object.id, print: fingerprint(object) });
+      equals.set(fingerprint(object), [...(equals.get(fingerprint(object)) ?? []), secret]);
+      hasMarks ||= Object.getOwnPropertySymbols(object).length > 0;
+    });
+    const result = editor.edit(shape, given);
+    calls.push({ result, ancestors: editor.ancestors, equals, hasMarks });
+    return result;
+  };
+  const outcome = await runWithSchema(schema, JSON.parse(source), change, () => nowMs++).catch((error: Error) => error);
+  const kind = `${converts ? 'converting' : 'plain'} schema, ${isDoubtful ? 'doubtful' : 'clear'} edit`;
+  if (outcome instanceof Error) {
+    assert.ok(outcome instanceof InvalidValueError, outcome);
+    return `${kind}: refused`;
+  }
+  const call = calls.find(({ result }) => result === outcome.value) as Call;
+  assert.ok(!call.hasMarks && !calls[0]?.hasMarks);
+  // A default of the current time is stored, unless the schema hides where it belongs.
+  if (!converts) nowMs += 60_000;
+  assertReadsAs(shape, schema['~standard'].validate(outcome.stored).value, call.result);
+  checkOwners(shape, call, outcome.stored, styles.includes('compare'));
+  return `${kind}: stored`;
+}
+
+test('an update stores what the function has changed, with the unknown fields of each object, or nothing', async (t) => {
   const counts: Record<string, number> = {};
+  const failures: Error[] = [];
   for (let seed = firstSeed; seed < firstSeed + rounds; seed++) {
-    const outcome = await runCase(client, seed).catch((cause) => {
-      throw new Error(`QUORATE_SEED=${seed} QUORATE_ROUNDS=1`, { cause });
+    const outcome = await runCase(seed).catch((cause: Error) => {
+      failures.push(new Error(`QUORATE_SEED=${seed} QUORATE_ROUNDS=1: ${cause.message}`, { cause }));
+      return 'wrong';
     });
     counts[outcome] = (counts[outcome] ?? 0) + 1;
   }
   t.diagnostic(JSON.stringify(counts));
-  if (rounds >= 100) assert.ok((counts.converted ?? 0) > rounds / 10, 'most updates with conversions are refused');
+  if (failures.length > 0) assert.fail([`${failures.length} failures`, ...failures.slice(0, 20)].join('\n'));
+  // An object that moves to the key of a similar one can look like a mixture of both.
+  assert.ok((counts['plain schema, clear edit: refused'] ?? 0) <= rounds / 10_000, 'clear edits are refused');
+  const stored = counts['converting schema, clear edit: stored'] ?? 0;
+  if (rounds >= 100) assert.ok(stored > rounds / 20, 'most updates with conversions are refused');
 });

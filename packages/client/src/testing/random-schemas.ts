@@ -12,8 +12,11 @@ const convertedLeaves = ['trimmed', 'cents'] as const;
 export interface ObjectShape {
   readonly kind: 'object';
   readonly fields: Readonly<Record<string, Shape>>;
-  /** `renamed` stores the field `a` as `old`. `union` is a member of a union. `versioned` migrates the field `id`. */
-  readonly form: 'plain' | 'frozen' | 'union' | 'renamed' | 'versioned';
+  /**
+   * `renamed` stores the field `a` as `old`. `union` is a member of a union. `versioned` migrates the field `id`.
+   * `computed` reads the field `c` as `c ?? id`.
+   */
+  readonly form: 'plain' | 'frozen' | 'union' | 'renamed' | 'versioned' | 'computed';
 }
 
 export type Shape =
@@ -38,7 +41,7 @@ export function drawShape(random: Random, converts: boolean, depth = 2, isSorted
     return kind === 'object' ? item : { kind, item };
   };
   const forms = converts && !isSorted ? (['renamed', 'versioned'] as const) : [];
-  const form = pick(random, ['plain', 'plain', 'frozen', 'union', ...forms] as const);
+  const form = pick(random, ['plain', 'plain', 'frozen', 'union', 'computed', ...forms] as const);
   return { kind: 'object', form, fields: { id: { kind: 'number' }, a: field(), b: field() } };
 }
 
@@ -63,6 +66,7 @@ export function drawStored(random: Random, shape: Shape, secret: () => number | 
 }
 
 const rename = ({ old, ...others }: Any) => ({ ...others, a: old });
+const compute = (value: Any) => ({ ...value, c: value.c ?? value.id });
 const migrate = (value: Any) => ({ ...value, version: 2, id: value.version === 1 ? value.id * 10 : value.id });
 
 export function zodSchema(shape: Shape, now: () => number): Any {
@@ -88,6 +92,7 @@ export function zodSchema(shape: Shape, now: () => number): Any {
     frozen: () => z.object(fields).readonly(),
     union: () => z.union([z.object({ type: z.literal('other') }), z.object({ ...fields, type: z.literal('one') })]),
     renamed: () => z.object({ ...others, old: a }).transform(rename),
+    computed: () => z.object({ ...fields, c: z.number().optional() }).transform(compute),
     versioned: () => z.object({ ...fields, version: z.number() }).transform(migrate),
   }[shape.form]();
 }
@@ -123,6 +128,7 @@ export function valibotSchema(shape: Shape, now: () => number): Any {
       ),
     union: () => v.union([v.object({ type: v.literal('other') }), v.object({ ...fields, type: v.literal('one') })]),
     renamed: () => v.pipe(v.object({ ...others, old: a }), v.transform(rename)),
+    computed: () => v.pipe(v.object({ ...fields, c: v.optional(v.number()) }), v.transform(compute)),
     versioned: () => v.pipe(v.object({ ...fields, version: v.number() }), v.transform(migrate)),
   }[shape.form]();
 }

@@ -1,0 +1,178 @@
+import { groupBy } from '@quorate/base';
+import { columnOf, type Fields, fieldOf, fingerprint, isContainer, isSame, type Path } from './fingerprint.ts';
+import type { Call } from './marks.ts';
+import { isTracedObject, namesOf, type Origin } from './origins.ts';
+import type { Owners } from './owners.ts';
+import { another, type ReadBack, refusal, type Written } from './read-back.ts';
+
+export interface MergeOptions {
+  /**
+   * A new object is probably a spread copy. So it leaves out the fields that the schema has supplied to a gone object.
+   */
+  readonly assumesCopies: boolean;
+  /** An unchanged object that moves to another kind of place takes its stored form along. */
+  readonly movesForms: boolean;
+}
+
+const hasObjects = (part: Origin): boolean => isTracedObject(part) || [...part.parts.values()].some(hasObjects);
+const keyOf = (objectPath: Path, name: string, print: string): string =>
+  `${columnOf(objectPath.slice(0, -1))} ${name} ${print}`;
+
+/** Applies the changes of a call to the stored forms of their owners. */
+export class Merge {
+  /**
+   * An unchanged object has moved to another kind of place, where it could be stored as the function has returned it.
+   */
+  hasMoves = false;
+  hasAssumed = false;
+  private readonly call: Call;
+  private readonly owners: Owners;
+  private readonly readBack: ReadBack;
+  private readonly options: MergeOptions;
+  /** The fields of gone objects that are not stored as they are read, although they hide nothing. */
+  private readonly unwritten = new Map<string, Origin>();
+
+  constructor(call: Call, owners: Owners, readBack: ReadBack, options: MergeOptions) {
+    this.call = call;
+    this.owners = owners;
+    this.readBack = readBack;
+    this.options = options;
+    for (const { path, parts } of options.assumesCopies ? owners.unclaimed : [])
+      for (const [name, part] of parts)
+        if (!part.hidesData && !part.isUnstable && !hasObjects(part) && fingerprint(part.stored) !== part.print)
+          this.unwritten.set(keyOf(path, name, part.print), part);
+  }
+
+  run(): Written {
+    return this.merge(this.call.result, [], this.call.origins.root);
+  }
+
+  /** @param place the part that the owner of the enclosing object had here */
+  private merge(wanted: unknown, path: Path, place?: Origin): Written {
+    const { origins } = this.call;
+    if (place !== undefined && !place.isTraced) {
+      if (origins.isUnchanged(place, wanted)) return this.keep(wanted, path, place);
+      // Equal objects have changed their places, or `toJSON` hides a change.
+      const isInvisible = place.print === fingerprint(wanted) && (isContainer(wanted) || place.innerPrint !== '');
+      if (isInvisible || (place.hidesData && isContainer(place.stored))) throw refusal(path);
+    }
+    if (!isContainer(wanted)) return { kind: 'changed', wanted, form: wanted, place };
+    const owner =
+      this.owners.of(wanted, path) ?? (Array.isArray(wanted) && Array.isArray(place?.value) ? place : undefined);
+    if (owner?.isTraced === false && owner !== place && owner.stored !== undefined) {
+      if (origins.isUnchanged(owner, wanted)) return this.keep(wanted, path, owner);
+      if (owner.hidesData) throw refusal(owner.path);
+    }
+    const traced = owner?.isTraced ? owner : undefined;
+    if (
+      traced !== undefined &&
+      this.isMoved(traced, path) &&
+      traced.print === fingerprint(wanted) &&
+      this.mayDropForm(traced)
+    ) {
+      this.hasMoves = true;
+      if (!this.options.movesForms) return { kind: 'changed', wanted, form: wanted, place };
+    }
+    const written = Array.isArray(wanted)
+      ? this.mergeItems(wanted, path, traced)
+      : this.mergeFields(wanted, path, traced);
+    return { ...written, place };
+  }
+
+  private isMoved(origin: Origin, path: Path): boolean {
+    return columnOf(origin.path) !== columnOf(path);
+  }
+
+  /** No unknown field is lost if the object also stays in its old place. */
+  private mayDropForm(origin: Origin): boolean {
+    const hasUnknown = ({ stored, parts, isTraced }: Origin): boolean =>
+      isTraced &&
+      Object.keys(stored as object).some((name) => !parts.has(name) || hasUnknown(parts.get(name) as Origin));
+    const stays = origin.path.reduce((part, name) => fieldOf(Object(part), name), this.call.result) === origin.value;
+    return stays || !hasUnknown(origin);
+  }
+
+  private keep(wanted: unknown, path: Path, place: Origin): Written {
+    // A default such as a random id would be another at the next read.
+    if (place.isUnstable && this.readBack.isInput(place.path, wanted)) return { kind: 'changed', wanted, form: wanted };
+    return { kind: this.isMoved(place, path) && !place.isUnstable ? 'same' : 'kept', wanted, form: place.stored };
+  }
+
+  private mergeFields(wanted: Fields, path: Path, owner?: Origin): Written {
+    const stored = (owner?.stored ?? {}) as Fields;
+    const parts = new Map<string, Written>();
+    const isEditedSibling = owner?.path.length === path.length && owner.print !== fingerprint(wanted);
+    const names = [
+      ...(owner?.hidesData ? Object.keys(stored) : []),
+      ...namesOf(wanted),
+      ...(owner?.parts.keys() ?? []),
+    ];
+    for (const name of new Set(names)) {
+      const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
+      const like =
+        owner === undefined && this.unwritten.size > 0 && this.unwritten.get(keyOf(path, name, fingerprint(value)));
+      this.hasAssumed ||= Boolean(like);
+      if (like) parts.set(name, { kind: 'assumed', wanted: value, form: like.stored });
+      else if (value === undefined && place === undefined)
+        parts.set(name, { kind: 'hidden', wanted: value, form: old });
+      // The schema knows this field, and has hidden its stored content.
+      else if (owner && !place && isContainer(old) && this.readBack.isInput([...owner.path, name], value))
+        throw refusal([...path, name]);
+      else {
+        const written = this.merge(value, [...path, name], place);
+        // The schema may compute a field from those that have changed, also under a new key of a record.
+        const mayFollow = written.kind === 'same' && old === undefined && isEditedSibling;
+        parts.set(name, mayFollow ? { ...written, kind: 'kept' } : written);
+      }
+    }
+    const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));
+    return { kind: 'object', wanted, form, parts };
+  }
+
+  private mergeItems(wanted: readonly unknown[], path: Path, list?: Origin): Written {
+    const places = [...(list?.parts.values() ?? [])];
+    if (list !== undefined) this.checkOrder(list, places, wanted);
+    const isUnchanged = list !== undefined && !this.isMoved(list, path) && list.print === fingerprint(wanted);
+    const leaves = groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
+    const counts = new Map([...leaves].map(([print, all]) => [print, all.length]));
+    const items = Array.from(wanted, (item, index): Written => {
+      const itemPath = [...path, `${index}`];
+      const leaf = isUnchanged ? list.parts.get(`${index}`) : leaves.get(fingerprint(item))?.pop();
+      if (leaf === undefined || leaf.isTraced) return this.merge(item, itemPath, leaf);
+      const written = this.merge(item, itemPath, leaf);
+      return written.kind === 'kept' && !isUnchanged ? { ...written, kind: 'same' } : written;
+    });
+    for (const [print, removed] of isUnchanged ? [] : leaves) {
+      const twins =
+        removed.length > 0 && removed.length < (counts.get(print) ?? 0)
+          ? places.filter((one) => one.print === print)
+          : [];
+      if (twins.some((one) => one.hidesData) && twins.some(({ stored }) => !isSame(stored, twins[0]?.stored)))
+        throw refusal(path);
+    }
+    // A list within a list has no mark, so its converted values cannot follow it into a copy.
+    const isLost = (one: Origin) => one.hidesData && Array.isArray(one.value) && !wanted.includes(one.value);
+    if (
+      !isUnchanged &&
+      places.some(isLost) &&
+      wanted.some((item) => Array.isArray(item) && !this.call.origins.of(item))
+    )
+      throw refusal(path);
+    return {
+      kind: 'list',
+      wanted,
+      form: items.map(({ form }) => form),
+      parts: new Map(items.map((item, i) => [`${i}`, item])),
+    };
+  }
+
+  /** If all objects of a list look equal, only a changed one shows whether the schema reorders them. */
+  private checkOrder(list: Origin, places: readonly Origin[], wanted: readonly unknown[]): void {
+    const [first] = places;
+    if (first === undefined || !isTracedObject(first) || wanted.length === 0 || wanted.length >= places.length) return;
+    if (places.some(({ print }) => print !== first.print) || places.every(({ stored }) => isSame(stored, first.stored)))
+      return;
+    if (![...first.parts.values()].some(({ path, value }) => this.readBack.isInput(path, another(value))))
+      throw refusal(list.path);
+  }
+}

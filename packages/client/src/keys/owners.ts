@@ -1,0 +1,210 @@
+import { groupBy } from '@quorate/base';
+import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
+import type { Call, Lineage } from './marks.ts';
+import { idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
+import { refusal } from './read-back.ts';
+
+/** An inner object of the result that the function has not got. */
+interface NewObject {
+  readonly value: Fields;
+  readonly path: Path;
+  readonly print: string;
+}
+
+/** Equal values of these kinds do not make two objects alike. */
+const commonPrints = new Set([true, false, null, 0, '', [], {}].map(fingerprint));
+
+/**
+ * Decides which object of a result owns the stored form of which object that the function has got: the root, the same
+ * object, a copy that marks have shown, or an equal copy. Likeness and position never choose an owner. They only make
+ * the update refuse a new object that may be an old one, rebuilt.
+ */
+export class Owners {
+  /** The objects that the function has got, and that are not in the result. */
+  readonly gone: readonly Origin[];
+  private readonly call: Call;
+  private readonly added: NewObject[] = [];
+  private readonly copies = new Map<unknown, Origin>();
+  /** The gone objects that have no copy. */
+  readonly unclaimed: Set<Origin>;
+
+  constructor(call: Call) {
+    this.call = call;
+    const { origins, result } = call;
+    this.unclaimed = new Set(origins.objects.values());
+    const seen = new Set<unknown>();
+    const visit = (value: unknown, path: Path) => {
+      if (!isContainer(value) || seen.has(value)) return;
+      seen.add(value);
+      const origin = origins.of(value);
+      if (origin !== undefined) this.unclaimed.delete(origin);
+      else if (path.length > 0 && hasFields(value)) this.added.push({ value, path, print: fingerprint(value) });
+      for (const name of namesOf(value)) visit(value[name], [...path, name]);
+    };
+    visit(result, []);
+    this.gone = [...this.unclaimed];
+  }
+
+  of(value: unknown, path: Path): Origin | undefined {
+    const { origins } = this.call;
+    const isRoot = path.length === 0 && hasFields(value) && isTracedObject(origins.root);
+    return origins.of(value) ?? (isRoot ? origins.root : this.copies.get(value));
+  }
+
+  /** Tells whether hidden data is gone from its place, and a new object may be a changed copy of its owner. */
+  get isInDoubt(): boolean {
+    const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
+    const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
+    const left = this.gone.filter((one) => !isInPlace(one));
+    const [addedNames, leftNames] = [
+      new Set(this.added.flatMap(({ value }) => namesOf(value))),
+      new Set(left.flatMap(({ parts }) => [...parts.keys()])),
+    ];
+    const twins = groupBy(this.gone, ({ print }) => print);
+    const mayBeCopied = (one: Origin) => places.has(idOf(one.path)) || hasAnyOf(one, addedNames);
+    // A change can also make another object equal to this one.
+    const mayBeOther = (one: Origin) => hasAnyOf(one, leftNames) || !hasSameForm(twins.get(one.print) ?? []);
+    return this.gone.some((one) => one.hidesData && (isInPlace(one) ? mayBeOther(one) : mayBeCopied(one)));
+  }
+
+  /**
+   * Finds the owners among the new objects.
+   * @throws InvalidValueError if hidden data may be lost, or reach another object
+   */
+  assign(lineage?: Lineage): void {
+    if (lineage !== undefined) this.assignMarked(lineage);
+    this.assignEqual();
+    this.checkUnclaimed(lineage?.marked ?? new Set());
+  }
+
+  private claim({ value }: NewObject, origin: Origin): void {
+    this.copies.set(value, origin);
+    this.unclaimed.delete(origin);
+  }
+
+  private get unowned(): NewObject[] {
+    return this.added.filter(({ value }) => !this.copies.has(value));
+  }
+
+  private assignMarked({ sources }: Lineage): void {
+    const { objects } = this.call.origins;
+    const copies = this.added.flatMap((one) => {
+      const all = (sources.get(idOf(one.path)) ?? []).flatMap((id) => objects.get(id) ?? []);
+      const here = objects.get(idOf(one.path));
+      const origin = all.find(({ hidesData }) => hidesData) ?? all.find((each) => each === here) ?? all[0];
+      if (origin?.hidesData && isMixture(one, origin, here, all)) throw wouldSpread(origin);
+      return origin === undefined ? [] : [{ one, origin }];
+    });
+    for (const [origin, all] of groupBy(copies, ({ origin }) => origin)) {
+      const equal = all.filter(({ one }) => one.print === origin.print);
+      if (origin.hidesData && all.length > 1 && equal.length !== 1) throw wouldSpread(origin);
+      for (const { one } of origin.hidesData && all.length > 1 ? equal : all) this.claim(one, origin);
+    }
+  }
+
+  private assignEqual(): void {
+    const equals = groupBy(this.unclaimed, ({ print }) => print);
+    for (const [print, copies] of groupBy(this.unowned, (one) => one.print)) {
+      const twins = equals.get(print) ?? [];
+      const byPlace = new Map(twins.map((one) => [idOf(one.path), one]));
+      const inPlace = copies.filter(({ path }) => byPlace.has(idOf(path)));
+      // Twins with different stored forms have their copies only if all of them are still in their places.
+      if (inPlace.length === twins.length)
+        for (const one of inPlace) this.claim(one, byPlace.get(idOf(one.path)) as Origin);
+      else if (hasSameForm(twins) && copies.length <= twins.length)
+        for (const [i, one] of copies.entries()) this.claim(one, twins[i] as Origin);
+      else {
+        const hiding = twins.find(({ hidesData }) => hidesData);
+        if (hiding !== undefined)
+          throw refusal(hiding.path, 'it cannot tell which of several equal objects has its stored data');
+      }
+    }
+  }
+
+  private checkUnclaimed(marked: ReadonlySet<string>): void {
+    const hiding = [...this.unclaimed].filter(({ hidesData }) => hidesData);
+    const { unowned } = this;
+    if (hiding.length === 0 || unowned.length === 0) return;
+    const replaced = this.findReplaced();
+    const names = new Set(unowned.flatMap(({ value }) => namesOf(value)));
+    const byField = groupBy(
+      unowned.flatMap((one) =>
+        namesOf(one.value).map((name) => ({ one, field: `${name} ${fingerprint(one.value[name])}` })),
+      ),
+      ({ field }) => field,
+    );
+    const isLike = (origin: Origin, { value, path }: NewObject) =>
+      columnOf(path.slice(0, -1)) === columnOf(origin.path.slice(0, -1)) ||
+      [...origin.parts].every(([name, { stored }]) => stored === undefined || name in value);
+    const hasLike = (origin: Origin) =>
+      [...origin.parts].some(
+        ([name, { print, stored }]) =>
+          stored !== undefined &&
+          !commonPrints.has(print) &&
+          byField.get(`${name} ${print}`)?.some(({ one }) => isLike(origin, one)),
+      );
+    const lost = hiding.find(
+      (one) => replaced.has(one) || (marked.has(idOf(one.path)) ? hasLike(one) : hasAnyOf(one, names)),
+    );
+    if (lost !== undefined) throw refusal(lost.path, 'a new object takes its place, and lacks its stored data');
+  }
+
+  /** Returns the gone objects in whose places the result has objects without an owner. */
+  private findReplaced(): Set<Origin> {
+    const replaced = new Set<Origin>();
+    const visit = (value: unknown, path: Path, places: readonly Origin[]) => {
+      if (!isContainer(value)) return;
+      const owner = this.of(value, path);
+      if (owner === undefined) for (const place of places) replaced.add(place);
+      const formers = owner === undefined ? places : [owner];
+      const gaps = Array.isArray(value) ? formers.map((list) => this.gapsOf(list)) : [];
+      let previous: Origin | undefined;
+      for (const name of namesOf(value)) {
+        const [partPath, part] = [[...path, name], value[name]];
+        const inGap = hasFields(part) && !this.of(part, partPath) ? gaps.flatMap((one) => take(one, previous)) : [];
+        const here = formers.flatMap(({ parts }) => parts.get(name) ?? []);
+        visit(part, partPath, [...here.filter((one) => !isTracedObject(one) || this.unclaimed.has(one)), ...inGap]);
+        previous = this.of(part, partPath) ?? previous;
+      }
+    };
+    visit(this.call.result, [], [this.call.origins.root]);
+    return replaced;
+  }
+
+  /** Groups the gone items of a list by the last item before them that is not gone. */
+  private gapsOf(list: Origin): Map<Origin | undefined, Origin[]> {
+    let previous: Origin | undefined;
+    const items = [...list.parts.values()].map((item) => {
+      if (!this.unclaimed.has(item)) previous = item;
+      return { item, previous };
+    });
+    const gone = items.filter(({ item }) => this.unclaimed.has(item));
+    return new Map([...groupBy(gone, (one) => one.previous)].map(([key, all]) => [key, all.map(({ item }) => item)]));
+  }
+}
+
+/**
+ * Tells whether the function has spread an object into another one, which must not get its hidden data.
+ * @param here the object that was in the place of the new one
+ * @param sources all objects whose marks the new one has
+ */
+function isMixture({ value, path }: NewObject, origin: Origin, here: Origin | undefined, sources: readonly Origin[]) {
+  const names = [...origin.parts.keys()];
+  const isRival = (other: Origin) =>
+    other !== origin && (origin !== here || other.hidesData || names.every((name) => other.parts.has(name)));
+  const isTakenFromHere = (name: string) =>
+    !origin.parts.has(name) && here?.parts.get(name)?.print === fingerprint(value[name]);
+  return sources.some(isRival) || (columnOf(origin.path) !== columnOf(path) && namesOf(value).some(isTakenFromHere));
+}
+
+function take<Key, Item>(groups: Map<Key, Item[]>, key: Key): Item[] {
+  const items = groups.get(key) ?? [];
+  groups.delete(key);
+  return items;
+}
+
+const hasAnyOf = ({ parts }: Origin, names: ReadonlySet<string>): boolean =>
+  parts.size === 0 ? names.size > 0 : [...parts.keys()].some((name) => names.has(name));
+const hasSameForm = (twins: readonly Origin[]): boolean =>
+  twins.every(({ stored }) => isSame(stored, twins[0]?.stored));
+const wouldSpread = ({ path }: Origin): Error => refusal(path, 'its stored data would reach another object');
