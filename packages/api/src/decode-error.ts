@@ -1,3 +1,5 @@
+import { shareErrorClass } from './share-error-class.ts';
+
 /**
  * - `truncated`: a field or a varint exceeds the end.
  * - `varint-overflow`: a varint has more than 64 bits.
@@ -34,6 +36,7 @@ export class DecodeError extends Error {
     this.messageType = messageType;
   }
 }
+shareErrorClass(DecodeError, 'DecodeError');
 
 /** Adds the message type to a {@link DecodeError}. Other errors are returned unchanged. */
 export function inMessage(error: unknown, messageType: string): unknown {

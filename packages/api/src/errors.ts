@@ -1,4 +1,5 @@
 import { GrpcStatus, httpStatusOf } from './grpc-status.ts';
+import { shareErrorClass } from './share-error-class.ts';
 
 /** An error of the API as clients see it. */
 export interface ErrorRow {
@@ -212,6 +213,7 @@ export class ApiError extends Error {
     return httpStatusOf(this.code);
   }
 }
+shareErrorClass(ApiError, 'ApiError');
 
 /** Creates the error that `symbol` names. The error has the status that etcd really sends (`sentCode`). */
 export function apiError(symbol: ErrorSymbol): ApiError {

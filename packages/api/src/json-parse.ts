@@ -1,6 +1,8 @@
 // A JSON parser (RFC 8259) that keeps information which `JSON.parse` loses: 64-bit numbers, duplicate names, and the
 // end of each value when a body contains several values.
 
+import { shareErrorClass } from './share-error-class.ts';
+
 /** A JSON number with its original text, so that a 64-bit integer loses no digits. */
 export class JsonNumber {
   readonly text: string;
@@ -33,9 +35,11 @@ export class JsonError extends Error {
     this.incomplete = incomplete;
   }
 }
+shareErrorClass(JsonError, 'JsonError');
 
 /** Reports JSON that has more values than the caller allows. */
 export class JsonLimitError extends JsonError {}
+shareErrorClass(JsonLimitError, 'JsonLimitError');
 
 /** Limits the nesting of arrays and objects. */
 const requestDepthMax = 500;

@@ -1,7 +1,10 @@
+import { shareErrorClass } from './share-error-class.ts';
+
 /** Reports a broken invariant. No code catches it to continue: the process logs one line and stops the member. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
+shareErrorClass(InvariantError, 'InvariantError');
 
 /**
  * Checks an invariant, in tests and in production. Do not use it for input from outside, which needs a typed error.

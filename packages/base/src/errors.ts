@@ -1,4 +1,5 @@
 import type { Reason } from './advice.ts';
+import { shareErrorClass } from './share-error-class.ts';
 
 /** The reason why a member must not run with its files. */
 export interface Damage {
@@ -41,6 +42,7 @@ export class CodedError<Code extends string = string, Data = unknown> extends Er
     if (options.damage !== undefined) this.damage = options.damage;
   }
 }
+shareErrorClass(CodedError, 'CodedError');
 
 /** Returns the damage that an error or its cause shows. A failing system call shows none. */
 export function findDamage(error: unknown): Damage | undefined {

@@ -40,6 +40,7 @@ export { RecencyMap } from './recency-map.ts';
 export { type LimitName, lastRefusalMetric, limitRemedies, Refusals, type RefusalsDeps } from './refusals.ts';
 export { RoundRobinQueue } from './round-robin-queue.ts';
 export { SequentialWriter } from './sequential-writer.ts';
+export { shareErrorClass } from './share-error-class.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type WorkOptions } from './slices.ts';
 export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { joined, type MaybeSplit, SplitBytes } from './split-bytes.ts';

@@ -1,4 +1,5 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
+import { shareErrorClass } from '@quorate/base';
 import type { Outage } from './connection/outage.ts';
 
 export type { ErrorSymbol } from '@quorate/api';
@@ -165,16 +166,7 @@ const nameByClass = new Map<unknown, string>(
   }).map(([name, Class]) => [Class, name]),
 );
 
-// A program may load this package twice, as Next.js does. So `instanceof` looks for a symbol that all copies share.
-for (const [Class, name] of nameByClass as Map<typeof EtcdError, string>) {
-  const brand = Symbol.for(`quorate.${name}`);
-  Object.defineProperty(Class.prototype, brand, { value: true });
-  Object.defineProperty(Class, Symbol.hasInstance, {
-    value(this: typeof EtcdError, value: unknown) {
-      return this === Class ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
-    },
-  });
-}
+for (const [Class, name] of nameByClass as Map<typeof EtcdError, string>) shareErrorClass(Class, name);
 
 type ErrorClass = new (message: string, details: ErrorDetails) => EtcdError;
 

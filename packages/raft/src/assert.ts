@@ -1,8 +1,11 @@
+import { shareErrorClass } from './share-error-class.ts';
+
 /** Reports a broken invariant. Do not catch this error and continue. The application must stop the node. */
 export class InvariantError extends Error {
   /** `InvariantError`. */
   override readonly name = 'InvariantError';
 }
+shareErrorClass(InvariantError, 'raft.InvariantError');
 
 /**
  * Checks an invariant, in tests and in production. Do not use it for input from outside.

@@ -1,3 +1,5 @@
+import { shareErrorClass } from './share-error-class.ts';
+
 /**
  * The stable codes of {@link RaftError}. Applications check the code and never parse the message.
  *
@@ -45,6 +47,7 @@ export class RaftError extends Error {
     this.code = code;
   }
 }
+shareErrorClass(RaftError, 'RaftError');
 
 /**
  * The proposal was not accepted: there is no leader, a leadership transfer is running, or a limit is reached. Try again

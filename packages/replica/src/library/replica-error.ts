@@ -1,4 +1,4 @@
-import { CodedError, messageOf } from '@quorate/base';
+import { CodedError, messageOf, shareErrorClass } from '@quorate/base';
 
 /** The code of a `ReplicaError`. The README of the package describes each code. */
 export type ReplicaErrorCode =
@@ -35,6 +35,7 @@ export class ReplicaError extends CodedError<ReplicaErrorCode> {
     this.mayBeApplied = options.mayBeApplied ?? false;
   }
 }
+shareErrorClass(ReplicaError, 'ReplicaError');
 
 export const invalid = (message: string): ReplicaError => new ReplicaError('replica/invalid-argument', message);
 

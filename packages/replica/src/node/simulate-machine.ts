@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { messageOf } from '@quorate/base';
+import { messageOf, shareErrorClass } from '@quorate/base';
 import { between, type RunSteps, sourceOf } from '@quorate/simulated-io';
 import { runSteps } from '@quorate/simulated-io/node';
 import type { Codec, Machine } from '../library/api.ts';
@@ -62,6 +62,7 @@ export class SimulationError extends Error {
     this.position = position;
   }
 }
+shareErrorClass(SimulationError, 'SimulationError');
 
 /** The real time for which the simulation waits for a promise of a machine. */
 const waitMsMax = 10_000;

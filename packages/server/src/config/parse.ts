@@ -1,4 +1,4 @@
-import { CodedError, type Reason } from '@quorate/base';
+import { CodedError, type Reason, shareErrorClass } from '@quorate/base';
 import { type Flag, flags } from './flag-table.ts';
 import { flagHint } from './name-hints.ts';
 import { checkValue, expectedValue } from './values.ts';
@@ -75,6 +75,7 @@ export class UsageError extends CodedError<'config/usage', UsageErrorData> {
     this.explanation = explanation;
   }
 }
+shareErrorClass(UsageError, 'UsageError');
 
 /** The command line has a word that is neither a flag nor the value of a flag. */
 export class ExtraArgumentError extends UsageError {
@@ -86,6 +87,7 @@ export class ExtraArgumentError extends UsageError {
     this.position = position;
   }
 }
+shareErrorClass(ExtraArgumentError, 'ExtraArgumentError');
 
 /** The command line has a flag that a member does not have. */
 export class UnknownFlagError extends UsageError {
@@ -97,6 +99,7 @@ export class UnknownFlagError extends UsageError {
     this.flag = flag;
   }
 }
+shareErrorClass(UnknownFlagError, 'UnknownFlagError');
 
 /** Explains an invalid value. @param setting the flag or the variable, as the user has written it */
 export function invalidValue(setting: string, flag: Flag, value: string): Explanation {

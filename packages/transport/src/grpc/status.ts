@@ -1,3 +1,4 @@
+import { shareErrorClass } from '@quorate/base';
 import { Http2Code } from '../http2/constants.ts';
 
 export const GrpcStatus = {
@@ -55,6 +56,7 @@ export class GrpcStatusError extends Error {
     this.details = details;
   }
 }
+shareErrorClass(GrpcStatusError, 'GrpcStatusError');
 
 const statusByResetCode: Readonly<Record<number, number>> = {
   [Http2Code.refusedStream]: GrpcStatus.unavailable,
