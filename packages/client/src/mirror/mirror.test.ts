@@ -6,22 +6,25 @@ import { ManualClock } from '@quorate/base/testing';
 import { Cancellation } from '@quorate/transport';
 import type { ClientParts } from '../client-parts.ts';
 import { CompactedError, PermissionDeniedError, UnavailableError } from '../errors.ts';
-import { text } from '../keys/codecs.ts';
+import { json, text, type ValueCodec } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
 import { rootNamespace } from '../keys/namespace.ts';
 import { Warnings } from '../warnings.ts';
+import type { KeyEvent } from '../watch/key-event.ts';
 import type { MultiplexedWatch } from '../watch/watch-multiplexer.ts';
 import { Mirror } from './mirror.ts';
 
 const { RangeResponse, ResponseHeader } = etcdserverpb;
 
+const value = utf8ToBytes('[2,1]');
+
 function page(revision: number, keys: readonly string[], more = false): Uint8Array {
-  const kvs = keys.map((key) => mvccpb.KeyValue.create({ key: utf8ToBytes(key), modRevision: revision }));
+  const kvs = keys.map((key) => mvccpb.KeyValue.create({ key: utf8ToBytes(key), value, modRevision: revision }));
   return RangeResponse.encode(RangeResponse.create({ header: ResponseHeader.create({ revision }), kvs, more }));
 }
 
 /** Returns a mirror whose ranges get these responses. */
-function setUp(...responses: (Uint8Array | Error)[]) {
+function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Error)[]) {
   const clock = new ManualClock();
   const watches: MultiplexedWatch[] = [];
   const send = async () => {
@@ -37,12 +40,14 @@ function setUp(...responses: (Uint8Array | Error)[]) {
     caller: { send, parts: { balancer: {} } },
     watches: { add: watches.push.bind(watches), remove() {} },
   };
-  const mirror = new Mirror(parts as unknown as ClientParts, new KeyValueReader(rootNamespace, text), { prefix: '' });
+  const mirror = new Mirror(parts as unknown as ClientParts, new KeyValueReader(rootNamespace, codec), { prefix: '' });
   const settle = async () => {
     for (let i = 0; i < 50; i++) await clock.advanceAsync(100);
   };
   return { mirror, watches, settle, warnings };
 }
+
+const setUp = (...responses: (Uint8Array | Error)[]) => setUpWith(text, responses);
 
 test('a mirror holds and reports more keys than a function can take as arguments', async () => {
   const keys = Array.from({ length: 200_000 }, (_, i) => String(1_000_000 + i));
@@ -96,4 +101,35 @@ test('a mirror that has failed warns, and every read throws its error', async ()
   await assert.rejects(mirror.waitFor(2), PermissionDeniedError);
   assert.deepEqual([mirror.isFollowing, mirror.revision, warnings.length], [false, 2, 1]);
   assert.match(warnings.join(), /^a mirror has failed.*denied/);
+});
+
+test('a reader that sorts its list changes the list of no other reader', async () => {
+  const { mirror } = setUpWith(json<number[]>(), [page(2, ['a'])]);
+  await mirror.ready;
+  const held = mirror.get('a');
+  for (const entry of [mirror.get('a'), ...mirror, ...mirror.range('a'), ...mirror.range({ prefix: '' })]) {
+    assert.deepEqual(entry?.value, [2, 1]);
+    entry.value.sort();
+    assert.deepEqual(entry.value, [1, 2]);
+  }
+  for (const entry of [held, mirror.get('a')]) assert.deepEqual(entry?.value, [2, 1]);
+});
+
+test('a subscriber that changes its changes affects neither other subscribers nor the mirror', async () => {
+  const { mirror, watches, settle } = setUpWith(json<number[]>(), [page(2, ['a', 'b']), page(9, ['a', 'b'])]);
+  await settle();
+  const seen: string[] = [];
+  for (let i = 0; i < 2; i++) {
+    mirror.subscribe((changes) => {
+      seen.push(changes.map(({ key, previous, current }) => `${key} ${previous?.value} ${current?.value}`).join('; '));
+      for (const { previous, current } of (changes as KeyEvent<number[]>[]).reverse()) {
+        previous?.value.sort();
+        current?.value.sort();
+      }
+    });
+  }
+  watches[0]?.onFailed(new CompactedError('compacted'));
+  await settle();
+  assert.deepEqual(seen, ['a 2,1 2,1; b 2,1 2,1', 'a 2,1 2,1; b 2,1 2,1']);
+  assert.deepEqual(mirror.get('a')?.value, [2, 1]);
 });

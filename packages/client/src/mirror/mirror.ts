@@ -16,6 +16,7 @@ import { rangeRequest, revisionOf } from '../keys/operations.ts';
 import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch, type WatchBatch } from '../watch/watch.ts';
+import { copyChange, copyEntry } from './own-copy.ts';
 import { SortedEntries } from './sorted-entries.ts';
 
 /** The options of `mirror`. */
@@ -50,14 +51,16 @@ function orderOf(key: Key): string {
 /**
  * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. An iteration over the
  * mirror returns the keys in sorted order. After a failure of the mirror, every read throws the error. After the
- * program has ended the mirror, reads return the last state and cause a warning.
+ * program has ended the mirror, reads return the last state and cause a warning. Each read and each subscriber gets
+ * its own copy of a value, and may change that copy.
  */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Value>;
   private readonly selector: KeySelector;
   private readonly watch: Watch<MirrorEvent<Value>>;
-  private readonly listeners = new Set<ChangeListener<Value>>();
+  /** Tells for each listener whether it reads the changes, and so needs a copy of them. */
+  private readonly listeners = new Map<ChangeListener<Value>, boolean>();
   private readonly source = new SignalSource();
   private entries = new SortedEntries<KeyValue<Value>>();
   /** The entries of a snapshot that is not complete. */
@@ -149,35 +152,40 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   get(key: Key): KeyValue<Value> | undefined {
-    return this.readable().get(orderOf(key));
+    const entry = this.readable().get(orderOf(key));
+    return entry && copyEntry(entry);
   }
 
   has(key: Key): boolean {
-    return this.get(key) !== undefined;
+    return this.readable().get(orderOf(key)) !== undefined;
   }
 
   [Symbol.iterator](): IterableIterator<KeyValue<Value>> {
-    return this.readable().range();
+    return this.copies();
   }
 
   /** Returns the keys of a range in sorted order. The iteration must end before the program awaits something. */
   range(selector: KeySelector): IterableIterator<KeyValue<Value>> {
     const { key, rangeEnd } = rootNamespace.rangeOf(selector);
     const from = latin1FromBytes(key);
-    if (rangeEnd.length === 0) return this.readable().range(from, `${from}\0`);
+    if (rangeEnd.length === 0) return this.copies(from, `${from}\0`);
     const end = latin1FromBytes(rangeEnd);
-    return this.readable().range(from === '\0' ? '' : from, end === '\0' ? undefined : end);
+    return this.copies(from === '\0' ? '' : from, end === '\0' ? undefined : end);
+  }
+
+  private copies(from?: string, end?: string): IterableIterator<KeyValue<Value>> {
+    return this.readable().range(from, end, copyEntry);
   }
 
   /** Calls `listener` after each change of the mirror. @returns a function that removes the listener */
   subscribe(listener: ChangeListener<Value>): () => void {
     requireFunction('the argument of subscribe', listener);
     this.readable();
-    return this.listen(listener);
+    return this.listen(listener, true);
   }
 
-  private listen(listener: ChangeListener<Value>): () => void {
-    this.listeners.add(listener);
+  private listen(listener: ChangeListener<Value>, readsChanges: boolean): () => void {
+    this.listeners.set(listener, readsChanges);
     return () => this.listeners.delete(listener);
   }
 
@@ -202,7 +210,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       isChanged = true;
       wake();
     };
-    const stops = [this.listen(notify), whenAborted(this.signal, notify), ending.onCancel(notify)];
+    const stops = [this.listen(notify, false), whenAborted(this.signal, notify), ending.onCancel(notify)];
     try {
       while (!this.signal.aborted && !ending.cancelled) {
         if (isChanged) {
@@ -325,9 +333,10 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     this.appliedRevision = Math.max(this.appliedRevision, revision);
     for (const listener of [...this.batchListeners]) listener();
     if (changes.length === 0) return;
-    for (const listener of [...this.listeners]) {
+    for (const [listener, readsChanges] of [...this.listeners]) {
       if (this.signal.aborted || !this.listeners.has(listener)) continue;
-      this.parts.warnings.runCallback('a subscriber of a mirror', () => listener(changes, revision));
+      const own = readsChanges ? changes.map(copyChange) : changes;
+      this.parts.warnings.runCallback('a subscriber of a mirror', () => listener(own, revision));
     }
   }
 

@@ -81,13 +81,14 @@ export class SortedEntries<Entry> {
   /**
    * Returns the entries from `from` on, up to `end`, which is excluded; undefined means no end. The map must not change
    * meanwhile.
+   * @param convert gets each entry, and returns what the iteration yields
    */
-  *range(from = '', end?: string): IterableIterator<Entry> {
+  *range(from = '', end?: string, convert = (entry: Entry) => entry): IterableIterator<Entry> {
     for (let index = this.chunkOf(from); index < this.chunks.length; index++) {
       const { keys, entries } = this.chunks[index] as Chunk<Entry>;
       for (let at = lowerBound(keys, from); at < keys.length; at++) {
         if (end !== undefined && (keys[at] as string) >= end) return;
-        yield entries[at] as Entry;
+        yield convert(entries[at] as Entry);
       }
     }
   }
