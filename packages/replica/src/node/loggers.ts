@@ -1,4 +1,5 @@
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '@quorate/base';
+import { tolerateClosedStderr } from '@quorate/base/node';
 import { ProblemLog } from '@quorate/text-formats';
 import type { NodeDeps } from '../library/node-context.ts';
 
@@ -9,7 +10,10 @@ export function loggersOf(
   isQuiet = false,
 ): Pick<NodeDeps, 'logger' | 'detailLogger'> {
   const problems = new ProblemLog(
-    (line) => process.stderr.write(`replica ${id}: ${line}\n`),
+    (line) => {
+      tolerateClosedStderr();
+      process.stderr.write(`replica ${id}: ${line}\n`);
+    },
     () => performance.now(),
   );
   const write = problems.error.bind(problems);
