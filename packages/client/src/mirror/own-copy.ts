@@ -63,13 +63,12 @@ function shallowCopy(part: object): object {
       return (part as unknown[]).slice();
     case null:
       return Object.assign(Object.create(null), part);
-    case Date.prototype:
-      return new Date(part as Date);
     case Map.prototype:
       return new Map(part as Map<unknown, unknown>);
     case Set.prototype:
       return new Set(part as Set<unknown>);
     default:
+      if (part.constructor === Date) return new (part.constructor as DateConstructor)(part as Date);
       // The method `slice` of a Buffer does not copy.
       return ArrayBuffer.isView(part) && 'length' in part ? Uint8Array.prototype.slice.call(part) : part;
   }
