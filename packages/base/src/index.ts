@@ -46,6 +46,7 @@ export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { joined, type MaybeSplit, SplitBytes } from './split-bytes.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';
+export { throwUncaught } from './throw-uncaught.ts';
 export * from './timers.ts';
 export * from './value-loss.ts';
 export type { SliceShare } from './work-classes.ts';

@@ -1,4 +1,4 @@
-import { type Clock, CodedError, PeriodicTask } from '@quorate/base';
+import { type Clock, CodedError, PeriodicTask, throwUncaught } from '@quorate/base';
 import type { DataDirectory, Wal } from '@quorate/storage';
 import type { GuardedDisk } from './guarded-disk.ts';
 
@@ -64,11 +64,18 @@ export class DirectoryMonitor {
     } catch (error) {
       // After the stop the files may be closed.
       if (this.isStopped && this.failure === undefined) return;
-      if (this.failure === undefined) {
-        this.failure = error;
-        this.deps.onFatal(error);
-      }
+      if (this.failure === undefined) this.fail(error);
       throw this.failure;
+    }
+  }
+
+  private fail(error: unknown): void {
+    this.failure = error;
+    try {
+      this.deps.onFatal(error);
+    } catch (thrown) {
+      // The callers of the check would take this error for the failure that is already reported.
+      throwUncaught(this.deps.clock, thrown);
     }
   }
 

@@ -11,6 +11,7 @@ export class DamageReports {
   private readonly clock: Clock;
   private readonly fail: (error: unknown, isStateWhole: boolean) => void;
   private hasFailed = false;
+  private isDamaged = false;
 
   /** @param fail if `isStateWhole` is false, an entry may be half applied */
   constructor(clock: Clock, fail: (error: unknown, isStateWhole: boolean) => void) {
@@ -20,9 +21,10 @@ export class DamageReports {
 
   /** After a failure at damage, all other failures are its consequences. */
   onFatal(error: unknown, isStateWhole = false): void {
-    if (this.hasFailed) return;
+    if (this.isDamaged) return;
     const cause = damagedPageIn(error);
-    this.hasFailed = cause !== undefined;
+    this.hasFailed = true;
+    this.isDamaged = cause !== undefined;
     const restart = cause && new CodedError(restartCode, `the database is damaged: ${cause.message}`, { cause });
     this.fail(restart ?? error, isStateWhole);
   }

@@ -282,16 +282,23 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   async stop(): Promise<void> {
     this.serving.end();
     const spaceStopped = this.space.stop();
-    const unlessFull = (error: unknown) => {
-      if (!this.space.hasGivenUp) throw error;
+    // A part that cannot stop must not keep the other parts running, or the directory locked.
+    const failures: unknown[] = [];
+    const collect = (error: unknown) => {
+      if (!this.space.hasGivenUp) failures.push(error);
     };
     for (const part of this.parts.all) {
-      const stopped = part.stop?.();
-      // Without this condition, other work could run between two parts that stop at once.
-      if (stopped !== undefined) await stopped.catch(unlessFull);
+      try {
+        const stopped = part.stop?.();
+        // Without this condition, other work could run between two parts that stop at once.
+        if (stopped !== undefined) await stopped;
+      } catch (error) {
+        collect(error);
+      }
     }
     await spaceStopped;
-    await closeFiles(this.storage, this.state.backend).catch(unlessFull);
+    await closeFiles(this.storage, this.state.backend).catch(collect);
+    if (failures.length > 0) throw failures[0];
   }
 
   /** The quota for new requests. */

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { type Logger, silentLogger } from '@quorate/base';
 import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
@@ -45,19 +44,6 @@ test('a program continues if nobody reads the problems of its member', async () 
   await once(child.stderr.destroy(), 'close');
   child.stdin.end('go');
   assert.deepEqual(await once(child, 'exit'), [0, null]);
-});
-
-test('a program continues when its member fails', async () => {
-  const dataDir = JSON.stringify(scratchDir('failing'));
-  const child = runProgram(`
-    const member = await startQuorate({ dataDir: ${dataDir} });
-    (await import('node:fs')).rmSync(${dataDir}, { recursive: true });
-    const client = member.client({ timeoutMs: 1000 });
-    while (await client.put('a', '').catch(() => false));
-    await member.stop().catch(() => {});`);
-  const [printed, exit] = await Promise.all([text(child.stderr), once(child, 'exit')]);
-  assert.deepEqual(exit, [0, null]);
-  assert.match(printed, /the member has stopped/);
 });
 
 test('a member forgets a closed client', async () => {

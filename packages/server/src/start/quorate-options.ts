@@ -53,9 +53,9 @@ export interface QuorateOptions {
   /** Without a logger, the member then prints no problems. */
   readonly quiet?: boolean;
   /**
-   * The member calls this function when the member has failed, for example after a failed write. By default the
-   * program's handler of `uncaughtException` gets the error. Without such a handler, the member prints the error, and
-   * the program continues.
+   * Receives the error if the member fails, for example after a failed write. The member has then logged the error and
+   * closed its files and ports, so this function can start a new member. By default the error is thrown as an uncaught
+   * exception, which ends the program, unless `startQuorate` still runs and can reject.
    */
   readonly onFatal?: (error: unknown) => void;
   /**

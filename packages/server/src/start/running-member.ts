@@ -3,12 +3,15 @@ import type { Member } from '../member/member.ts';
 
 /** The options of `startMember`. */
 export interface StartOptions {
-  /** The process runs nothing but this member. With a memory limit, the member then starts garbage collections. */
+  /**
+   * The process runs nothing but this member. With a memory limit, the member then starts garbage collections. A member
+   * that fails then calls `onFatal` at once, which must log the error and end the process.
+   */
   readonly ownsProcess?: boolean;
   readonly logger: Logger;
   /**
-   * The member calls this function when the member has failed and no longer takes part in the cluster. The program
-   * should end the process.
+   * Receives the error if the member fails. The member has then logged the error and closed its files and ports. What
+   * this function throws is an uncaught exception.
    */
   readonly onFatal: (error: unknown) => void;
   /**
@@ -52,7 +55,7 @@ export interface RunningMember {
   readonly member: Member;
   /**
    * Waits for active requests up to a time limit, and then closes the member. Resolves when all its files and
-   * connections are closed.
+   * connections are closed. After a failure, it resolves once `onFatal` has run.
    */
   stop(options?: StopOptions): Promise<void>;
 }

@@ -156,6 +156,7 @@ async function openAndServe(
   onOpen?.(member);
   // If the member fails before it has a leader, the start would otherwise wait forever.
   await fatal.race(started, signal);
+  fatal.throwIfFailed();
   progress.close();
   const hurry = new AbortController();
   cleanup.add(clients, async () => {
@@ -201,7 +202,7 @@ function startProcessMetrics({ clock, logger, metrics }: Platform, cleanup: Clea
 class FatalErrorReporter {
   /** Rejects with the error. */
   private readonly failure = new Deferred();
-  private isReported = false;
+  private reported: { readonly error: unknown } | undefined;
   private readonly onFatal: (error: unknown) => void;
 
   constructor(onFatal: (error: unknown) => void) {
@@ -216,9 +217,14 @@ class FatalErrorReporter {
     await Promise.race([step, this.failure.promise]).finally(() => signal?.removeEventListener('abort', abort));
   }
 
+  /** The member may have failed just as the last step of its start ended. */
+  throwIfFailed(): void {
+    if (this.reported !== undefined) throw this.reported.error;
+  }
+
   readonly report = (error: unknown): void => {
-    if (this.isReported) return;
-    this.isReported = true;
+    if (this.reported !== undefined) return;
+    this.reported = { error };
     this.failure.reject(error);
     this.onFatal(error);
   };

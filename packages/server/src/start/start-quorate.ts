@@ -1,4 +1,4 @@
-import { CodedError, delay, hasCode, messageOf, reasonOf, silentLogger } from '@quorate/base';
+import { CodedError, delay, hasCode, reasonOf, silentLogger } from '@quorate/base';
 import { emitWarning, NodeClock } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
@@ -50,12 +50,12 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
     else hostLogger(logger, String).warn(warning);
   }
   const commands = new AdvisedCommands(config);
+  let isStarted = false;
   const onFatal = (error: unknown) => {
     commands.completeError(error);
     if (checked.onFatal !== undefined) checked.onFatal(error);
-    else if (process.listenerCount('uncaughtException') > 0) throw error;
-    else if (logger === silentLogger) emitWarning(`the member has stopped: ${messageOf(error)}`);
-    else start.logger.error('the member has stopped', { error: messageOf(error) });
+    // Before that, the start rejects with the error.
+    else if (isStarted) throw error;
   };
   const log = logger === silentLogger ? 'nothing' : logger instanceof ProblemLog ? 'problems' : 'all';
   const start = {
@@ -67,6 +67,7 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
   const running = await startWhenFree(checked, () =>
     checked.worker ? startInWorker([settings, embedding], log, start) : startMember(config, start),
   ).catch((error: unknown) => Promise.reject(commands.completeError(error)));
+  isStarted = true;
   commands.endpoint = endpointsOf(running)[0] ?? commands.endpoint;
   return withClients(running, config.clientTls);
 }

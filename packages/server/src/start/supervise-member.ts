@@ -1,9 +1,11 @@
 import { restartCode } from '@quorate/autopilot';
 import { findDamage, hasCode } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
 import { withAdvice } from '@quorate/recovery';
 import { parseMemberUrl } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import { damagesMax, damagesWithinMs } from '../healing/damage-reports.ts';
+import { MemberFailure } from './member-failure.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 
 type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
@@ -16,7 +18,7 @@ const afterFailure = (config: MemberConfig): MemberConfig => ({
 
 /**
  * Starts a member, and starts it again in this process whenever it needs a repair. The result always stands for the
- * current one.
+ * current one. A member that must not start again ends as {@link MemberFailure} describes.
  */
 export async function superviseMember(
   start: Start,
@@ -25,8 +27,19 @@ export async function superviseMember(
 ): Promise<RunningMember> {
   const stopping = new AbortController();
   let current: RunningMember;
+  let starting: Promise<RunningMember>;
   let isReady = false;
   let restarting: Promise<void> | undefined;
+  const failure = new MemberFailure({ clock: new NodeClock(), logger: options.logger, onFatal: options.onFatal });
+  const close = () =>
+    current.stop({ graceful: false }).catch((error: unknown) => {
+      options.logger.warn('failed to close what was open', { error: String(error) });
+    });
+  const fail = (error: unknown) => {
+    if (options.ownsProcess === true) failure.reportAtOnce(error);
+    // A start that rejects has closed everything.
+    else failure.end(error, () => starting.then(close));
+  };
   const supervised: RunningMember = {
     get memberId() {
       return current.memberId;
@@ -42,7 +55,9 @@ export async function superviseMember(
     },
     async stop(how?: StopOptions) {
       stopping.abort();
-      await (restarting ?? current.stop(how));
+      // The program gets the error of a failed member through `onFatal`.
+      if (failure.reported !== undefined && options.ownsProcess !== true) return failure.reported;
+      await (restarting ?? current.stop(how)).finally(() => failure.reported);
     },
   };
   let damagesMs: number[] = [];
@@ -58,11 +73,11 @@ export async function superviseMember(
     return undefined;
   };
   const onFatal = (error: unknown) => {
-    if (!hasCode(error, restartCode)) options.onFatal(error);
+    if (!hasCode(error, restartCode)) fail(error);
     else if (isReady && !stopping.signal.aborted) {
       const final = finalErrorOf(error);
       if (final === undefined) restarting = restart();
-      else options.onFatal(final);
+      else fail(final);
     }
   };
   const startUntilReady = async (settings: MemberConfig, signal: AbortSignal | undefined, then: () => void) => {
@@ -72,7 +87,8 @@ export async function superviseMember(
     };
     for (let next = settings; ; next = afterFailure(next)) {
       try {
-        return await start(next, { ...options, signal, onFatal, onReady });
+        starting = start(next, { ...options, signal, onFatal, onReady });
+        return await starting;
       } catch (error) {
         const final = finalErrorOf(error);
         if (final !== undefined) throw final;
@@ -81,18 +97,21 @@ export async function superviseMember(
   };
   const restart = async () => {
     isReady = false;
-    await current.stop({ graceful: false }).catch((error: unknown) => {
-      options.logger.warn('failed to close what was open', { error: String(error) });
-    });
+    await close();
     // Clients know the ports that were bound for port 0.
     const listenClientUrls = current.clientUrls.map(parseMemberUrl);
     try {
       const member = await startUntilReady(afterFailure({ ...config, listenClientUrls }), stopping.signal, () => {});
       if (stopping.signal.aborted) await member.stop();
     } catch (error) {
-      if (!stopping.signal.aborted) options.onFatal(error);
+      if (!stopping.signal.aborted) fail(error);
     }
   };
-  await startUntilReady(config, options.signal, () => options.onReady?.(supervised));
+  try {
+    await startUntilReady(config, options.signal, () => options.onReady?.(supervised));
+  } catch (error) {
+    await failure.reported;
+    throw error;
+  }
   return supervised;
 }

@@ -1,8 +1,8 @@
-// Runs a member in a worker thread, until the thread that has started it sends a message.
+// Runs a member in a worker thread, until the member fails or the thread that has started it sends a message.
 
 import { once } from 'node:events';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
-import { type LogFields, type LogLevel, silentLogger } from '@quorate/base';
+import { Deferred, type LogFields, type LogLevel, silentLogger } from '@quorate/base';
 import { needsPerson } from '@quorate/text-formats';
 import { makeConfig } from '../../config/config.ts';
 import { startMember } from '../start-member.ts';
@@ -23,6 +23,7 @@ const log =
 
 const starting = new AbortController();
 const stopRequested = once(port, 'message').finally(() => starting.abort());
+const failed = new Deferred();
 try {
   const { memberId, clusterId, clientUrls, stop } = await startMember(makeConfig(...configArguments), {
     logger:
@@ -35,11 +36,14 @@ try {
             droppedLines: () => counts.droppedLines,
           }
         : silentLogger,
-    onFatal: (error) => send({ kind: 'fatal', error: encodeError(error) }),
+    onFatal: (error) => {
+      send({ kind: 'fatal', error: encodeError(error) });
+      failed.resolve();
+    },
     signal: starting.signal,
   });
   send({ kind: 'ready', identity: { memberId, clusterId, clientUrls } });
-  const [options] = await stopRequested;
+  const [options] = await Promise.race([stopRequested, failed.promise.then(() => [])]);
   await stop(options);
 } catch (error) {
   send({ kind: 'failed', error: encodeError(error) });

@@ -2,6 +2,8 @@ import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { CodedError } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
+import { MemberFailure } from '../member-failure.ts';
 import { pathBeside } from '../path-beside.ts';
 import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
 import { LogCounts } from './log-counts.ts';
@@ -18,6 +20,8 @@ export async function startInWorker(
   const workerData: WorkerData = { configArguments, log, logCounts: counts.memory };
   // Node.js refuses to start a thread from a file under `--input-type`.
   const worker = new Worker(`import(${JSON.stringify(workerModule())})`, { eval: true, workerData });
+  const exited = new Promise<undefined>((resolve) => worker.once('exit', () => resolve(undefined)));
+  const fatal = new MemberFailure({ clock: new NodeClock(), logger, onFatal });
   let failure: unknown;
   let isReady = false;
   const ready = new Promise<MemberIdentity>((resolve) => {
@@ -35,7 +39,7 @@ export async function startInWorker(
           isReady = true;
           return resolve(message.identity);
         case 'fatal':
-          return onFatal(decodeError(message.error));
+          return fatal.report(decodeError(message.error));
         case 'failed':
           failure = decodeError(message.error);
           return;
@@ -45,16 +49,17 @@ export async function startInWorker(
     });
   });
   worker.on('error', (error) => {
-    if (isReady) onFatal(error);
+    // The end of a thread closes its files and ports.
+    if (isReady) fatal.end(error, () => exited);
     else failure = error;
   });
-  const exited = new Promise<undefined>((resolve) => worker.once('exit', () => resolve(undefined)));
   const abort = () => worker.postMessage({ graceful: false });
   signal?.addEventListener('abort', abort);
   const identity = await Promise.race([ready, exited]);
   signal?.removeEventListener('abort', abort);
   if (identity === undefined || signal?.aborted) {
     await exited;
+    await fatal.reported;
     signal?.throwIfAborted();
     throw failure ?? new Error('the thread of the member has ended during its start');
   }
@@ -63,6 +68,7 @@ export async function startInWorker(
     async stop({ graceful = true }: StopOptions = {}) {
       worker.postMessage({ graceful });
       await exited;
+      await fatal.reported;
       if (failure !== undefined) throw failure;
     },
   };

@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import { closingMsMax, MemberFailure } from './member-failure.ts';
+
+function setUp(logger = silentLogger) {
+  const [clock, errors] = [new ManualClock(), [] as unknown[]];
+  return { clock, errors, failure: new MemberFailure({ clock, logger, onFatal: (error) => errors.push(error) }) };
+}
+
+test('the program learns of a failure although a disk that hangs keeps the member open', async () => {
+  const { clock, errors, failure } = setUp();
+  failure.end('first', () => new Promise(() => {}));
+  await clock.advanceAsync(0);
+  await clock.advanceAsync(closingMsMax - 1);
+  assert.deepEqual(errors, []);
+  await clock.advanceAsync(1);
+  await clock.advanceAsync(1);
+  assert.deepEqual(errors, ['first']);
+});
+
+test('the program gets only the first error, also if the logger and the closing fail', async () => {
+  const { clock, errors, failure } = setUp({ ...silentLogger, error: () => assert.fail('the logger') });
+  for (const error of ['first', 'second']) failure.end(error, () => Promise.reject(new Error('the closing')));
+  for (let i = 0; i < 3; i++) await clock.advanceAsync(1);
+  assert.deepEqual(errors, ['first']);
+});
