@@ -1,8 +1,8 @@
-// Checks that every later version supports what the released versions exported: each name exists, and a program that
-// uses them compiles and runs.
+// Checks that every later version supports what the released versions exported: each name exists. scripts/promise
+// runs the programs that use these names.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -48,9 +48,7 @@ test('the package quorate exports every released module, and the names of each o
   assert.deepEqual(exported.map((path) => path.replace('.', 'quorate')).sort(), recorded.sort());
 });
 
-test('programs written against the released version compile and run', () => {
-  const programs = ['program.ts', 'backup-and-replica.ts'];
-  for (const file of programs) copyFileSync(join(released, file), join(folder, file));
+test('every released name can be imported', () => {
   writeFileSync(join(folder, 'names.ts'), Object.entries(names).map(importAll).join('\n'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const compilerOptions = {
@@ -61,12 +59,11 @@ test('programs written against the released version compile and run', () => {
     skipLibCheck: true,
     types: ['node'],
   };
-  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: [...programs, 'names.ts'] }));
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['names.ts'] }));
   const run = (...args) => {
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, encoding: 'utf8' });
     assert.equal(status, 0, `${stdout}${stderr}`);
   };
   run(join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', '.');
   run('names.js');
-  for (const file of programs) run(file.replace(/\.ts$/, '.js'));
 });

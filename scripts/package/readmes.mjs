@@ -28,7 +28,7 @@ async function installAsOn(parent, page, text) {
 }
 
 /** @param {string} project @param {string} code @param {import('@quorate/testing').TestCluster} cluster */
-async function runBlock(project, code, cluster) {
+export async function runBlock(project, code, cluster) {
   const [endpoint] = cluster.endpoints;
   writeFileSync(join(project, 'block.mjs'), code.replace(/(http:\/\/)?(127\.0\.0\.1|localhost):2379/g, endpoint));
   // Readers have their own certificates.
