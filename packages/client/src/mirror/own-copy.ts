@@ -68,7 +68,7 @@ function shallowCopy(part: object): object {
     case Set.prototype:
       return new Set(part as Set<unknown>);
     default:
-      if (part.constructor === Date) return new (part.constructor as DateConstructor)(part as Date);
+      if (part.constructor === (Date as unknown)) return new (part.constructor as DateConstructor)(part as Date);
       // The method `slice` of a Buffer does not copy.
       return ArrayBuffer.isView(part) && 'length' in part ? Uint8Array.prototype.slice.call(part) : part;
   }
