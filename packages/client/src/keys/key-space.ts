@@ -359,7 +359,8 @@ export class KeySpace<Value = string, Stored = never> {
   /**
    * Runs a task while this client holds the lock. The task should end soon after `lock.signal` is aborted, because
    * another client may then hold the lock. If the lock is lost, this method rejects with a LeaseLostError, even if the
-   * task has succeeded. `close` aborts the signal, and releases the lock only after the task has ended.
+   * task has succeeded. `close` aborts the signal, and keeps the lock for up to a second. A task that ends in this time
+   * has not lost the lock.
    *
    * ```ts
    * await client.withLock('report', async (lock) => upload(report, { token: lock.token, signal: lock.signal }));

@@ -52,7 +52,7 @@ export class Lock implements AsyncDisposable {
 
   /** Releases the lock. The next client in the queue gets the lock. */
   release(options?: CallOptions): Promise<void> {
-    this.isReleased ||= this.isHeld;
+    this.isReleased ||= this.owned.lease.isAlive;
     return this.owned.lease.revoke(options);
   }
 

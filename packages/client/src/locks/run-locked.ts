@@ -1,9 +1,13 @@
+import { services } from '@quorate/api';
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
+import { callPolicies } from '../connection/caller.ts';
 import { LeaseLostError } from '../errors.ts';
 import { Lock } from './lock.ts';
 import type { OwnedKey } from './owner-queue.ts';
 import { TaskGuard } from './task-guard.ts';
+
+const { Txn } = services.KV.methods;
 
 class GuardedLock extends Lock {
   private readonly guard: TaskGuard;
@@ -22,6 +26,15 @@ class GuardedLock extends Lock {
   }
 }
 
+/** A client that closes no longer watches the key of its lock. In an outage, only the lease decides, as always. */
+async function isKeyLost({ caller }: ClientParts, { comparisons }: OwnedKey): Promise<boolean> {
+  const request = Txn.request.create({ compare: [...comparisons] });
+  return await caller.call(Txn, request, callPolicies.read).then(
+    ({ succeeded }) => !succeeded,
+    () => false,
+  );
+}
+
 /** Runs the task of `withLock`, and releases the lock when the task has ended. */
 export async function runLocked<Result>(
   parts: ClientParts,
@@ -33,13 +46,14 @@ export async function runLocked<Result>(
   const guard = new TaskGuard(parts, owned.lease, `the task of the lock ${JSON.stringify(name)}`, 0);
   const lock = new GuardedLock(owned, guard);
   try {
-    const result = await guard.run(
-      () => task(lock),
-      () => lock.isReleased,
-    );
-    if (!lock.isHeld && !lock.isReleased)
+    // A client that closes revokes the lease as soon as this function has ended, so the check is a part of it.
+    const runAndCheck = async () => {
+      const result = await task(lock);
+      if (lock.isReleased || (owned.lease.isAlive && !(parts.closing.cancelled && (await isKeyLost(parts, owned)))))
+        return result;
       throw new LeaseLostError(`the lock ${JSON.stringify(name)} was lost while the task was running`);
-    return result;
+    };
+    return await guard.run(runAndCheck, () => lock.isReleased);
   } finally {
     const { isAlive } = owned.lease;
     const released = lock.release().catch(() => {});

@@ -69,11 +69,44 @@ test('a blocked process explains a lost lease only if a check is late by a fifth
   const counts = [1_999, 2_000].map((lateMs) => {
     const { clock, warnings, lease, lead } = setUp();
     lead();
-    clock.blockedMs = clock.nextTimerMs() + lateMs;
+    clock.advance(7_000);
+    clock.blockedMs = 1_000 + lateMs;
     lease.end('the lease has expired');
     return warnings.length;
   });
   assert.deepEqual(counts, [0, 1]);
+});
+
+test('the task of a lock that blocks the process for 4 of 10 seconds causes no warning', async () => {
+  for (const end of [() => {}, (lock: Lock) => lock.release()]) {
+    const { clock, warnings, withLock } = setUp();
+    await withLock((lock) => {
+      clock.blockedMs = 4_000;
+      return end(lock);
+    });
+    assert.deepEqual(warnings, []);
+  }
+});
+
+test('the task of a lock that blocks the process for the whole TTL causes a warning and an error', async () => {
+  const { clock, warnings, withLock } = setUp();
+  const running = withLock(() => {
+    clock.blockedMs = 10_000;
+  });
+  await assert.rejects(running, LeaseLostError);
+  assert.match(warnings.join(), /has lost its lease, because the process was blocked/);
+});
+
+test('a leader that has blocked the process for 4 of 10 seconds resigns or loses its key without a warning', async () => {
+  for (const isResigning of [true, false]) {
+    const { clock, warnings, lease, lead } = setUp();
+    const leadership = lead();
+    clock.blockedMs = 4_000;
+    assert.equal(leadership.isHeld, true);
+    if (isResigning) await leadership.resign();
+    lease.end('the key was deleted');
+    assert.deepEqual(warnings, []);
+  }
 });
 
 test('a leader that resigns aborts its signal, keeps its lease, and leaves no timer and no listener', async () => {

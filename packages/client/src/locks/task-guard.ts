@@ -69,9 +69,12 @@ export class TaskGuard {
     }
   }
 
+  /** A release and a deleted key also end the lease. A late check explains only a lease whose time is over. */
   private lose(reason: unknown): void {
-    const blockedMs = this.parts.clock.nowMs() - this.dueMs;
-    const isBlocked = !this.signal.aborted && blockedMs >= this.lease.ttlSeconds * 1000 * blockedShare;
+    const nowMs = this.parts.clock.nowMs();
+    const ttlMs = this.lease.ttlSeconds * 1000;
+    const isTimeOver = nowMs - this.lease.renewedAtMs >= ttlMs * (1 - this.stopShare);
+    const isBlocked = !this.signal.aborted && isTimeOver && nowMs - this.dueMs >= ttlMs * blockedShare;
     this.end(reason);
     if (isBlocked)
       this.parts.warnings.report(
