@@ -62,7 +62,7 @@ export const knownOptions = {
   delete: { ...call, ...deleteSettings },
   commit: { ...call, idempotent: flag, onRepeat: any },
   watch: { ...snapshotWatch, fromRevision: count },
-  lock: { ...campaign, etcd3: flag },
+  lock: { ...campaign, etcd3: flag, limit: any },
   lead: { ...signal, ttlSeconds: positive, value: any },
   ready: { ...signal, waitMs: positive },
   register: { ...call, ttlSeconds: positive, onChange: any },

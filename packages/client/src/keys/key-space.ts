@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { backoffMs, copyBytes, delay, emptyBytes, nextBelow } from '@quorate/base';
+import { backoffMs, copyBytes, delay, nextBelow } from '@quorate/base';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -343,10 +343,10 @@ export class KeySpace<Value = string, Stored = never> {
 
   private enterQueue(name: string, options: LockOptions): Promise<OwnedKey> {
     this.parts.warnings.checkOptions('lock', options, knownOptions.lock);
-    return new OwnerQueue(this.parts, this.reader.namespace, name).enter(emptyBytes, options, Boolean(options.etcd3));
+    return new OwnerQueue(this.parts, this.reader.namespace, name).lock(options);
   }
 
-  /** Acquires a lock if no client holds it. @returns undefined if another client holds the lock */
+  /** Acquires a lock if that needs no waiting. @returns undefined if other clients hold the lock */
   async tryLock(name: string, options: Omit<LockOptions, 'waitMs'> = {}): Promise<Lock | undefined> {
     try {
       return await this.lock(name, { ...options, waitMs: 0 });
@@ -364,6 +364,7 @@ export class KeySpace<Value = string, Stored = never> {
    *
    * ```ts
    * await client.withLock('report', async (lock) => upload(report, { token: lock.token, signal: lock.signal }));
+   * await client.withLock('renderers', render, { limit: 3 }); // at most three at a time
    * ```
    */
   async withLock<Result>(

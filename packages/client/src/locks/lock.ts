@@ -22,6 +22,7 @@ export class Lock implements AsyncDisposable {
   /**
    * The fencing token. Each holder of the lock has a larger token than all earlier holders. Send the token with every
    * write to the protected resource. The resource must remember the largest token, and reject smaller tokens.
+   * With a `limit` above 1, the token only orders the holders by arrival: a smaller token may still be valid.
    */
   get token(): number {
     return this.owned.createRevision;

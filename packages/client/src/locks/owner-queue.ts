@@ -8,14 +8,14 @@ import { LeaseLostError, LockTimeoutError } from '../errors.ts';
 import { bytes } from '../keys/codecs.ts';
 import { compare, compareRequests } from '../keys/compare.ts';
 import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
-import type { Key, Namespace } from '../keys/namespace.ts';
+import type { Namespace } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
 import { retryPause } from '../retry-pause.ts';
-import type { KeyEvent } from '../watch/key-event.ts';
-import { type ResetEvent, Watch } from '../watch/watch.ts';
+import { BlockerWatches, keyWatchesMax } from './blocker-watches.ts';
 import { describeForeignKey, isForeignKey, type QueueKey, quoteKey } from './foreign-key.ts';
 import { guardKey } from './guard-key.ts';
+import { encodeLimit, findBlockers, type QueueEntry, requireLimit } from './holder-limit.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {
@@ -33,13 +33,18 @@ export interface QueueOptions {
 /** The options of locks. */
 export interface LockOptions extends QueueOptions {
   /**
+   * This number of clients may hold the lock at the same time. The default is 1. If clients use different limits, the
+   * holders never exceed the limit of any holder.
+   */
+  readonly limit?: number | undefined;
+  /**
    * If true, the lock is also mutually exclusive with `lock(name)` of the npm package etcd3. The lock of that package
-   * has no queue, and uses the name itself as its key.
+   * has no queue, and uses the name itself as its key. The limit must be 1.
    */
   readonly etcd3?: boolean | undefined;
 }
 
-/** A key of this client that is the first one of its queue. */
+/** A key of this client that has reached the front of its queue. */
 export interface OwnedKey {
   readonly key: string;
   readonly createRevision: number;
@@ -48,20 +53,25 @@ export interface OwnedKey {
   readonly comparisons: readonly etcdserverpb.Compare[];
 }
 
-interface Attempt {
+interface Admission {
+  readonly limit: number;
+  readonly excludesEtcd3: boolean;
+}
+
+interface Attempt extends Admission {
   readonly value: Uint8Array;
   readonly signal: CancelSignal;
-  readonly excludesEtcd3: boolean;
   readonly isTry: boolean;
 }
 
 type Holder = Pick<KeyValue, 'createRevision' | 'lease'>;
 
 const defaultTtlSeconds = 10;
+const alone: Admission = { limit: 1, excludesEtcd3: false };
 
 /**
  * The queue of a lock or an election: keys `<name>/<lease id in hex>` in the order of their create revisions. The first
- * key is the owner. etcd's own clients and `etcdctl lock` use the same keys.
+ * key is the owner, or the first keys if the lock has a limit. etcd's own clients and `etcdctl lock` use the same keys.
  */
 export class OwnerQueue {
   private readonly parts: ClientParts;
@@ -80,12 +90,20 @@ export class OwnerQueue {
     if (typeof name !== 'string') parts.warnings.once('the name of a lock or an election should be a string');
   }
 
+  /** Enters the queue of a lock. */
+  async lock(options: LockOptions): Promise<OwnedKey> {
+    const { limit = 1 } = options;
+    const excludesEtcd3 = Boolean(options.etcd3);
+    requireLimit(limit, excludesEtcd3);
+    return await this.enter(encodeLimit(limit), options, { limit, excludesEtcd3 });
+  }
+
   /**
-   * Adds a key to the queue, and waits until it is the first one. A client that loses its place, as in a long outage,
+   * Adds a key to the queue, and waits for its turn. A client that loses its place, as in a long outage,
    * goes to the end of the queue. Only an outage at the first request fails the call.
    * @throws LockTimeoutError
    */
-  async enter(value: Uint8Array, options: QueueOptions, excludesEtcd3 = false): Promise<OwnedKey> {
+  async enter(value: Uint8Array, options: QueueOptions, admission = alone): Promise<OwnedKey> {
     const { signal, waitMs, ttlSeconds = defaultTtlSeconds } = options;
     const { clock, leases, closing } = this.parts;
     const startMs = clock.nowMs();
@@ -98,7 +116,7 @@ export class OwnerQueue {
       const timer = clock.setTimer(leftMs, () => end.abort(this.timeoutError()));
       stops.push(() => timer.cancel());
     }
-    const attempt = { value, signal: end.signal, excludesEtcd3, isTry: typeof waitMs === 'number' && waitMs <= 0 };
+    const attempt = { ...admission, value, signal: end.signal, isTry: typeof waitMs === 'number' && waitMs <= 0 };
     try {
       for (let failures = 0; ; await retryPause(this.parts, ++failures, end.signal)) {
         try {
@@ -116,17 +134,20 @@ export class OwnerQueue {
   }
 
   /** @throws LeaseLostError */
-  private async enterWith(lease: Lease, { value, signal, excludesEtcd3, isTry }: Attempt): Promise<OwnedKey> {
+  private async enterWith(lease: Lease, attempt: Attempt): Promise<OwnedKey> {
+    const { value, signal, excludesEtcd3 } = attempt;
     const end = new SignalSource();
     const stops = [signal, lease.signal].map((one) => whenAborted(one, (reason) => end.abort(reason)));
     const key = `${this.name}/${lease.id.toString(16)}`;
+    const watches = new BlockerWatches(this.parts, this.reader, end.signal);
+    const waiting = { ...attempt, signal: end.signal };
     try {
       // No other client uses this lease. So if the key exists, it comes from an earlier attempt of this call.
       const { createRevision } = await this.create(key, value, lease, end.signal);
-      await this.waitForTurn(key, createRevision, end.signal, isTry);
+      await this.waitForTurn(key, createRevision, watches, waiting);
       const keys = [{ key, createRevision, lease }];
       if (excludesEtcd3)
-        keys.push({ key: this.name, createRevision: await this.takeName(lease, end.signal, isTry), lease });
+        keys.push({ key: this.name, createRevision: await this.takeName(lease, watches, waiting), lease });
       await new Promise((resolve, reject) => {
         whenAborted(end.signal, reject);
         Promise.all(keys.map((one) => guardKey(this.parts, this.reader, one))).then(resolve, reject);
@@ -140,6 +161,7 @@ export class OwnerQueue {
       this.parts.leases.abandon(lease, 'the client has left the queue');
       throw error;
     } finally {
+      watches.close();
       for (const stop of stops) stop();
     }
   }
@@ -179,49 +201,44 @@ export class OwnerQueue {
   }
 
   /** Takes the key of etcd3's lock. @returns its create revision */
-  private async takeName(lease: Lease, signal: CancelSignal, isTry: boolean): Promise<number> {
+  private async takeName(lease: Lease, watches: BlockerWatches, { signal, isTry }: Attempt): Promise<number> {
     for (;;) {
       const holder = await this.create(this.name, emptyBytes, lease, signal);
       if (holder.lease === lease.id) return holder.createRevision;
       this.noteObstacle({ key: this.name, lease: holder.lease }, holder.lease === 0n);
       if (isTry) throw this.timeoutError();
-      await this.waitForDelete(this.name, signal);
+      await watches.untilDelete([{ key: this.name }]);
     }
   }
 
-  private async waitForTurn(key: string, createRevision: number, signal: CancelSignal, isTry: boolean): Promise<void> {
+  private async waitForTurn(key: string, createRevision: number, watches: BlockerWatches, attempt: Attempt): Promise<void> {
+    const { signal, limit, isTry } = attempt;
     const queue = { prefix: `${this.name}/` };
     // The ranges do not use `keysOnly`, with which a server may omit the lease.
     const before = { sortBy: 'createRevision', limit: 1, maxCreateRevision: createRevision - 1 } as const;
+    const isAdmitted = (entries: readonly QueueEntry[]) => {
+      const earlier = entries.filter((entry) => entry.createRevision < createRevision);
+      return findBlockers(earlier, limit).length === 0;
+    };
     for (;;) {
       const { results } = await this.transaction()
         .do(
           op.get(key),
-          op.range(queue, { ...before, order: 'descending' }),
+          op.range(queue, { ...before, order: 'descending', limit }),
           op.range(queue, { ...before, order: 'ascending' }),
         )
         .commit({ signal });
-      const [own, last, first] = results;
+      const [own, nearest, first] = results;
       if (own?.createRevision !== createRevision)
         throw new LeaseLostError('the lease was lost while the client waited');
-      const previous = last?.entries[0];
+      const blockers = findBlockers(nearest.entries, limit);
+      const [previous] = blockers;
       if (previous === undefined) return;
       // The previous client may itself wait for a foreign key at the head of the queue.
-      const foreign = [first?.entries[0] ?? previous, previous].find(isForeignKey);
+      const foreign = [first?.entries[0] ?? previous, ...blockers].find(isForeignKey);
       this.noteObstacle(foreign ?? previous, foreign !== undefined);
       if (isTry) throw this.timeoutError();
-      await this.waitForDelete(previous.keyBytes ?? previous.key, signal);
-    }
-  }
-
-  /** The watch begins with a snapshot, so that it also ends when a restore has removed the key. */
-  private async waitForDelete(key: Key, signal: CancelSignal): Promise<void> {
-    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, key, {
-      snapshot: true,
-      signal,
-    });
-    for await (const { events } of watch.batches()) {
-      if (events.length > 0 && events.at(-1)?.type !== 'put') return;
+      await (blockers.length <= keyWatchesMax ? watches.untilDelete(blockers) : watches.until(queue, isAdmitted));
     }
   }
 }

@@ -1,0 +1,46 @@
+import { emptyBytes, latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import { InvalidRequestError } from '../errors.ts';
+import type { KeyValue } from '../keys/key-value.ts';
+
+/** A key in the queue of a lock. Its value tells how many holders its client accepts. */
+export type QueueEntry = KeyValue<Uint8Array>;
+
+const limitValue = /^limit=([1-9]\d*)$/;
+/** The length of the value for the largest limit. */
+const valueBytesMax = `limit=${Number.MAX_SAFE_INTEGER}`.length;
+
+/** A wrong limit might admit too many holders, so a warning is not enough. @throws InvalidRequestError */
+export function requireLimit(limit: unknown, excludesEtcd3: boolean): void {
+  if (!Number.isSafeInteger(limit) || (limit as number) < 1) {
+    const given = typeof limit === 'number' || limit === null ? limit : `a value of the type ${typeof limit}`;
+    throw new InvalidRequestError(`the option limit of a lock must be an integer of at least 1, not ${given}`);
+  }
+  if (excludesEtcd3 && limit !== 1)
+    throw new InvalidRequestError('a lock with the option etcd3 has one holder, so its limit must be 1');
+}
+
+/** Returns the value of a lock's key. A lock for one holder has the empty value, as in etcd's clients. */
+export function encodeLimit(limit: number): Uint8Array {
+  return limit === 1 ? emptyBytes : utf8ToBytes(`limit=${limit}`);
+}
+
+/** Any other value comes from a client that expects to be the only holder. */
+function limitOf({ value }: QueueEntry): number {
+  return value.length > valueBytesMax ? 1 : Number(limitValue.exec(latin1FromBytes(value))?.[1] ?? 1);
+}
+
+/**
+ * A client may enter if the number of earlier keys is below its own limit, and below the limit of each of these keys.
+ * So no client overtakes another, and the holders never exceed the limit of any holder.
+ * @param earlier the keys before the client's key, from the nearest to the first
+ * @returns the nearest keys that suffice to block the client, so that it must wait until one of them is deleted; no
+ * keys if the client may enter
+ */
+export function findBlockers(earlier: readonly QueueEntry[], ownLimit: number): readonly QueueEntry[] {
+  let limit = ownLimit;
+  for (const [i, entry] of earlier.entries()) {
+    limit = Math.min(limit, limitOf(entry));
+    if (i + 1 >= limit) return earlier.slice(0, i + 1);
+  }
+  return [];
+}
