@@ -63,7 +63,7 @@ export class UnknownOutcomeError extends EtcdError {
 
 /**
  * A put with `ifRevision` found that the key has a different revision. Read the key again, and then decide whether to
- * repeat the put.
+ * repeat the put. `update` and `atomically` throw this error if conflicts continue until their timeout.
  */
 export class ConflictError extends EtcdError {
   /** The revision of the key's last change; 0 if the key does not exist. */

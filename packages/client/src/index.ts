@@ -12,6 +12,7 @@ export type {
   MemberStatus,
 } from './administration/maintenance.ts';
 export type { Snapshot } from './administration/snapshot.ts';
+export type { AtomicTransaction } from './atomic/atomic-transaction.ts';
 export type { CancelSignal } from './cancel-signal.ts';
 export { Client, type ClientOptions, type Credentials } from './client.ts';
 export type { CallOptions, CallPolicy } from './connection/call-types.ts';

@@ -58,6 +58,7 @@ export const knownOptions = {
   interval: { from: any, to: any },
   range: { ...read, ...filters, pageSize: positive },
   put: { ...call, ...putSettings, ifRevision: count },
+  atomicPut: { lease: any, keepLease: flag, ttlSeconds: positive, ifRevision: count },
   update: { ...call, ...putSettings },
   delete: { ...call, ...deleteSettings },
   commit: { ...call, idempotent: flag, onRepeat: any },

@@ -1,4 +1,5 @@
 import { isThenable, requireOptions, requireSignal } from './arguments.ts';
+import type { PutOptions } from './keys/key-space.ts';
 import { isKey, type KeySelector } from './keys/namespace.ts';
 import { type KnownOptions, knownOptions } from './known-options.ts';
 
@@ -74,6 +75,15 @@ export class Warnings {
       else if (name === 'signal') requireSignal(call, value);
       else if (!type.accepts(value)) this.once(`the option ${name} of ${call} should be ${type.expected}`);
     }
+  }
+
+  /** Also reports the options of a put that do not have their apparent effect. @throws InvalidRequestError */
+  checkPut(call: string, options: PutOptions, known: KnownOptions): void {
+    this.checkOptions(call, options, known);
+    if (options.ifRevision === undefined && Object.hasOwn(options, 'ifRevision'))
+      this.once(`${call} writes unconditionally if ifRevision is undefined; pass 0 for a missing key, or use update`);
+    if (options.ttlSeconds !== undefined && options.lease !== undefined)
+      this.once(`${call} ignores the option lease beside ttlSeconds`);
   }
 
   /** For calls that do harm if the end of their range is missing by accident. */

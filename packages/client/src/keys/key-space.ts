@@ -1,6 +1,8 @@
 import { services } from '@quorate/api';
-import { backoffMs, copyBytes, delay, nextBelow } from '@quorate/base';
+import { copyBytes, delay } from '@quorate/base';
 import { requireFunction, timeoutOr } from '../arguments.ts';
+import type { AtomicTransaction } from '../atomic/atomic-transaction.ts';
+import { runAtomically } from '../atomic/run-atomically.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
@@ -15,19 +17,13 @@ import { type LockOptions, type OwnedKey, OwnerQueue, type QueueOptions } from '
 import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordinator.ts';
 import { runLocked } from '../locks/run-locked.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
+import { conflictPause } from '../retry-pause.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import {
-  beginUpdate,
-  bytes,
-  codecForValue,
-  codecWithWarnings,
-  type JsonCodec,
-  runUpdate,
-  type ValueCodec,
-} from './codecs.ts';
+import { beginUpdate, bytes, codecForValue, type JsonCodec, runUpdate, type ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
-import { type KeyValue, KeyValueReader } from './key-value.ts';
+import { createReader } from './create-reader.ts';
+import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
 import {
   type DeleteResult,
@@ -57,8 +53,6 @@ export interface PutOptions extends CallOptions, PutSettings {
 }
 
 const noOptions: PutOptions = {};
-/** The longest pause of `update` after a conflict. */
-const conflictPauseMsMax = 100;
 /** After this time, `Date.now()` has changed. */
 const clockTickMs = 2;
 
@@ -74,11 +68,8 @@ export class KeySpace<Value = string, Stored = never> {
   protected readonly reader: KeyValueReader<Value>;
 
   constructor(parts: ClientParts, namespace: Namespace, codec: ValueCodec<Value>) {
-    // A program that only reads or only writes needs just one of the methods.
-    if (typeof (codec?.encode ?? codec?.decode) !== 'function')
-      throw new InvalidRequestError('the codec must be `text`, `bytes`, `json()` or an object with encode and decode');
     this.parts = parts;
-    this.reader = new KeyValueReader(namespace, codecWithWarnings(codec, parts.warnings));
+    this.reader = createReader(parts, namespace, codec);
   }
 
   /** Returns a key space for the keys that begin with a prefix. Key names in the new key space omit the prefix. */
@@ -138,7 +129,7 @@ export class KeySpace<Value = string, Stored = never> {
   /** Writes a key. With `json(schema)`, the value is stored as it is, so pass the input of the schema. */
   async put(key: Key, input: Value | Stored, options: PutOptions = noOptions): Promise<PutResult<Value>> {
     const value = input as Value;
-    if (options !== noOptions) this.checkPut(options);
+    if (options !== noOptions) this.parts.warnings.checkPut('put', options, knownOptions.put);
     const { ttlSeconds, ifRevision, timeoutMs, signal } = options;
     const writer = ttlSeconds === undefined ? this : this.withValues(codecForValue(this.reader.codec, value));
     const lease =
@@ -148,16 +139,6 @@ export class KeySpace<Value = string, Stored = never> {
     const request = putRequest(writer.reader, key, value, settings);
     const response = await this.parts.caller.call(Put, request, callPolicies.write, options);
     return readPut(this.reader, response);
-  }
-
-  private checkPut(options: PutOptions): void {
-    const { warnings } = this.parts;
-    warnings.checkOptions('put', options, knownOptions.put);
-    if (options.ifRevision === undefined && Object.hasOwn(options, 'ifRevision')) {
-      warnings.once('put writes unconditionally if ifRevision is undefined; pass 0 for a missing key, or use update');
-    }
-    if (options.ttlSeconds !== undefined && options.lease !== undefined)
-      warnings.once('put ignores the option lease beside ttlSeconds');
   }
 
   /**
@@ -211,7 +192,7 @@ export class KeySpace<Value = string, Stored = never> {
     options: CallOptions & PutSettings,
     isStoredForm: boolean,
   ): Promise<PutResult<Value> & { readonly value: Value }> {
-    const { clock, random, defaultTimeoutMs } = this.parts.caller.parts;
+    const { clock, defaultTimeoutMs } = this.parts.caller.parts;
     const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
     const call = { timeoutMs, signal };
     const { codec } = this.reader;
@@ -229,8 +210,7 @@ export class KeySpace<Value = string, Stored = never> {
       } catch (error) {
         if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
       }
-      const pauseMs = nextBelow(random, backoffMs(2, conflicts, conflictPauseMsMax));
-      await delay(clock, pauseMs);
+      await conflictPause(this.parts, conflicts);
     }
   }
 
@@ -267,6 +247,30 @@ export class KeySpace<Value = string, Stored = never> {
   /** Begins a transaction: `client.transaction().if(…).do(…).else(…).commit()`. */
   transaction(): Transaction<Value, readonly [], readonly [], Stored> {
     return new Transaction(this.parts, this.reader, [], [], []);
+  }
+
+  /**
+   * Runs a function that reads and writes several keys, and commits its writes together. If a key that it has read
+   * changes before the commit, the function runs again. So it should have no other effects. The writes are never
+   * applied twice.
+   *
+   * ```ts
+   * await client.atomically(async (tx) => {
+   *   tx.put('done/7', (await tx.get('open/7'))?.value ?? '');
+   *   tx.delete('open/7');
+   * });
+   * ```
+   * @returns the result of the function
+   * @throws ConflictError if conflicts continue until the timeout
+   * @throws UnknownOutcomeError if the response to the commit is lost, and the writes may be applied
+   */
+  async atomically<Result>(
+    task: (tx: AtomicTransaction<Value, Stored>) => Result | PromiseLike<Result>,
+    options: CallOptions = {},
+  ): Promise<Result> {
+    requireFunction('the first argument of atomically', task);
+    this.parts.warnings.checkOptions('atomically', options, knownOptions.call);
+    return await runAtomically(this.parts, this.reader, task, options);
   }
 
   /**

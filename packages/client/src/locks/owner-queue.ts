@@ -211,7 +211,12 @@ export class OwnerQueue {
     }
   }
 
-  private async waitForTurn(key: string, createRevision: number, watches: BlockerWatches, attempt: Attempt): Promise<void> {
+  private async waitForTurn(
+    key: string,
+    createRevision: number,
+    watches: BlockerWatches,
+    attempt: Attempt,
+  ): Promise<void> {
     const { signal, limit, isTry } = attempt;
     const queue = { prefix: `${this.name}/` };
     // The ranges do not use `keysOnly`, with which a server may omit the lease.
@@ -231,7 +236,7 @@ export class OwnerQueue {
       const [own, nearest, first] = results;
       if (own?.createRevision !== createRevision)
         throw new LeaseLostError('the lease was lost while the client waited');
-      const blockers = findBlockers(nearest.entries, limit);
+      const blockers = findBlockers(nearest?.entries ?? [], limit);
       const [previous] = blockers;
       if (previous === undefined) return;
       // The previous client may itself wait for a foreign key at the head of the queue.

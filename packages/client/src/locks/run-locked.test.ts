@@ -31,12 +31,15 @@ test('`withLock` rejects a task whose key was deleted after `close`', async (t) 
 
 test('the task of a leader ends under its leadership after `close`, without a warning', async (t) => {
   const { client, other, warnings } = await startClients(t);
-  const isKept = new Deferred<boolean>();
+  const ended = new Deferred();
+  let isKept = false;
   const candidate = client.lead('job', async ({ key }) => {
     void client.close();
-    isKept.resolve((await other.get(key)) !== undefined);
+    isKept = (await other.get(key)) !== undefined;
+    ended.resolve();
   });
-  assert.equal(await isKept.promise, true);
+  await ended.promise;
+  assert.equal(isKept, true);
   await Promise.all([candidate.close(), client.close()]);
   assert.deepEqual([warnings, await other.count({ prefix: 'job/' })], [[], 0]);
 });

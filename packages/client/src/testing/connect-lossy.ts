@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectSocket, createServer } from 'node:net';
 import type { TestContext } from 'node:test';
+import { Deferred } from '@quorate/base';
 import { connect } from '../index.ts';
 
 /** Connects through a proxy that drops all responses from the first request with `text` until `heal` is called. */
 export async function connectLossy(t: TestContext, endpoint: string, text: string) {
   let state: 'armed' | 'dropping' | 'healed' = 'armed';
+  const dropping = new Deferred();
   const resets: (() => void)[] = [];
   const proxy = createServer((near) => {
     const far = connectSocket(Number(new URL(endpoint).port), '127.0.0.1');
@@ -17,6 +19,7 @@ export async function connectLossy(t: TestContext, endpoint: string, text: strin
     for (const socket of [near, far]) socket.on('error', reset).on('close', reset);
     near.on('data', (data: Buffer) => {
       if (state === 'armed' && data.includes(text)) state = 'dropping';
+      if (state === 'dropping') dropping.resolve();
       far.write(data);
     });
     far.on('data', (data) => state === 'dropping' || near.write(data));
@@ -28,5 +31,5 @@ export async function connectLossy(t: TestContext, endpoint: string, text: strin
     state = 'healed';
     for (const reset of resets) reset();
   };
-  return { lossy, heal };
+  return { lossy, heal, dropping: dropping.promise };
 }
