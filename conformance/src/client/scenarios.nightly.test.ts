@@ -1,5 +1,6 @@
 import { type TestContext, test } from 'node:test';
 import { startTestCluster } from '@quorate/testing';
+import { contentionScenarios } from './contention-scenarios.ts';
 import { keyValueScenarios } from './key-value-scenarios.ts';
 import { lockScenarios } from './lock-scenarios.ts';
 import type { Scenario, ScenarioCluster, ScenarioMember } from './scenario.ts';
@@ -22,6 +23,11 @@ async function start(t: TestContext, flags: Scenario['flags'] = {}): Promise<Sce
   };
 }
 
-for (const { name, flags, run } of [...keyValueScenarios, ...lockScenarios, ...tokenScenarios]) {
+for (const { name, flags, run } of [
+  ...keyValueScenarios,
+  ...lockScenarios,
+  ...contentionScenarios,
+  ...tokenScenarios,
+]) {
   test(`the client continues when ${name}`, { timeout: 120_000 }, async (t) => run(await start(t, flags)));
 }

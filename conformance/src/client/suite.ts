@@ -2,6 +2,7 @@ import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@q
 import { type Options, referencesOf } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
+import { contentionScenarios } from './contention-scenarios.ts';
 import { keyValueScenarios } from './key-value-scenarios.ts';
 import { lockScenarios } from './lock-scenarios.ts';
 import { ProcessCluster } from './process-cluster.ts';
@@ -13,6 +14,7 @@ import { tokenScenarios } from './token-scenarios.ts';
 const scenarios: readonly Scenario[] = [
   ...keyValueScenarios,
   ...lockScenarios,
+  ...contentionScenarios,
   ...tokenScenarios,
   ...registrationScenarios,
 ];
