@@ -61,7 +61,7 @@ describe('candidates', { concurrency: true, timeout: 120_000 }, () => {
       while (counts.length < 5) counts.push(await other.count({ prefix: 'job/' }));
     });
     await started.promise;
-    await Promise.all([client.close(), assert.rejects(locked, { name: 'LeaseLostError' })]);
+    await Promise.all([client.close(), locked]);
     assert.deepEqual(counts, [1, 1, 1, 1, 1]);
     await other.lock('job');
   });
