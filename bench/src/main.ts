@@ -3,7 +3,7 @@ import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
 import { measureBackup } from './backup.ts';
 import { type Case, cases } from './cases.ts';
-import { compareClients } from './client/compare.ts';
+import { clientLoads, compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
 import { coldDiskCase } from './cold-disk.ts';
 import { measureCounting } from './counting.ts';
@@ -124,7 +124,7 @@ async function main(): Promise<void> {
     return;
   }
   if (options.client) {
-    await compareClients(rounds, kinds);
+    await compareClients(rounds, kinds, choose(clientLoads));
     return;
   }
   if (options.listers)

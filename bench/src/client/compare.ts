@@ -10,7 +10,7 @@ const nodeProgram = fileURLToPath(new URL('load.js', import.meta.url));
 interface ClientLoad {
   readonly name: string;
   readonly meaning: string;
-  readonly operation: 'put' | 'get' | 'txn' | 'watch' | 'events';
+  readonly operation: 'put' | 'get' | 'txn' | 'transfer' | 'contend' | 'watch' | 'events';
   readonly count: number;
   readonly concurrency: number;
 }
@@ -19,12 +19,27 @@ interface ClientLoad {
  * `events` comes last, because it reads what the puts have written. It runs only with Quorate: etcd sends old events in
  * few batches per second, so that every client waits for it.
  */
-const loads: readonly ClientLoad[] = [
+export const clientLoads: readonly ClientLoad[] = [
   { name: 'put', meaning: 'puts of 256 bytes, 100 at a time', operation: 'put', count: 50_000, concurrency: 100 },
   { name: 'put 1', meaning: 'one put at a time', operation: 'put', count: 5_000, concurrency: 1 },
   { name: 'get', meaning: 'gets, 100 at a time', operation: 'get', count: 50_000, concurrency: 100 },
   { name: 'get 1', meaning: 'one get at a time', operation: 'get', count: 10_000, concurrency: 1 },
   { name: 'txn', meaning: 'transactions, 100 at a time', operation: 'txn', count: 50_000, concurrency: 100 },
+  {
+    name: 'stm',
+    meaning: 'transfers without conflicts, 100 at a time',
+    operation: 'transfer',
+    count: 5_000,
+    concurrency: 100,
+  },
+  { name: 'stm 1', meaning: 'one transfer at a time', operation: 'transfer', count: 1_000, concurrency: 1 },
+  {
+    name: 'stm hot',
+    meaning: 'transfers between 5 accounts, 20 at a time',
+    operation: 'contend',
+    count: 500,
+    concurrency: 20,
+  },
   { name: 'watch 1', meaning: 'one put until its event', operation: 'watch', count: 3_000, concurrency: 1 },
   { name: 'events', meaning: 'events of a watch', operation: 'events', count: 100_000, concurrency: 1 },
 ];
@@ -64,9 +79,13 @@ function formatRow(load: ClientLoad, library: Library, figures: readonly ClientF
  * Compares the project's client with `etcd3` and the official client for Go, on the same server. The ratios tell how
  * many times the project's client is better, in rate and in its own processor time.
  */
-export async function compareClients(rounds: number, kinds: readonly ServerKind[]): Promise<void> {
-  const compared = libraries.filter((library) => library !== 'go' || existsSync(goProgram));
-  if (compared.length < libraries.length) {
+export async function compareClients(
+  rounds: number,
+  kinds: readonly ServerKind[],
+  chosen: readonly ClientLoad[],
+): Promise<void> {
+  const installed = libraries.filter((library) => library !== 'go' || existsSync(goProgram));
+  if (installed.length < libraries.length) {
     console.log('bench: the client for Go is left out: npm run build-go -w @quorate/conformance -- clientload');
   }
   for (const kind of kinds) {
@@ -74,8 +93,10 @@ export async function compareClients(rounds: number, kinds: readonly ServerKind[
     console.log(rowOf(['load', 'client', 'per second', 'p50 ms', 'p99 ms', 'µs of CPU', 'rate', 'CPU']));
     const server = await startServer(kind, { isSecure: false });
     try {
-      for (const load of loads) {
+      for (const load of chosen) {
         if (load.operation === 'events' && kind === 'etcd') continue;
+        const isStm = load.operation === 'transfer' || load.operation === 'contend';
+        const compared = installed.filter((library) => library !== 'go' || !isStm);
         const figures = new Map<Library, ClientFigures[]>(compared.map((library) => [library, []]));
         for (let round = 0; round < rounds; round++) {
           for (const library of compared) figures.get(library)?.push(await runLoad(library, server, load));
@@ -93,5 +114,5 @@ export async function compareClients(rounds: number, kinds: readonly ServerKind[
       await server.stop();
     }
   }
-  console.log(loads.map(({ name, meaning }) => `${name}: ${meaning}`).join('; '));
+  console.log(chosen.map(({ name, meaning }) => `${name}: ${meaning}`).join('; '));
 }

@@ -1,9 +1,10 @@
-// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT put|get|txn|watch|events COUNT CONCURRENCY`. It
+// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT OPERATION COUNT CONCURRENCY`. It
 // prints one line of JSON.
 import { type LibraryName, libraries } from './libraries.ts';
 
 const value = 'x'.repeat(256);
 const watchedKey = 'watched';
+const hotAccounts = 5;
 const keyOf = (i: number): string => `load/${i % 10_000}`;
 
 /**
@@ -40,6 +41,8 @@ const operations: Readonly<Record<string, (i: number) => Promise<unknown>>> = {
   put: (i) => client.put(keyOf(i), value),
   get: (i) => client.get(keyOf(i)),
   txn: (i) => client.txn(keyOf(i), value),
+  transfer: (i) => client.transfer(`accounts/from/${i % 1_000}`, `accounts/to/${i % 1_000}`),
+  contend: (i) => client.transfer(`accounts/${i % hotAccounts}`, `accounts/${(i + 1) % hotAccounts}`),
   watch: () => {
     const event = new Promise<void>((resolve) => {
       onEvent = resolve;
