@@ -17,4 +17,17 @@ export const exceptions = [
     wrongResult:
       'A member enabled authentication although root had neither a password nor a way to show a certificate.',
   },
+  {
+    release: '4616e076',
+    path: 'packages/client/src/silent-losses.test.ts',
+    name: 'update stores neither the output of a transform nor a value without its unknown fields',
+    wrongResult: 'update refused to create a missing key in its stored form, which 928fac0a stores as put does.',
+  },
+  {
+    release: '4616e076',
+    path: 'packages/client/src/keys/update-rule.test.ts',
+    name: 'an update stores what the function has returned, with the unknown fields of each object, or nothing',
+    wrongResult:
+      'Symbols on the values of the only call made comparisons wrong. The function of this test draws another edit in each call, and expects that an equal copy loses its unknown fields.',
+  },
 ];
