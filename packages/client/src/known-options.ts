@@ -65,6 +65,7 @@ export const knownOptions = {
   watch: { ...snapshotWatch, fromRevision: count },
   lock: { ...campaign, etcd3: flag, limit: any },
   lead: { ...signal, ttlSeconds: positive, value: any },
+  mirror: { ...signal, copyValues: flag },
   ready: { ...signal, waitMs: positive },
   register: { ...call, ttlSeconds: positive, onChange: any },
   runCoordinator: { retentionSeconds: any, timeoutMs: positive },

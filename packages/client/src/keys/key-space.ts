@@ -306,7 +306,7 @@ export class KeySpace<Value = string, Stored = never> {
    */
   async mirror(prefix: KeySelector, options: MirrorOptions = {}): Promise<Mirror<Value>> {
     this.parts.warnings.checkSelector(prefix);
-    this.parts.warnings.checkOptions('mirror', options, knownOptions.signal);
+    this.parts.warnings.checkOptions('mirror', options, knownOptions.mirror);
     // A copy of a single key would be of little use.
     const selector = isKey(prefix) ? { prefix } : prefix;
     const mirror = new Mirror(this.parts, this.reader, selector, options);

@@ -12,7 +12,7 @@ import { rootNamespace } from '../keys/namespace.ts';
 import { Warnings } from '../warnings.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import type { MultiplexedWatch } from '../watch/watch-multiplexer.ts';
-import { Mirror } from './mirror.ts';
+import { Mirror, type MirrorOptions } from './mirror.ts';
 
 const { RangeResponse, ResponseHeader } = etcdserverpb;
 
@@ -24,7 +24,7 @@ function page(revision: number, keys: readonly string[], more = false): Uint8Arr
 }
 
 /** Returns a mirror whose ranges get these responses. */
-function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Error)[]) {
+function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Error)[], options?: MirrorOptions) {
   const clock = new ManualClock();
   const watches: MultiplexedWatch[] = [];
   const send = async () => {
@@ -40,7 +40,12 @@ function setUpWith<Value>(codec: ValueCodec<Value>, responses: (Uint8Array | Err
     caller: { send, parts: { balancer: {} } },
     watches: { add: watches.push.bind(watches), remove() {} },
   };
-  const mirror = new Mirror(parts as unknown as ClientParts, new KeyValueReader(rootNamespace, codec), { prefix: '' });
+  const mirror = new Mirror(
+    parts as unknown as ClientParts,
+    new KeyValueReader(rootNamespace, codec),
+    { prefix: '' },
+    options,
+  );
   const settle = async () => {
     for (let i = 0; i < 50; i++) await clock.advanceAsync(100);
   };
@@ -103,8 +108,15 @@ test('a mirror that has failed warns, and every read throws its error', async ()
   assert.match(warnings.join(), /^a mirror has failed.*denied/);
 });
 
-test('a reader that sorts its list changes the list of no other reader', async () => {
+test('all reads return the same value by default, so that programs can compare and cache it', async () => {
   const { mirror } = setUpWith(json<number[]>(), [page(2, ['a'])]);
+  await mirror.ready;
+  for (const entry of [mirror.get('a'), ...mirror, ...mirror.range('a')])
+    assert.equal(entry?.value, mirror.get('a')?.value);
+});
+
+test('with copyValues, a reader that sorts its list changes the list of no other reader', async () => {
+  const { mirror } = setUpWith(json<number[]>(), [page(2, ['a'])], { copyValues: true });
   await mirror.ready;
   const held = mirror.get('a');
   for (const entry of [mirror.get('a'), ...mirror, ...mirror.range('a'), ...mirror.range({ prefix: '' })]) {
@@ -115,8 +127,10 @@ test('a reader that sorts its list changes the list of no other reader', async (
   for (const entry of [held, mirror.get('a')]) assert.deepEqual(entry?.value, [2, 1]);
 });
 
-test('a subscriber that changes its changes affects neither other subscribers nor the mirror', async () => {
-  const { mirror, watches, settle } = setUpWith(json<number[]>(), [page(2, ['a', 'b']), page(9, ['a', 'b'])]);
+test('with copyValues, a subscriber that changes its changes affects neither other subscribers nor the mirror', async () => {
+  const { mirror, watches, settle } = setUpWith(json<number[]>(), [page(2, ['a', 'b']), page(9, ['a', 'b'])], {
+    copyValues: true,
+  });
   await settle();
   const seen: string[] = [];
   for (let i = 0; i < 2; i++) {

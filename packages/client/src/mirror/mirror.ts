@@ -23,6 +23,8 @@ import { SortedEntries } from './sorted-entries.ts';
 export interface MirrorOptions {
   /** Ends the mirror. */
   readonly signal?: CancelSignal | undefined;
+  /** Each read and each subscriber gets its own copy of a value, and may change it. By default they share the value. */
+  readonly copyValues?: boolean | undefined;
 }
 
 /**
@@ -51,15 +53,15 @@ function orderOf(key: Key): string {
 /**
  * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. An iteration over the
  * mirror returns the keys in sorted order. After a failure of the mirror, every read throws the error. After the
- * program has ended the mirror, reads return the last state and cause a warning. Each read and each subscriber gets
- * its own copy of a value, and may change that copy.
+ * program has ended the mirror, reads return the last state and cause a warning.
  */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Value>;
   private readonly selector: KeySelector;
+  private readonly copiesValues: boolean;
   private readonly watch: Watch<MirrorEvent<Value>>;
-  /** Tells for each listener whether it reads the changes, and so needs a copy of them. */
+  /** Tells for each listener whether it needs a copy of the changes. */
   private readonly listeners = new Map<ChangeListener<Value>, boolean>();
   private readonly source = new SignalSource();
   private entries = new SortedEntries<KeyValue<Value>>();
@@ -80,11 +82,12 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     parts: ClientParts,
     reader: KeyValueReader<Value>,
     selector: KeySelector,
-    { signal }: MirrorOptions = {},
+    { signal, copyValues = false }: MirrorOptions = {},
   ) {
     this.parts = parts;
     this.reader = reader;
     this.selector = selector;
+    this.copiesValues = copyValues;
     this.watch = new Watch(parts, reader, selector, { snapshot: true, signal: this.signal });
     const stops = [
       whenAborted(signal, (reason) => this.source.abort(reason)),
@@ -153,7 +156,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   get(key: Key): KeyValue<Value> | undefined {
     const entry = this.readable().get(orderOf(key));
-    return entry && copyEntry(entry);
+    return entry && this.copiesValues ? copyEntry(entry) : entry;
   }
 
   has(key: Key): boolean {
@@ -161,31 +164,31 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   [Symbol.iterator](): IterableIterator<KeyValue<Value>> {
-    return this.copies();
+    return this.between();
   }
 
   /** Returns the keys of a range in sorted order. The iteration must end before the program awaits something. */
   range(selector: KeySelector): IterableIterator<KeyValue<Value>> {
     const { key, rangeEnd } = rootNamespace.rangeOf(selector);
     const from = latin1FromBytes(key);
-    if (rangeEnd.length === 0) return this.copies(from, `${from}\0`);
+    if (rangeEnd.length === 0) return this.between(from, `${from}\0`);
     const end = latin1FromBytes(rangeEnd);
-    return this.copies(from === '\0' ? '' : from, end === '\0' ? undefined : end);
+    return this.between(from === '\0' ? '' : from, end === '\0' ? undefined : end);
   }
 
-  private copies(from?: string, end?: string): IterableIterator<KeyValue<Value>> {
-    return this.readable().range(from, end, copyEntry);
+  private between(from?: string, end?: string): IterableIterator<KeyValue<Value>> {
+    return this.readable().range(from, end, this.copiesValues ? copyEntry : undefined);
   }
 
   /** Calls `listener` after each change of the mirror. @returns a function that removes the listener */
   subscribe(listener: ChangeListener<Value>): () => void {
     requireFunction('the argument of subscribe', listener);
     this.readable();
-    return this.listen(listener, true);
+    return this.listen(listener, this.copiesValues);
   }
 
-  private listen(listener: ChangeListener<Value>, readsChanges: boolean): () => void {
-    this.listeners.set(listener, readsChanges);
+  private listen(listener: ChangeListener<Value>, needsCopy: boolean): () => void {
+    this.listeners.set(listener, needsCopy);
     return () => this.listeners.delete(listener);
   }
 
@@ -333,9 +336,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     this.appliedRevision = Math.max(this.appliedRevision, revision);
     for (const listener of [...this.batchListeners]) listener();
     if (changes.length === 0) return;
-    for (const [listener, readsChanges] of [...this.listeners]) {
+    for (const [listener, needsCopy] of [...this.listeners]) {
       if (this.signal.aborted || !this.listeners.has(listener)) continue;
-      const own = readsChanges ? changes.map(copyChange) : changes;
+      const own = needsCopy ? changes.map(copyChange) : changes;
       this.parts.warnings.runCallback('a subscriber of a mirror', () => listener(own, revision));
     }
   }
