@@ -21,8 +21,9 @@ export class Marks {
 
   /** @param survivesClones also adds a field, because `structuredClone` drops symbols */
   add({ value, path }: Origin, survivesClones: boolean): void {
+    // A function may filter out the properties that are undefined, but JSON would keep a field with a value.
     for (const key of [Symbol('origin'), ...(survivesClones ? [`quorate origin ${this.ids.size}`] : [])])
-      if (Reflect.set(value as object, key, undefined)) this.ids.set(key, idOf(path));
+      if (Reflect.set(value as object, key, typeof key === 'symbol' || undefined)) this.ids.set(key, idOf(path));
     this.carriers.add(value as object);
   }
 
@@ -50,11 +51,12 @@ export class Marks {
 export function describeChanges({ origins, result }: Call, { sources }: Lineage): string {
   const describe = (value: unknown, path: Path, place?: Origin): string => {
     if (!isContainer(value) || place?.isTraced === false) return place && origins.isUnchanged(place, value) ? '=' : '*';
-    if (Array.isArray(value)) return `[${value.map((item, i) => describe(item, [...path, `${i}`]))}]`;
+    const item = (one: unknown, i: number) => describe(one, [...path, `${i}`], place?.parts.get(`${i}`));
+    if (Array.isArray(value)) return `[${value.map(item)}]`;
     const same = origins.of(value);
     const copied = (sources.get(idOf(path)) ?? []).flatMap((id) => origins.objects.get(id) ?? []);
-    const owner =
-      same ?? copied.find(({ hidesData }) => hidesData) ?? copied[0] ?? (path.length === 0 ? place : undefined);
+    // An object without marks is compared with the one that was in its place.
+    const owner = same ?? copied.find(({ hidesData }) => hidesData) ?? copied[0] ?? place;
     const parts = owner && isTracedObject(owner) ? owner.parts : undefined;
     const field = (name: string) =>
       `${name}:${describe(fieldOf(value as Fields, name), [...path, name], parts?.get(name))}`;

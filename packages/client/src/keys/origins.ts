@@ -5,6 +5,8 @@ import { isConverted, isRespelled, storedItemsOf } from './stored-form.ts';
 /** A part of the value that the function of an update gets, with its stored form. */
 export interface Origin {
   readonly path: Path;
+  /** See {@link slotIn}. */
+  readonly slot: string;
   readonly value: unknown;
   /** The fingerprint of the value before the call. */
   readonly print: string;
@@ -25,6 +27,10 @@ export interface Origin {
 }
 
 export const idOf = (path: Path): string => JSON.stringify(path);
+/** Returns the *slot* of a part: its path without the indexes of lists. All items of a list have the same slot. */
+export const slotIn = (parentSlot: string, parent: unknown, name: string): string =>
+  `${parentSlot}${Array.isArray(parent) ? '[]' : JSON.stringify(name)}`;
+export const isItem = ({ slot }: Origin): boolean => slot.endsWith('[]');
 export const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
 export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
 export const isTracedObject = ({ isTraced, value }: Origin): boolean => isTraced && !Array.isArray(value);
@@ -57,7 +63,7 @@ export class Origins {
 
   /** @param earlier the output of an earlier read of the same stored value */
   constructor(stored: unknown, output: unknown, earlier: unknown) {
-    this.root = this.trace(stored, copyOf(output), earlier, []);
+    this.root = this.trace(stored, copyOf(output), earlier, [], '');
   }
 
   of(value: unknown): Origin | undefined {
@@ -78,12 +84,12 @@ export class Origins {
     return after === origin.value || origin.print !== typeOf(after);
   }
 
-  private trace(stored: unknown, value: unknown, earlier: unknown, path: Path): Origin {
+  private trace(stored: unknown, value: unknown, earlier: unknown, path: Path, slot: string): Origin {
     const forms = Array.isArray(value) ? storedItemsOf(stored, value) : hasFields(stored) && hasFields(value) && stored;
     const parts = new Map<string, Origin>();
     for (const name of isContainer(value) ? namesOf(value) : []) {
       const [form, part, other] = [forms || {}, value, Object(earlier)].map((one) => fieldOf(one as Fields, name));
-      parts.set(name, this.trace(form, part, other, [...path, name]));
+      parts.set(name, this.trace(form, part, other, [...path, name], slotIn(slot, value, name)));
     }
     const isHidden = (part?: Origin) => part === undefined || (part.hidesData && !isTracedObject(part));
     const hidesData = forms
@@ -91,7 +97,8 @@ export class Origins {
       : isConverted(stored, value) && !isRespelled(stored, value);
     const isUnstable = stored === undefined && !isSame(value, earlier);
     const [print, innerPrint] = [fingerprint(value), innerPrintOf(value)];
-    const origin = { path, value, print, innerPrint, stored, parts, isTraced: Boolean(forms), hidesData, isUnstable };
+    const isTraced = Boolean(forms);
+    const origin = { path, slot, value, print, innerPrint, stored, parts, isTraced, hidesData, isUnstable };
     if (isContainer(value)) this.byValue.set(value, origin);
     if (path.length > 0 && isTracedObject(origin)) this.objects.set(idOf(path), origin);
     return origin;

@@ -1,13 +1,14 @@
 import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call, Lineage } from './marks.ts';
-import { idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
+import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
 import { refusal } from './read-back.ts';
 
 /** An inner object of the result that the function has not got. */
 interface NewObject {
   readonly value: Fields;
   readonly path: Path;
+  readonly slot: string;
   readonly print: string;
 }
 
@@ -16,12 +17,14 @@ const commonPrints = new Set([true, false, null, 0, '', [], {}].map(fingerprint)
 
 /**
  * Decides which object of a result owns the stored form of which object that the function has got: the root, the same
- * object, a copy that marks have shown, or an equal copy. Likeness and position never choose an owner. They only make
- * the update refuse a new object that may be an old one, rebuilt.
+ * object, a copy that marks have shown, or an equal copy in the same slot. Likeness and position never choose an owner.
+ * They only make the update refuse a new object that may be an old one, rebuilt.
  */
 export class Owners {
   /** The objects that the function has got, and that are not in the result. */
   readonly gone: readonly Origin[];
+  /** The objects with hidden data that have left a field, which now has a new object. */
+  readonly displaced: readonly Origin[];
   private readonly call: Call;
   private readonly added: NewObject[] = [];
   private readonly copies = new Map<unknown, Origin>();
@@ -33,16 +36,23 @@ export class Owners {
     const { origins, result } = call;
     this.unclaimed = new Set(origins.objects.values());
     const seen = new Set<unknown>();
-    const visit = (value: unknown, path: Path) => {
+    const staying = new Set<Origin>();
+    const visit = (value: unknown, path: Path, slot: string) => {
+      const origin = origins.of(value);
+      if (origin?.slot === slot) staying.add(origin);
       if (!isContainer(value) || seen.has(value)) return;
       seen.add(value);
-      const origin = origins.of(value);
       if (origin !== undefined) this.unclaimed.delete(origin);
-      else if (path.length > 0 && hasFields(value)) this.added.push({ value, path, print: fingerprint(value) });
-      for (const name of namesOf(value)) visit(value[name], [...path, name]);
+      else if (path.length > 0 && hasFields(value)) this.added.push({ value, path, slot, print: fingerprint(value) });
+      for (const name of namesOf(value)) visit(value[name], [...path, name], slotIn(slot, value, name));
     };
-    visit(result, []);
+    visit(result, [], '');
     this.gone = [...this.unclaimed];
+    const addedSlots = new Set(this.added.map(({ slot }) => slot));
+    this.displaced = [...origins.objects.values()].filter(
+      (one) =>
+        one.hidesData && !isItem(one) && addedSlots.has(one.slot) && !staying.has(one) && !this.unclaimed.has(one),
+    );
   }
 
   of(value: unknown, path: Path): Origin | undefined {
@@ -53,6 +63,7 @@ export class Owners {
 
   /** Tells whether hidden data is gone from its place, and a new object may be a changed copy of its owner. */
   get isInDoubt(): boolean {
+    if (this.displaced.length > 0) return true;
     const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
     const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
     const left = this.gone.filter((one) => !isInPlace(one));
@@ -74,7 +85,10 @@ export class Owners {
   assign(lineage?: Lineage): void {
     if (lineage !== undefined) this.assignMarked(lineage);
     this.assignEqual();
-    this.checkUnclaimed(lineage?.marked ?? new Set());
+    const marked = lineage?.marked ?? new Set();
+    this.checkUnclaimed(marked);
+    const unmarked = this.displaced.find(({ path }) => !marked.has(idOf(path)));
+    if (unmarked !== undefined) throw wouldLose(unmarked);
   }
 
   private claim({ value }: NewObject, origin: Origin): void {
@@ -97,28 +111,41 @@ export class Owners {
     });
     for (const [origin, all] of groupBy(copies, ({ origin }) => origin)) {
       const equal = all.filter(({ one }) => one.print === origin.print);
-      if (origin.hidesData && all.length > 1 && equal.length !== 1) throw wouldSpread(origin);
-      for (const { one } of origin.hidesData && all.length > 1 ? equal : all) this.claim(one, origin);
+      // A program may keep the former version of a field elsewhere. The copy in the field still is that object.
+      const inField = isItem(origin) ? [] : all.filter(({ one }) => one.slot === origin.slot);
+      const isShared = origin.hidesData && (all.length > 1 || !this.unclaimed.has(origin));
+      const heirs = [inField, equal].filter(({ length }) => length === 1).flat();
+      if (isShared && heirs.length === 0 && this.unclaimed.has(origin)) throw wouldSpread(origin);
+      for (const { one } of isShared ? heirs : all) this.claim(one, origin);
     }
   }
 
   private assignEqual(): void {
-    const equals = groupBy(this.unclaimed, ({ print }) => print);
-    for (const [print, copies] of groupBy(this.unowned, (one) => one.print)) {
-      const twins = equals.get(print) ?? [];
+    const keyOf = ({ slot, print }: Origin | NewObject) => `${slot} ${print}`;
+    const equals = groupBy(this.unclaimed, keyOf);
+    const shiftedSlots = new Set<string>();
+    for (const [key, copies] of groupBy(this.unowned, keyOf)) {
+      const twins = equals.get(key) ?? [];
       const byPlace = new Map(twins.map((one) => [idOf(one.path), one]));
       const inPlace = copies.filter(({ path }) => byPlace.has(idOf(path)));
       // Twins with different stored forms have their copies only if all of them are still in their places.
       if (inPlace.length === twins.length)
         for (const one of inPlace) this.claim(one, byPlace.get(idOf(one.path)) as Origin);
-      else if (hasSameForm(twins) && copies.length <= twins.length)
+      else if (hasSameForm(twins) && copies.length <= twins.length) {
         for (const [i, one] of copies.entries()) this.claim(one, twins[i] as Origin);
-      else {
+        if (inPlace.length < copies.length) shiftedSlots.add((twins[0] as Origin).slot);
+      } else {
         const hiding = twins.find(({ hidesData }) => hidesData);
         if (hiding !== undefined)
           throw refusal(hiding.path, 'it cannot tell which of several equal objects has its stored data');
       }
     }
+    // Small objects are often equal by chance: under another key, or when all items of a list are rebuilt.
+    const { unowned } = this;
+    const [prints, slots] = [new Set(unowned.map(({ print }) => print)), new Set(unowned.map(({ slot }) => slot))];
+    for (const one of this.unclaimed)
+      if (one.hidesData && (prints.has(one.print) || (shiftedSlots.has(one.slot) && slots.has(one.slot))))
+        throw wouldLose(one);
   }
 
   private checkUnclaimed(marked: ReadonlySet<string>): void {
@@ -143,10 +170,14 @@ export class Owners {
           !commonPrints.has(print) &&
           byField.get(`${name} ${print}`)?.some(({ one }) => isLike(origin, one)),
       );
-    const lost = hiding.find(
-      (one) => replaced.has(one) || (marked.has(idOf(one.path)) ? hasLike(one) : hasAnyOf(one, names)),
-    );
-    if (lost !== undefined) throw refusal(lost.path, 'a new object takes its place, and lacks its stored data');
+    // The stored form of a converted value ends with that value.
+    const isWanted = (name: string, part?: Origin) =>
+      part === undefined ||
+      (part.hidesData && !isTracedObject(part) && (isContainer(part.stored) || byField.has(`${name} ${part.print}`)));
+    const lost = hiding
+      .filter(({ stored, parts }) => Object.keys(stored as Fields).some((name) => isWanted(name, parts.get(name))))
+      .find((one) => replaced.has(one) || (marked.has(idOf(one.path)) ? hasLike(one) : hasAnyOf(one, names)));
+    if (lost !== undefined) throw wouldLose(lost);
   }
 
   /** Returns the gone objects in whose places the result has objects without an owner. */
@@ -207,4 +238,5 @@ const hasAnyOf = ({ parts }: Origin, names: ReadonlySet<string>): boolean =>
   parts.size === 0 ? names.size > 0 : [...parts.keys()].some((name) => names.has(name));
 const hasSameForm = (twins: readonly Origin[]): boolean =>
   twins.every(({ stored }) => isSame(stored, twins[0]?.stored));
+const wouldLose = ({ path }: Origin): Error => refusal(path, 'a new object takes its place, and lacks its stored data');
 const wouldSpread = ({ path }: Origin): Error => refusal(path, 'its stored data would reach another object');

@@ -357,7 +357,26 @@ test('the function runs once unless an inner object with hidden data is gone, an
     stored: [{ ...a, retries: 30 }],
   });
   const other = (list: Any[], call: number) => [{ ...list[0], [call === 1 ? 'retries' : 'name']: 'z' }];
-  await assert.rejects(run(other), refused('0'));
+  await assert.rejects(run(other), refused('the value'));
+  const queue = [4];
+  await assert.rejects(
+    run(([x]) => [{ ...x, retries: queue.shift() ?? x.retries }]),
+    refused('the value'),
+  );
+});
+
+test('a function that uses up its input is refused, however it copies', async () => {
+  const copies = [(one: Any) => ({ ...one }), structuredClone, (one: Any) => JSON.parse(JSON.stringify(one))];
+  const parse = ({ inner }: Any) => ({ inner: { a: service(inner.a) } });
+  for (const copy of copies) {
+    let pending = 5;
+    const flush = ({ inner }: Any) => {
+      const item = copy(inner.a);
+      [item.retries, pending] = [item.retries + pending, 0];
+      return { inner: { ...inner, a: item } };
+    };
+    await assert.rejects(update(parse, { inner: { a } }, flush), refused('the value'));
+  }
 });
 
 test('the objects that a function has kept have no marks afterwards, and their JSON never has any', async () => {

@@ -89,7 +89,7 @@ export class SchemaUpdate {
         if (!readBack.hasWrongAssumption) throw error;
       }
     }
-    const { call, lineage } = await this.learnOwners(change, first, owners.gone);
+    const { call, lineage } = await this.learnOwners(change, first, [...owners.gone, ...owners.displaced]);
     return this.write(call, lineage, new ReadBack(this.deps.parse, this.stored));
   }
 
@@ -104,13 +104,13 @@ export class SchemaUpdate {
   private async learnOwners(
     change: Change,
     first: Call,
-    gone: readonly Origin[],
+    doubtful: readonly Origin[],
   ): Promise<{ call: Call; lineage?: Lineage }> {
-    const parents = new Set(gone.flatMap(({ path }) => path.map((_, length) => idOf(path.slice(0, length)))));
-    const outer = gone.filter(({ path }) => parents.has(idOf(path)));
+    const parents = new Set(doubtful.flatMap(({ path }) => path.map((_, length) => idOf(path.slice(0, length)))));
+    const outer = doubtful.filter(({ path }) => parents.has(idOf(path)));
     for (const [marked, survivesClones] of [
-      [gone, true],
-      [gone, false],
+      [doubtful, true],
+      [doubtful, false],
       [outer, false],
     ] as const) {
       const found = marked.length === 0 ? undefined : await this.callWithMarks(change, marked, survivesClones);
@@ -118,11 +118,13 @@ export class SchemaUpdate {
       if (isSame(found.result, first.result)) return { call: first, lineage: found.lineage };
       // A program may remember what its function has returned last, such as a random id.
       const call = await callWith(change, this.trace());
-      if (found.changes !== guard(() => describeChanges(call, found.lineage)))
-        throw refusal([], 'the function changes other fields in each call');
+      if (found.changes !== guard(() => describeChanges(call, found.lineage))) throw differs();
       return { call, lineage: found.lineage };
     }
-    return { call: await callWith(change, this.trace()) };
+    // Either the marks have disturbed the function, or it has a state, as when it empties a queue.
+    const last = await callWith(change, this.trace()).catch(() => undefined);
+    if (last === undefined || !isSame(last.result, first.result)) throw differs();
+    return { call: last };
   }
 
   /** Returns undefined if the function fails. */
@@ -171,6 +173,8 @@ export class SchemaUpdate {
     });
   }
 }
+
+const differs = (): Error => refusal([], 'the function changes other fields in each call');
 
 /** The cause of such an error is the list of the schema's issues. */
 const isInvalid = (error: unknown): error is InvalidValueError =>

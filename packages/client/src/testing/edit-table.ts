@@ -50,6 +50,10 @@ const priced = z.object({
 const flags = z.array(z.object({ on: z.boolean() }));
 const ark = type({ '+': 'delete', name: 'string', db: { '+': 'delete', host: 'string' } });
 const vali = v.object({ name: v.string(), db: v.object({ host: v.string(), port: v.optional(v.number(), 5432) }) });
+const [blue, green] = [
+  { weight: 100, url: 'b' },
+  { weight: 0, url: 'g' },
+];
 const rebuilt = 'the new object may be the old one, rebuilt';
 
 const withHost = { ...app, db: { ...db, host: 'b' } };
@@ -273,6 +277,89 @@ export const edits: readonly Edit[] = [
     ),
     [],
     ['append an item with a renamed field', () => [{ id: 1, timeout: 5 }]],
+  ),
+  ...rows(
+    z.record(z.string(), z.object({ weight: z.number() })),
+    { blue, green },
+    [
+      'rebuild objects so that they look swapped',
+      () => ({ blue: { weight: 0 }, green: { weight: 100 } }),
+      { blue: { ...blue, weight: 0 }, green: { ...green, weight: 100 } },
+      rebuilt,
+    ],
+    [
+      'replace a key by another with an equal object',
+      (all) => ({ green: all.green, red: { weight: 100 } }),
+      { green, red: { weight: 100 } },
+      rebuilt,
+    ],
+    [
+      'keep the former version under another key',
+      (all) => ({ ...all, old: all.blue, blue: { ...all.blue, weight: 1 } }),
+      { blue: { ...blue, weight: 1 }, green, old: blue },
+    ],
+    [
+      'keep a copy of the former version',
+      (all) => ({ ...all, old: { ...all.blue }, blue: { ...all.blue, weight: 1 } }),
+      { blue: { ...blue, weight: 1 }, green, old: blue },
+    ],
+    [
+      'move an object, and put a new one under its key',
+      (all) => ({ ...all, old: all.blue, blue: { weight: 1 } }),
+      { blue: { weight: 1 }, green, old: blue },
+    ],
+    [
+      'filter the fields of a spread',
+      (all) => ({ ...all, blue: lodash.pickBy({ ...all.blue, weight: 1 }, Boolean) }),
+      { blue: { ...blue, weight: 1 }, green },
+    ],
+  ),
+  ...rows(
+    z.array(counter),
+    [counted, { count: 2, by: 'bob' }],
+    ['rebuild items so that they look shifted', (list) => list.map(({ count }: Any) => ({ count: count + 1 }))],
+  ),
+  ...rows(z.object({ lock: visits.element }), { lock: { user: 'a', since: 1e12 } }, [
+    'replace an object that has only a converted field',
+    () => ({ lock: { user: 'b', since: new Date(0) } }),
+    { lock: { user: 'b', since: new Date(0).toISOString() } },
+  ]),
+  ...rows(
+    config,
+    app,
+    ['parse the result', (one) => config.parse(setHost(one)), withHost, rebuilt],
+    [
+      'list the fields of an inner object of a clone',
+      editing(structuredClone, (one) => {
+        for (const name in one.db) one.db[name] = one.db[name].valueOf();
+        one.db.host = 'b';
+      }),
+      withHost,
+      'the marks disturb the function',
+    ],
+  ),
+  ...rows(
+    z.array(z.array(z.coerce.number())),
+    [['1'], ['3']],
+    [
+      'append to an inner list with converted items',
+      (lists) => lists.map((list: Any) => [...list, 2]),
+      [
+        [1, 2],
+        [3, 2],
+      ],
+      'the schema may have reordered the lists',
+    ],
+  ),
+  ...rows(
+    z.array(z.string()).transform(lodash.compact),
+    ['a', ''],
+    [
+      'append to a list that the schema filters',
+      (list) => [...list, 'b'],
+      ['a', 'b'],
+      'the hidden items would be lost',
+    ],
   ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
