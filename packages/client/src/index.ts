@@ -22,12 +22,13 @@ export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';
 export { bytes, type JsonCodec, json, type StandardSchema, text, type ValueCodec } from './keys/codecs.ts';
 export { type Condition, compare, type Operator } from './keys/compare.ts';
-export type { KeySpace, PutOptions } from './keys/key-space.ts';
+export type { KeySpace } from './keys/key-space.ts';
 export type { KeyValue } from './keys/key-value.ts';
 export type { Key, KeyName, KeySelector } from './keys/namespace.ts';
 export type {
   DeleteResult,
   DeleteSettings,
+  PutOptions,
   PutResult,
   PutSettings,
   RangeFilters,

@@ -1,5 +1,4 @@
 import { isThenable, requireOptions, requireSignal } from './arguments.ts';
-import type { PutOptions } from './keys/key-space.ts';
 import { isKey, type KeySelector } from './keys/namespace.ts';
 import { type KnownOptions, knownOptions } from './known-options.ts';
 
@@ -78,7 +77,11 @@ export class Warnings {
   }
 
   /** Also reports the options of a put that do not have their apparent effect. @throws InvalidRequestError */
-  checkPut(call: string, options: PutOptions, known: KnownOptions): void {
+  checkPut(
+    call: string,
+    options: Partial<Record<'ifRevision' | 'ttlSeconds' | 'lease', unknown>>,
+    known: KnownOptions,
+  ): void {
     this.checkOptions(call, options, known);
     if (options.ifRevision === undefined && Object.hasOwn(options, 'ifRevision'))
       this.once(`${call} writes unconditionally if ifRevision is undefined; pass 0 for a missing key, or use update`);

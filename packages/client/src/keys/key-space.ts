@@ -30,6 +30,7 @@ import {
   type DeleteSettings,
   deleteRequest,
   noFilters,
+  type PutOptions,
   type PutResult,
   type PutSettings,
   putRequest,
@@ -42,15 +43,6 @@ import { type RangeOptions, RangeQuery, type ReadOptions, setReadOptions } from 
 import { op, Transaction } from './transaction.ts';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
-
-/** The options of `put`. */
-export interface PutOptions extends CallOptions, PutSettings {
-  /**
-   * Writes only if the key's last change has this revision. 0 means that the key must not exist. With any other
-   * revision, the client may send the put again after a lost response, because the condition cannot be true twice.
-   */
-  readonly ifRevision?: number | undefined;
-}
 
 const noOptions: PutOptions = {};
 /** After this time, `Date.now()` has changed. */

@@ -1,6 +1,7 @@
 import { encodeUtf8Shared, etcdserverpb } from '@quorate/api';
 import { assert } from '@quorate/base';
 import { choose, leaseIdOf, requireOptions } from '../arguments.ts';
+import type { CallOptions } from '../connection/call-types.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { text, type ValueCodec } from './codecs.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
@@ -37,6 +38,15 @@ export interface PutSettings {
   readonly keepLease?: boolean | undefined;
   /** Returns the key as it was before the put. */
   readonly previous?: boolean | undefined;
+}
+
+/** The options of `put`. */
+export interface PutOptions extends CallOptions, PutSettings {
+  /**
+   * Writes only if the key's last change has this revision. 0 means that the key must not exist. With any other
+   * revision, the client may send the put again after a lost response, because the condition cannot be true twice.
+   */
+  readonly ifRevision?: number | undefined;
 }
 
 /** The settings of a delete. They also apply to a delete in a transaction. */

@@ -67,14 +67,19 @@ export class Owners {
     const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
     const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
     const left = this.gone.filter((one) => !isInPlace(one));
-    const [addedNames, leftNames] = [
-      new Set(this.added.flatMap(({ value }) => namesOf(value))),
-      new Set(left.flatMap(({ parts }) => [...parts.keys()])),
-    ];
+    const kept = new Set(this.gone.filter(isInPlace).map(({ path }) => idOf(path)));
+    const changed = this.added.filter(({ path }) => !kept.has(idOf(path)));
+    const addedNames = new Set(this.added.flatMap(({ value }) => namesOf(value)));
+    const changedNames = new Set([
+      ...left.flatMap(({ parts }) => [...parts.keys()]),
+      ...changed.flatMap(({ value }) => namesOf(value)),
+    ]);
+    const changedInLists = idsInLists(changed);
     const twins = groupBy(this.gone, ({ print }) => print);
     const mayBeCopied = (one: Origin) => places.has(idOf(one.path)) || hasAnyOf(one, addedNames);
     // A change can also make another object equal to this one.
-    const mayBeOther = (one: Origin) => hasAnyOf(one, leftNames) || !hasSameForm(twins.get(one.print) ?? []);
+    const mayBeOther = (one: Origin) =>
+      hasAnyOf(one, changedNames) || isWithin(one.path, changedInLists) || !hasSameForm(twins.get(one.print) ?? []);
     return this.gone.some((one) => one.hidesData && (isInPlace(one) ? mayBeOther(one) : mayBeCopied(one)));
   }
 
@@ -120,32 +125,42 @@ export class Owners {
     }
   }
 
+  /** Small objects are often equal by chance. So an equal copy with hidden data must also fit its surroundings. */
   private assignEqual(): void {
-    const keyOf = ({ slot, print }: Origin | NewObject) => `${slot} ${print}`;
-    const equals = groupBy(this.unclaimed, keyOf);
-    const shiftedSlots = new Set<string>();
-    for (const [key, copies] of groupBy(this.unowned, keyOf)) {
+    const knownSlots = new Set(
+      [...this.call.origins.objects.values()].filter((one) => !this.unclaimed.has(one)).map(({ slot }) => slot),
+    );
+    const pairs = this.pairEqual([...this.unclaimed], ({ slot, print }) => `${slot} ${print}`);
+    this.pairEqual(
+      [...this.unclaimed].filter(({ hidesData }) => !hidesData),
+      ({ print }) => print,
+    );
+    const { unowned } = this;
+    const [prints, slots] = [new Set(unowned.map(({ print }) => print)), new Set(unowned.map(({ slot }) => slot))];
+    const newInLists = idsInLists(unowned);
+    for (const [{ path, slot }, origin] of pairs) {
+      const hasMoved = idOf(path) !== idOf(origin.path);
+      if (origin.hidesData && (isWithin(path, newInLists) || (hasMoved && (knownSlots.has(slot) || slots.has(slot)))))
+        throw wouldLose(origin);
+    }
+    for (const one of this.unclaimed) if (one.hidesData && prints.has(one.print)) throw wouldLose(one);
+  }
+
+  private pairEqual(origins: readonly Origin[], keyOf: (one: Origin | NewObject) => string): [NewObject, Origin][] {
+    const equals = groupBy(origins, keyOf);
+    const pairs = [...groupBy(this.unowned, keyOf)].flatMap(([key, copies]): [NewObject, Origin][] => {
       const twins = equals.get(key) ?? [];
       const byPlace = new Map(twins.map((one) => [idOf(one.path), one]));
       const inPlace = copies.filter(({ path }) => byPlace.has(idOf(path)));
       // Twins with different stored forms have their copies only if all of them are still in their places.
-      if (inPlace.length === twins.length)
-        for (const one of inPlace) this.claim(one, byPlace.get(idOf(one.path)) as Origin);
-      else if (hasSameForm(twins) && copies.length <= twins.length) {
-        for (const [i, one] of copies.entries()) this.claim(one, twins[i] as Origin);
-        if (inPlace.length < copies.length) shiftedSlots.add((twins[0] as Origin).slot);
-      } else {
-        const hiding = twins.find(({ hidesData }) => hidesData);
-        if (hiding !== undefined)
-          throw refusal(hiding.path, 'it cannot tell which of several equal objects has its stored data');
-      }
-    }
-    // Small objects are often equal by chance: under another key, or when all items of a list are rebuilt.
-    const { unowned } = this;
-    const [prints, slots] = [new Set(unowned.map(({ print }) => print)), new Set(unowned.map(({ slot }) => slot))];
-    for (const one of this.unclaimed)
-      if (one.hidesData && (prints.has(one.print) || (shiftedSlots.has(one.slot) && slots.has(one.slot))))
-        throw wouldLose(one);
+      if (inPlace.length === twins.length) return inPlace.map((one) => [one, byPlace.get(idOf(one.path)) as Origin]);
+      if (hasSameForm(twins) && copies.length <= twins.length) return copies.map((one, i) => [one, twins[i] as Origin]);
+      const hiding = twins.find(({ hidesData }) => hidesData);
+      if (hiding === undefined) return [];
+      throw refusal(hiding.path, 'it cannot tell which of several equal objects has its stored data');
+    });
+    for (const [one, origin] of pairs) this.claim(one, origin);
+    return pairs;
   }
 
   private checkUnclaimed(marked: ReadonlySet<string>): void {
@@ -234,6 +249,10 @@ function take<Key, Item>(groups: Map<Key, Item[]>, key: Key): Item[] {
   return items;
 }
 
+const idsInLists = (objects: readonly NewObject[]): Set<string> =>
+  new Set(objects.filter(({ slot }) => slot.includes('[]')).map(({ path }) => idOf(path)));
+const isWithin = (path: Path, ids: ReadonlySet<string>): boolean =>
+  path.some((_, length) => ids.has(idOf(path.slice(0, length))));
 const hasAnyOf = ({ parts }: Origin, names: ReadonlySet<string>): boolean =>
   parts.size === 0 ? names.size > 0 : [...parts.keys()].some((name) => names.has(name));
 const hasSameForm = (twins: readonly Origin[]): boolean =>

@@ -361,6 +361,35 @@ export const edits: readonly Edit[] = [
       'the hidden items would be lost',
     ],
   ),
+  ...rows(
+    z.array(z.object({ id: z.number(), grant })),
+    [{ id: 1, grant: bob }],
+    [
+      'replace an item by one with an equal inner object',
+      () => [{ id: 2, grant: bobSeen }],
+      [{ id: 2, grant: bobSeen }],
+      rebuilt,
+    ],
+  ),
+  ...rows(
+    grants,
+    [bob, ann],
+    ['append an item that equals the removed one', (list) => [...list.slice(1), bobSeen], [ann, bobSeen], rebuilt],
+  ),
+  ...rows(z.object({ open: counter, closed: z.array(counter) }), { open: counted, closed: [] }, [
+    'archive a changed copy, and start with equal values',
+    (one) => ({ open: { count: 1 }, closed: [{ ...one.open, count: 9 }] }),
+    { open: { count: 1 }, closed: [{ ...counted, count: 9 }] },
+  ]),
+  ...rows(
+    z.array(counter),
+    [counted],
+    [
+      'insert an item, and number all items',
+      (list) => [{}, ...list].map((one, i) => ({ ...one, count: i + 1 })),
+      [{ count: 1 }, { ...counted, count: 2 }],
+    ],
+  ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
 ];
