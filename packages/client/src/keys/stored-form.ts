@@ -1,14 +1,17 @@
 // Compares the input of a schema with its output.
 import { groupBy } from '@quorate/base';
+import { parseTime } from '@quorate/text-formats';
 import { fingerprint, hasFields, isContainer, isSame, partAt } from './fingerprint.ts';
 
 export const normalize = (one: unknown) => (typeof one === 'string' ? one.normalize().trim().toLowerCase() : one);
 
+/** As in JavaScript, a day without a time begins at midnight UTC. */
+const timeOf = (text: string) => parseTime(text) ?? parseTime(`${text}T00:00:00Z`);
+
 /** Returns a text that is equal for the spellings of a text or a date. */
 function printOf(leaf: unknown): string {
-  const isDate = leaf instanceof Date || (typeof leaf === 'string' && /^\d{4}-\d\d-\d\d/.test(leaf));
-  const timeMs = isDate ? Date.parse(String(leaf instanceof Date ? leaf.toJSON() : leaf)) : Number.NaN;
-  return Number.isNaN(timeMs) ? fingerprint(normalize(leaf)) : `date ${timeMs}`;
+  const timeMs = leaf instanceof Date ? leaf.getTime() : typeof leaf === 'string' ? timeOf(leaf) : undefined;
+  return timeMs === undefined ? fingerprint(normalize(leaf)) : `date ${timeMs}`;
 }
 
 const leavesOf = (part: unknown, at = ''): [string, string][] =>
@@ -26,7 +29,7 @@ export function isConverted(stored: unknown, read: unknown): boolean {
 /** Tells whether a stored text only spells the output in another way, as it does for a date or a trimmed name. */
 export function isRespelled(stored: unknown, read: unknown): boolean {
   if (typeof stored !== 'string' || isContainer(read)) return false;
-  return read instanceof Date ? Date.parse(stored) === read.getTime() : normalize(stored) === normalize(String(read));
+  return read instanceof Date ? timeOf(stored) === read.getTime() : normalize(stored) === normalize(String(read));
 }
 
 /** Returns the fields in which all items differ. */
