@@ -30,4 +30,10 @@ export const exceptions = [
     wrongResult:
       'Symbols on the values of the only call made comparisons wrong. The function of this test draws another edit in each call, and expects that an equal copy loses its unknown fields.',
   },
+  {
+    release: '4616e076',
+    path: 'packages/server/src/start/embedded-guest.nightly.test.ts',
+    name: 'a program continues when its member fails',
+    wrongResult: 'A program without onFatal ran on with a dead member, while 928fac0a ends it.',
+  },
 ];
