@@ -7,7 +7,7 @@ export const watches = [
     name: 'progress notice overtakes events',
     why: 'A client that resumes after the notice never receives the events that were still pending.',
     seeds: 20,
-    detectedAt: 1,
+    detectedAt: 3,
     edits: [
       edit(
         'watch/watch-stream.js',
@@ -31,10 +31,17 @@ export const watches = [
     edits: [
       edit(
         'watch/watch-hub.js',
-        'this.watcherGauge.set(this.watcherCount);\n        if (watcher.nextRevision > this.currentHistory.currentRevision) {',
-        'this.watcherGauge.set(this.watcherCount);\n        if (watcher.nextRevision >= this.currentHistory.currentRevision) {',
+        'if (watcher.nextRevision > history.currentRevision) {',
+        'if (watcher.nextRevision >= history.currentRevision) {',
       ),
     ],
+  },
+  {
+    name: 'new watch skips to the last change of its keys',
+    why: 'The search in the index finds only the newest revision of each key, so a watch misses the earlier ones.',
+    seeds: 50,
+    detectedAt: 2,
+    edits: [edit('mvcc/first-change.js', '--visitsLeft > 0 && main > from', 'false')],
   },
   {
     name: 'watch of a future revision receives earlier events',
@@ -81,9 +88,7 @@ export const watches = [
     why: 'A watch that needs compacted revisions receives the remaining history as if it were complete.',
     seeds: 50,
     detectedAt: 7,
-    edits: [
-      edit('watch/watch-hub.js', 'if (watcher.nextRevision < this.currentHistory.compactRevision)', 'if (false)'),
-    ],
+    edits: [edit('watch/watch-hub.js', 'if (watcher.nextRevision < history.compactRevision)', 'if (false)')],
   },
   {
     name: 'watch repeats events after a snapshot',

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { crc32c, latin1FromBytes, latin1ToBytes, nextBelow, SeededRandom, silentLogger } from '@quorate/base';
+import { crc32c, latin1FromBytes, latin1ToBytes, nextBelow, openEnd, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createMemoryBackend, encodeRevisionKey } from '@quorate/storage';
 import type { StoreEvent } from './contract.ts';
+import { firstChangeVisitsMax } from './first-change.ts';
 import { hashKeys } from './hash.ts';
 import { PutCall } from './put-call.ts';
 import { openStore } from './restore.ts';
@@ -269,6 +270,20 @@ class Fixture {
       .filter((record) => record.main >= revision)
       .map((record) => `${record.main} ${record.tombstone ? 1 : 0} ${record.key} ${record.version === 1}`);
     assert.deepEqual(changes, expected);
+    for (let i = 0; i < 10; i++) this.checkFirstChange();
+  }
+
+  private checkFirstChange(): void {
+    const { store, naive } = this;
+    const from = Math.max(1, naive.compacted, naive.current - this.below(100));
+    const key = this.key();
+    const end = ['', this.key(), openEnd][this.below(3)] as string;
+    const isWatched = (other: string) => (end === '' ? other === key : other >= key && other < end);
+    const records = naive.records.filter((record) => isWatched(record.key));
+    const first = records.find(({ main }) => main >= from)?.main ?? naive.current + 1;
+    const mayGiveUp = from <= naive.compacted || records.length >= 2 * (naive.current + 1 - from);
+    const found = store.findFirstChange(key, end, from);
+    if (found !== from || !(mayGiveUp || records.length >= firstChangeVisitsMax)) assert.equal(found, first);
   }
 
   checkEvents(): void {

@@ -25,6 +25,7 @@ import {
   type LeaseAttachments,
   type StoreEvent,
 } from './contract.ts';
+import { findFirstChange } from './first-change.ts';
 import { intervalEnd } from './interval.ts';
 import { KeyIndex } from './key-index/index.ts';
 import { isWorthSharing, KeyValueEncoder, KeyValueFields } from './key-value.ts';
@@ -570,6 +571,10 @@ export class MvccStore implements History, StoreState {
       };
       return visit(main, event, sub);
     });
+  }
+
+  findFirstChange(key: string, end: string, from: number): number {
+    return findFirstChange(this, key, end, from);
   }
 
   keyValueAt(key: string, revision: number, isTransient = false): Uint8Array | undefined {

@@ -232,13 +232,16 @@ export class WatchHub implements ChangeObserver, CatchUpHost, KeptHistoryHost {
     this.watcherCount++;
     this.watcherBytes += bytesOfWatcher(watcher);
     this.watcherGauge.set(this.watcherCount);
-    if (watcher.nextRevision > this.currentHistory.currentRevision) {
+    const history = this.currentHistory;
+    if (watcher.nextRevision <= history.currentRevision && history.findFirstChange)
+      watcher.nextRevision = history.findFirstChange(watcher.key, watcher.end, watcher.nextRevision);
+    if (watcher.nextRevision > history.currentRevision) {
       this.enterSynced(watcher);
       return;
     }
     this.unsyncedCount++;
     watcher.isNew = true;
-    if (watcher.nextRevision < this.currentHistory.compactRevision) this.refusals.add(watcher);
+    if (watcher.nextRevision < history.compactRevision) this.refusals.add(watcher);
     else this.catchUp.add(watcher);
     this.slowGauge.set(this.unsyncedCount);
   }

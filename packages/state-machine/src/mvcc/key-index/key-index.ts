@@ -365,7 +365,7 @@ export class KeyIndex {
     return this.history.releaseDetached(blocks, dropped);
   }
 
-  /** Visits every kept revision of a key, newest first. It is for tests and tools. */
+  /** Visits every kept revision of a key, newest first. */
   forEachRevision(id: number, visit: (main: number, sub: number, isTombstone: boolean) => boolean): void {
     if (!visit(this.main(id), this.sub(id), !this.isLive(id))) return;
     this.history.forEach(this.records.int(id, RecordInt.history), visit);
