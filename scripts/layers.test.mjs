@@ -71,6 +71,8 @@ export function withoutCommentsAndStrings(text) {
   );
 }
 
+/** The copy of a date and the prototype of dates depend on no clock. */
+const dateCopies = /new Date\((?:\w+|\(\w+ as Date\))\.getTime\(\)\)|Date\.prototype/g;
 const impure =
   /\b(?:Date\b(?=\s*[.(])|new Date\b|Math\.random|performance\.|process\.|setTimeout\b|setInterval\b|setImmediate\b|queueMicrotask\b|require\s*\(|Buffer\.)/;
 const importPattern =
@@ -111,7 +113,7 @@ export function violations(packageName, fileName, text, table = layers) {
       found.push(`pure code imports ${name} from an edge file of ${specifier}`);
   }
   if (!edge) {
-    const match = impure.exec(withoutCommentsAndStrings(text));
+    const match = impure.exec(withoutCommentsAndStrings(text).replace(dateCopies, ''));
     if (match) found.push(`impure: ${match[0]}`);
   }
   return found;
@@ -241,6 +243,8 @@ test('the check reports violations', () => {
   assert.equal(count('src/a.ts', "import fs from 'node:fs';"), 1);
   assert.equal(count('src/node/a.ts', "import fs from 'node:fs';"), 0);
   assert.equal(count('src/a.ts', 'const t = Date.now();'), 1);
+  assert.equal(count('src/a.ts', 'const t = new Date();'), 1);
+  assert.equal(count('src/a.ts', 'const t = new Date(other.getTime());'), 0);
   assert.equal(count('src/a.ts', '// Date.now() would be wrong here'), 0);
   assert.equal(count('src/a.ts', "import { x } from '@quorate/base/src/bytes.ts';"), 2);
 });

@@ -1,27 +1,21 @@
 import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fieldOf, fingerprint, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call } from './marks.ts';
-import { isTracedObject, namesOf, type Origin } from './origins.ts';
+import { hasPart, isTracedObject, namesOf, type Origin } from './origins.ts';
 import type { Owners } from './owners.ts';
 import { another, type ReadBack, refusal, type Written } from './read-back.ts';
 
 export interface MergeOptions {
-  /**
-   * A new object is probably a spread copy. So it leaves out the fields that the schema has supplied to a gone object.
-   */
-  readonly assumesCopies: boolean;
-  /** An unchanged object that moves to another kind of place takes its stored form along. */
+  /** A new object leaves out the fields that {@link Owners.suppliedFieldAt} finds. */
+  readonly omitsSupplied: boolean;
+  /** An object that moves to another kind of place takes its stored form along. */
   readonly movesForms: boolean;
 }
-
-const hasObjects = (part: Origin): boolean => isTracedObject(part) || [...part.parts.values()].some(hasObjects);
-const keyOf = (objectPath: Path, name: string, print: string): string =>
-  `${columnOf(objectPath.slice(0, -1))} ${name} ${print}`;
 
 /** Applies the changes of a call to the stored forms of their owners. */
 export class Merge {
   /**
-   * An unchanged object has moved to another kind of place, where it could be stored as the function has returned it.
+   * An object has moved to another kind of place, where it could be stored as the function has returned it.
    */
   hasMoves = false;
   hasAssumed = false;
@@ -29,18 +23,12 @@ export class Merge {
   private readonly owners: Owners;
   private readonly readBack: ReadBack;
   private readonly options: MergeOptions;
-  /** The fields of gone objects that are not stored as they are read, although they hide nothing. */
-  private readonly unwritten = new Map<string, Origin>();
 
   constructor(call: Call, owners: Owners, readBack: ReadBack, options: MergeOptions) {
     this.call = call;
     this.owners = owners;
     this.readBack = readBack;
     this.options = options;
-    for (const { path, parts } of options.assumesCopies ? owners.unclaimed : [])
-      for (const [name, part] of parts)
-        if (!part.hidesData && !part.isUnstable && !hasObjects(part) && fingerprint(part.stored) !== part.print)
-          this.unwritten.set(keyOf(path, name, part.print), part);
   }
 
   run(): Written {
@@ -67,7 +55,7 @@ export class Merge {
     if (
       traced !== undefined &&
       this.isMoved(traced, path) &&
-      traced.print === fingerprint(wanted) &&
+      (traced.print === fingerprint(wanted) || !hasPart(traced, ({ hidesData }) => hidesData)) &&
       this.mayDropForm(traced)
     ) {
       this.hasMoves = true;
@@ -110,7 +98,7 @@ export class Merge {
     for (const name of new Set(names)) {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
       const like =
-        owner === undefined && this.unwritten.size > 0 && this.unwritten.get(keyOf(path, name, fingerprint(value)));
+        owner === undefined && this.options.omitsSupplied && this.owners.suppliedFieldAt([...path, name], value);
       this.hasAssumed ||= Boolean(like);
       if (like) parts.set(name, { kind: 'assumed', wanted: value, form: like.stored });
       else if (value === undefined && place === undefined)

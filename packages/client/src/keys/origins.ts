@@ -34,6 +34,8 @@ export const isItem = ({ slot }: Origin): boolean => slot.endsWith('[]');
 export const namesOf = (value: Fields): string[] => Object.keys(value).filter((name) => value[name] !== undefined);
 export const isPlain = (one: object): boolean => !Object.getPrototypeOf(Object.getPrototypeOf(one) ?? Object.prototype);
 export const isTracedObject = ({ isTraced, value }: Origin): boolean => isTraced && !Array.isArray(value);
+export const hasPart = (origin: Origin, matches: (part: Origin) => boolean): boolean =>
+  matches(origin) || [...origin.parts.values()].some((part) => hasPart(part, matches));
 export const innerPrintOf = (value: unknown): string =>
   typeOf(value) === 'Object' && hasToJson(value as object)
     ? fingerprint({ ...(value as object), toJSON: undefined })

@@ -3,6 +3,7 @@ import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, typ
 import type { Call, Lineage } from './marks.ts';
 import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
 import { refusal } from './read-back.ts';
+import { SuppliedFields } from './supplied-fields.ts';
 
 /** An inner object of the result that the function has not got. */
 interface NewObject {
@@ -29,7 +30,10 @@ export class Owners {
   private readonly added: NewObject[] = [];
   private readonly copies = new Map<unknown, Origin>();
   /** The gone objects that have no copy. */
-  readonly unclaimed: Set<Origin>;
+  private readonly unclaimed: Set<Origin>;
+  private readonly supplied: SuppliedFields;
+  /** All gone objects have had marks in a call, and nothing shows that their copies lose the marks. */
+  private keepsMarks = false;
 
   constructor(call: Call) {
     this.call = call;
@@ -48,6 +52,7 @@ export class Owners {
     };
     visit(result, [], '');
     this.gone = [...this.unclaimed];
+    this.supplied = new SuppliedFields(this.gone);
     const addedSlots = new Set(this.added.map(({ slot }) => slot));
     this.displaced = [...origins.objects.values()].filter(
       (one) =>
@@ -61,9 +66,19 @@ export class Owners {
     return origins.of(value) ?? (isRoot ? origins.root : this.copies.get(value));
   }
 
-  /** Tells whether hidden data is gone from its place, and a new object may be a changed copy of its owner. */
+  /** Returns the supplied field that a field of an object without an owner continues, so that it is not stored. */
+  suppliedFieldAt(path: Path, value: unknown): Origin | undefined {
+    if (!this.keepsMarks) return this.supplied.nearby(path, value);
+    const former = this.call.origins.objects.get(idOf(path.slice(0, -1)));
+    return former && this.unclaimed.has(former) ? this.supplied.inPlace(path, value) : undefined;
+  }
+
+  /** Tells whether a new object may be a changed copy of a gone one, and the stored value depends on that. */
   get isInDoubt(): boolean {
     if (this.displaced.length > 0) return true;
+    const twins = groupBy(this.gone, ({ print }) => print);
+    if (this.added.some(({ value, path, print }) => !twins.has(print) && this.supplied.isInDoubt(value, path)))
+      return true;
     const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
     const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
     const left = this.gone.filter((one) => !isInPlace(one));
@@ -75,7 +90,6 @@ export class Owners {
       ...changed.flatMap(({ value }) => namesOf(value)),
     ]);
     const changedInLists = idsInLists(changed);
-    const twins = groupBy(this.gone, ({ print }) => print);
     const mayBeCopied = (one: Origin) => places.has(idOf(one.path)) || hasAnyOf(one, addedNames);
     // A change can also make another object equal to this one.
     const mayBeOther = (one: Origin) =>
@@ -89,9 +103,11 @@ export class Owners {
    */
   assign(lineage?: Lineage): void {
     if (lineage !== undefined) this.assignMarked(lineage);
-    this.assignEqual();
     const marked = lineage?.marked ?? new Set();
-    this.checkUnclaimed(marked);
+    const equalCopies = this.assignEqual();
+    const losesMarks = equalCopies.some(({ path }) => marked.has(idOf(path)));
+    this.keepsMarks = !losesMarks && this.gone.every(({ path }) => marked.has(idOf(path)));
+    this.checkUnclaimed(losesMarks ? new Set() : marked);
     const unmarked = this.displaced.find(({ path }) => !marked.has(idOf(path)));
     if (unmarked !== undefined) throw wouldLose(unmarked);
   }
@@ -125,8 +141,11 @@ export class Owners {
     }
   }
 
-  /** Small objects are often equal by chance. So an equal copy with hidden data must also fit its surroundings. */
-  private assignEqual(): void {
+  /**
+   * Small objects are often equal by chance. So an equal copy with hidden data must also fit its surroundings.
+   * @returns the objects that have an equal copy in their slot
+   */
+  private assignEqual(): Origin[] {
     const knownSlots = new Set(
       [...this.call.origins.objects.values()].filter((one) => !this.unclaimed.has(one)).map(({ slot }) => slot),
     );
@@ -144,6 +163,7 @@ export class Owners {
         throw wouldLose(origin);
     }
     for (const one of this.unclaimed) if (one.hidesData && prints.has(one.print)) throw wouldLose(one);
+    return pairs.map(([, origin]) => origin);
   }
 
   private pairEqual(origins: readonly Origin[], keyOf: (one: Origin | NewObject) => string): [NewObject, Origin][] {

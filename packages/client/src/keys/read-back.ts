@@ -12,7 +12,7 @@ import {
   partAt,
 } from './fingerprint.ts';
 import type { Origin } from './origins.ts';
-import { normalize } from './stored-form.ts';
+import { normalize, storedItemsOf } from './stored-form.ts';
 
 /** A part of a function's result, and the form in which the update stores it. */
 export interface Written {
@@ -143,7 +143,7 @@ export class ReadBack {
     }
   }
 
-  /** The schema may sort a list. So equal items are paired first, and then the others in their order. */
+  /** The schema may sort a list. So equal items are paired first. Several other objects need a proof of their order. */
   private checkItems(list: Written, read: readonly unknown[], paths: Paths): void {
     const items = [...(list.parts?.values() ?? [])];
     const [prints, readPrints] = [items.map(({ wanted }) => fingerprint(wanted)), read.map(fingerprint)];
@@ -151,7 +151,10 @@ export class ReadBack {
     const free = groupBy(moved.toReversed(), (i) => readPrints[i]);
     const equals = prints.map((print, i) => (print === readPrints[i] ? i : free.get(print)?.pop()));
     const rest = [...free.values()].flat().sort((a, b) => b - a);
-    const indexes = equals.map((index) => index ?? (rest.pop() as number));
+    const indexes =
+      rest.length > 1 && read.some(isContainer)
+        ? this.findPlaces(list, read, paths)
+        : equals.map((index) => index ?? (rest.pop() as number));
     if (indexes.some((index, i) => index !== i)) {
       // A second sort changes nothing, unlike a second reversal.
       const sorted: unknown[] = [];
@@ -162,6 +165,20 @@ export class ReadBack {
     }
     for (const [i, index] of indexes.entries())
       this.checkPart(items[i] as Written, read[index], below(paths, `${i}`, `${index}`));
+  }
+
+  /** Returns the index in the output for each stored item of a list. */
+  private findPlaces(list: Written, read: readonly unknown[], paths: Paths): number[] {
+    const forms: unknown[] = JSON.parse(JSON.stringify(list.form));
+    const sources = storedItemsOf(forms, read);
+    if (sources !== undefined) {
+      const places = groupBy([...sources.keys()].reverse(), (index) => sources[index]);
+      return forms.map((form) => places.get(form)?.pop() as number);
+    }
+    const reversed = replaced(this.root?.form, [[paths.stored, forms.toReversed()]]);
+    const again = attempt(() => partAt(this.parse(reversed), paths.read));
+    if (!isSame(again, read.toReversed())) throw misread(paths.stored);
+    return [...read.keys()];
   }
 
   /**

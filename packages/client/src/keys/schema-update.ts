@@ -2,7 +2,7 @@ import { InvalidValueError } from '../errors.ts';
 import { hasFields, isSame } from './fingerprint.ts';
 import { type Call, describeChanges, type Lineage, Marks } from './marks.ts';
 import { Merge } from './merge.ts';
-import { idOf, isPlain, isTracedObject, type Origin, Origins } from './origins.ts';
+import { hasPart, idOf, isPlain, isTracedObject, type Origin, Origins } from './origins.ts';
 import { Owners } from './owners.ts';
 import { ReadBack, refusal } from './read-back.ts';
 
@@ -34,8 +34,6 @@ const callWith = async (change: Change, origins: Origins): Promise<Call> => ({
   origins,
   result: await change(origins.root.value),
 });
-const hasPart = (origin: Origin, matches: (part: Origin) => boolean): boolean =>
-  matches(origin) || [...origin.parts.values()].some((part) => hasPart(part, matches));
 const isOpaque = ({ value, parts }: Origin): boolean => hasFields(value) && !isPlain(value) && parts.size === 0;
 
 /**
@@ -151,8 +149,8 @@ export class SchemaUpdate {
     return guard(() => {
       const owners = new Owners(call);
       owners.assign(lineage);
-      const attempt = (assumesCopies: boolean, movesForms: boolean): string => {
-        const merge = new Merge(call, owners, readBack, { assumesCopies, movesForms });
+      const attempt = (omitsSupplied: boolean, movesForms: boolean): string => {
+        const merge = new Merge(call, owners, readBack, { omitsSupplied, movesForms });
         const written = merge.run();
         const source = this.deps.stringify(written.form);
         try {
@@ -160,7 +158,7 @@ export class SchemaUpdate {
           return source;
         } catch (error) {
           // The new place of an object may have another schema.
-          if (movesForms && merge.hasMoves) return attempt(assumesCopies, false);
+          if (movesForms && merge.hasMoves) return attempt(omitsSupplied, false);
           if (merge.hasAssumed && isInvalid(error)) return attempt(false, movesForms);
           throw error;
         }

@@ -62,7 +62,11 @@ interface Call {
  */
 function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: Any, compares: boolean): void {
   const prints: [Any, string][] = [];
-  visitObjects(shape, result, stored, (object) => prints.push([object, fingerprint(object)]));
+  const keepers = new Set<Any>();
+  visitObjects(shape, result, stored, (object, { secret }) => {
+    prints.push([object, fingerprint(object)]);
+    if (secret !== undefined) keepers.add(object);
+  });
   visitObjects(shape, result, stored, (object, { secret, c }, lists) => {
     assert.deepEqual(Object.getOwnPropertySymbols(object), []);
     const ancestor = ancestors.get(object);
@@ -76,7 +80,8 @@ function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: 
         ([other, print]) =>
           other !== object && print === ancestor.print && ancestors.get(other)?.secret !== ancestor.secret,
       );
-    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival) allowed.push(undefined);
+    // If the result has one object in two places, the new place may count as a copy.
+    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival || keepers.has(object)) allowed.push(undefined);
     assert.ok(allowed.includes(secret), `${JSON.stringify(object)} has the secret ${secret}, and not ${allowed}`);
     if (!isUnmarked) assert.equal(c, undefined);
   });

@@ -67,8 +67,9 @@ function shallowCopy(part: object): object {
       return new Map(part as Map<unknown, unknown>);
     case Set.prototype:
       return new Set(part as Set<unknown>);
+    case Date.prototype:
+      return new Date((part as Date).getTime());
     default:
-      if (part.constructor === (Date as unknown)) return new (part.constructor as DateConstructor)(part as Date);
       // The method `slice` of a Buffer does not copy.
       return ArrayBuffer.isView(part) && 'length' in part ? Uint8Array.prototype.slice.call(part) : part;
   }

@@ -390,6 +390,83 @@ export const edits: readonly Edit[] = [
       [{ count: 1 }, { ...counted, count: 2 }],
     ],
   ),
+  ...rows(
+    z.array(z.object({ name: z.string(), on: z.boolean().default(true) })),
+    [{ name: 'a' }, { name: 'b', on: true }, { name: 'c' }],
+    [
+      'remove an item, and add one that names a default',
+      (list) => [...list.slice(1), { name: 'd', on: true }],
+      [{ name: 'b', on: true }, { name: 'c' }, { name: 'd', on: true }],
+    ],
+    [
+      'spread items of which only one stores its default',
+      (list) => list.map((x: Any) => ({ ...x, name: `${x.name}2` })),
+      [{ name: 'a2' }, { name: 'b2', on: true }, { name: 'c2' }],
+    ],
+    [
+      'spread and reverse such items',
+      (list) =>
+        list
+          .slice(1)
+          .reverse()
+          .map((x: Any) => ({ ...x, name: `${x.name}2` })),
+      [{ name: 'c2' }, { name: 'b2', on: true }],
+    ],
+  ),
+  ...rows(
+    z.object({ open: z.array(database), done: z.array(z.object({ host: z.string(), port: z.number() })) }),
+    { open: [{ host: 'a' }], done: [] },
+    [
+      'move a changed item to a list that lacks its default',
+      ({ open }) => ({ open: [], done: [{ ...open[0], host: 'b' }] }),
+      { open: [], done: [{ host: 'b', port: 5432 }] },
+    ],
+  ),
+  ...rows(
+    grants,
+    [bob, bobReads],
+    [
+      'move an item of a JSON copy, and change all its values',
+      (list) => editing(throughJson, (copy) => copy.push(Object.assign(copy.shift(), eve)))(list),
+      [bobReads, { ...bob, ...eve }],
+      rebuilt,
+    ],
+  ),
+  ...rows(
+    z.record(z.string(), grant),
+    { a: ann, b: bob },
+    ['replace an entry by another', (all) => ({ ...all, b: eve }), { a: ann, b: eve }, rebuilt],
+    ['remove an entry, and add one with its role', ({ b }) => ({ b, c: bobReads }), { b: bob, c: bobReads }, rebuilt],
+    [
+      'pick the fields of an entry',
+      (all) => ({ ...all, b: { ...lodash.pick(all.b, 'user'), role: 'x' } }),
+      { a: ann, b: { ...bob, role: 'x' } },
+      rebuilt,
+    ],
+  ),
+  ...rows(z.object({ db: database.partial() }), { db }, [
+    'reset an inner object',
+    () => ({ db: {} }),
+    { db: {} },
+    rebuilt,
+  ]),
+  ...rows(z.object({ db: z.union([database, z.object({ file: z.string() })]) }), { db }, [
+    'switch to another member of a union',
+    () => ({ db: { file: 'f' } }),
+    { db: { file: 'f' } },
+    rebuilt,
+  ]),
+  ...rows(
+    z.array(priced).transform((list) => lodash.sortBy(list, 'name')),
+    [],
+    [
+      'add converted items to a sorted list',
+      () => [
+        { name: 'b', price: 100 },
+        { name: 'a', price: 10_000 },
+      ],
+    ],
+  ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
 ];
