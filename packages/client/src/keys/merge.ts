@@ -51,15 +51,15 @@ export class Merge {
       if (origins.isUnchanged(owner, wanted)) return this.keep(wanted, path, owner);
       if (owner.hidesData) throw refusal(owner.path);
     }
-    const traced = owner?.isTraced ? owner : undefined;
-    if (
-      traced !== undefined &&
-      this.isMoved(traced, path) &&
-      (traced.print === fingerprint(wanted) || !hasPart(traced, ({ hidesData }) => hidesData)) &&
-      this.mayDropForm(traced)
-    ) {
-      this.hasMoves = true;
-      if (!this.options.movesForms) return { kind: 'changed', wanted, form: wanted, place };
+    let traced = owner?.isTraced ? owner : undefined;
+    if (traced !== undefined && this.isMoved(traced, path)) {
+      const isUnchanged = traced.print === fingerprint(wanted);
+      const mayBeNew = isUnchanged ? this.mayDropForm(traced) : !hasPart(traced, ({ hidesData }) => hidesData);
+      this.hasMoves ||= mayBeNew;
+      if (mayBeNew && !this.options.movesForms) {
+        if (isUnchanged) return { kind: 'changed', wanted, form: wanted, place };
+        traced = undefined;
+      }
     }
     const written = Array.isArray(wanted)
       ? this.mergeItems(wanted, path, traced)

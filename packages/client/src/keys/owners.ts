@@ -32,7 +32,7 @@ export class Owners {
   /** The gone objects that have no copy. */
   private readonly unclaimed: Set<Origin>;
   private readonly supplied: SuppliedFields;
-  /** All gone objects have had marks in a call, and nothing shows that their copies lose the marks. */
+  /** A call with all marks has run, and nothing shows that the function's copies lose their marks. */
   private keepsMarks = false;
 
   constructor(call: Call) {
@@ -106,7 +106,7 @@ export class Owners {
     const marked = lineage?.marked ?? new Set();
     const equalCopies = this.assignEqual();
     const losesMarks = equalCopies.some(({ path }) => marked.has(idOf(path)));
-    this.keepsMarks = !losesMarks && this.gone.every(({ path }) => marked.has(idOf(path)));
+    this.keepsMarks = lineage?.survivesClones === true && !losesMarks;
     this.checkUnclaimed(losesMarks ? new Set() : marked);
     const unmarked = this.displaced.find(({ path }) => !marked.has(idOf(path)));
     if (unmarked !== undefined) throw wouldLose(unmarked);

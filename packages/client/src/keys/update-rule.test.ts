@@ -62,10 +62,10 @@ interface Call {
  */
 function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: Any, compares: boolean): void {
   const prints: [Any, string][] = [];
-  const keepers = new Set<Any>();
-  visitObjects(shape, result, stored, (object, { secret }) => {
+  const forms = new Map<Any, Any[]>();
+  visitObjects(shape, result, stored, (object, form) => {
     prints.push([object, fingerprint(object)]);
-    if (secret !== undefined) keepers.add(object);
+    forms.set(object, [...(forms.get(object) ?? []), form]);
   });
   visitObjects(shape, result, stored, (object, { secret, c }, lists) => {
     assert.deepEqual(Object.getOwnPropertySymbols(object), []);
@@ -80,10 +80,11 @@ function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: 
         ([other, print]) =>
           other !== object && print === ancestor.print && ancestors.get(other)?.secret !== ancestor.secret,
       );
-    // If the result has one object in two places, the new place may count as a copy.
-    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival || keepers.has(object)) allowed.push(undefined);
+    // If the result has one object in two places, one of them may count as a new object.
+    const isKeptAnywhere = forms.get(object)?.some((form) => form.secret === ancestor?.secret && form.c === undefined);
+    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival || isKeptAnywhere) allowed.push(undefined);
     assert.ok(allowed.includes(secret), `${JSON.stringify(object)} has the secret ${secret}, and not ${allowed}`);
-    if (!isUnmarked) assert.equal(c, undefined);
+    if (!isUnmarked && !isKeptAnywhere) assert.equal(c, undefined);
   });
 }
 
