@@ -4,6 +4,7 @@ import type { Call } from './marks.ts';
 import { hasPart, isTracedObject, namesOf, type Origin } from './origins.ts';
 import type { Owners } from './owners.ts';
 import { another, type ReadBack, refusal, type Written } from './read-back.ts';
+import { indexesIn } from './stored-form.ts';
 
 export interface MergeOptions {
   /** A new object leaves out the fields that {@link Owners.suppliedFieldAt} finds. */
@@ -123,9 +124,11 @@ export class Merge {
     const isUnchanged = list !== undefined && !this.isMoved(list, path) && list.print === fingerprint(wanted);
     const leaves = groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
     const counts = new Map([...leaves].map(([print, all]) => [print, all.length]));
-    const items = Array.from(wanted, (item, index): Written => {
+    const sources: (Origin | undefined)[] = [];
+    const merged = Array.from(wanted, (item, index): Written => {
       const itemPath = [...path, `${index}`];
       const leaf = isUnchanged ? list.parts.get(`${index}`) : leaves.get(fingerprint(item))?.pop();
+      sources.push(leaf ?? (isContainer(item) ? this.owners.of(item, itemPath) : undefined));
       if (leaf === undefined || leaf.isTraced) return this.merge(item, itemPath, leaf);
       const written = this.merge(item, itemPath, leaf);
       return written.kind === 'kept' && !isUnchanged ? { ...written, kind: 'same' } : written;
@@ -146,6 +149,7 @@ export class Merge {
       wanted.some((item) => Array.isArray(item) && !this.call.origins.of(item))
     )
       throw refusal(path);
+    const items = list === undefined || this.isMoved(list, path) ? merged : inStoredOrder(list, sources, merged);
     return {
       kind: 'list',
       wanted,
@@ -163,4 +167,22 @@ export class Merge {
     if (![...first.parts.values()].some(({ path, value }) => this.readBack.isInput(path, another(value))))
       throw refusal(list.path);
   }
+}
+
+/**
+ * A schema may sort a list. The stored order stays if the function has only changed, removed or appended items.
+ * @param sources the old part for each item; undefined for a new item
+ */
+function inStoredOrder(list: Origin, sources: readonly (Origin | undefined)[], items: Written[]): Written[] {
+  const places = [...list.parts.values()];
+  const stored = list.stored as readonly unknown[];
+  const storedIndexes = indexesIn(
+    stored,
+    places.map((place) => place.stored),
+  );
+  const readIndexes = new Map(places.map((place, index) => [place, index]));
+  const indexes = sources.map((source, i) => (source && readIndexes.get(source)) ?? stored.length + i);
+  if (indexes.some((index, i) => index <= (indexes[i - 1] ?? -1))) return items;
+  const ranked = items.map((item, i) => ({ item, rank: storedIndexes[indexes[i] as number] ?? stored.length + i }));
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
 }

@@ -12,7 +12,7 @@ import {
   partAt,
 } from './fingerprint.ts';
 import type { Origin } from './origins.ts';
-import { normalize, storedItemsOf } from './stored-form.ts';
+import { indexesIn, normalize, storedItemsOf } from './stored-form.ts';
 
 /** A part of a function's result, and the form in which the update stores it. */
 export interface Written {
@@ -171,10 +171,7 @@ export class ReadBack {
   private findPlaces(list: Written, read: readonly unknown[], paths: Paths): number[] {
     const forms: unknown[] = JSON.parse(JSON.stringify(list.form));
     const sources = storedItemsOf(forms, read);
-    if (sources !== undefined) {
-      const places = groupBy([...sources.keys()].reverse(), (index) => sources[index]);
-      return forms.map((form) => places.get(form)?.pop() as number);
-    }
+    if (sources !== undefined) return indexesIn(sources, forms);
     const reversed = replaced(this.root?.form, [[paths.stored, forms.toReversed()]]);
     const again = attempt(() => partAt(this.parse(reversed), paths.read));
     if (!isSame(again, read.toReversed())) throw misread(paths.stored);

@@ -33,10 +33,10 @@ export function isRespelled(stored: unknown, read: unknown): boolean {
 }
 
 /** Returns the fields in which all items differ. */
-function keysOf(items: readonly unknown[]): string[] {
+function keysOf(items: readonly unknown[], nameOf = (field: unknown) => field): string[] {
   const isKey = (name: string) => {
-    const values = new Set(items.map((item) => partAt(item, [name])));
-    return values.size === items.length && !values.has(undefined);
+    const values = new Set(items.map((item) => nameOf(partAt(item, [name]))));
+    return values.size === items.length && !values.has(nameOf(undefined));
   };
   return hasFields(items[0]) ? Object.keys(items[0]).filter(isKey) : [];
 }
@@ -66,9 +66,16 @@ export function storedItemsOf(stored: unknown, read: readonly unknown[]): readon
   // The update reads a changed list of such values back as a whole, so a wrong order cannot pass.
   if (!stored.some(isContainer)) return inOrderOf(printOf) ?? stored;
   if (stored.length === 1 || keepsOrder(stored, read)) return stored;
-  const [sorted, ...others] = keysOf(stored)
-    .flatMap((name) => [inOrderOf((item) => partAt(item, [name])) ?? []])
-    .filter(({ length }) => length > 0);
+  // The schema may also respell the field by which it sorts, as it does with a date.
+  const [sorted, ...others] = [(field: unknown) => field, printOf]
+    .flatMap((nameOf) => keysOf(stored, nameOf).map((name) => inOrderOf((item) => nameOf(partAt(item, [name])))))
+    .filter((items) => items !== undefined);
   const isClear = sorted !== undefined && others.every((other) => other.every((item, i) => item === sorted[i]));
   return isClear && keepsOrder(sorted, read) ? sorted : undefined;
+}
+
+/** Returns the index in `list` of each of these items. Equal items get their indexes in order. */
+export function indexesIn(list: readonly unknown[], items: readonly unknown[]): number[] {
+  const indexes = groupBy([...list.keys()].reverse(), (index) => list[index]);
+  return items.map((item) => indexes.get(item)?.pop() as number);
 }

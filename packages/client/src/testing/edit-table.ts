@@ -234,6 +234,35 @@ export const edits: readonly Edit[] = [
     grants.transform((list) => lodash.sortBy(list, 'user')),
     [bob, ann],
     ['remove from a sorted list', (list) => list.slice(1), [bob]],
+    ['leave a sorted list alone', (list) => list, [bob, ann]],
+    ['spread an item of a sorted list', ([a, b]) => [{ ...a, role: 'x' }, b], [bob, { ...ann, role: 'x' }]],
+    ['append to a sorted list', (list) => [...list, eve], [bob, ann, eve]],
+  ),
+  ...rows(
+    z.array(z.object({ at: z.coerce.date(), done: z.boolean() })).transform((list) => lodash.sortBy(list, 'at')),
+    days.toReversed().map((at, job) => ({ at, done: false, job })),
+    [
+      'spread an item of a list that is sorted by date',
+      ([first, second]) => [{ ...first, done: true }, second],
+      [
+        { at: days[1], done: false, job: 0 },
+        { at: days[0], done: true, job: 1 },
+      ],
+    ],
+  ),
+  ...rows(
+    z
+      .object({ port: z.number(), hosts: z.array(z.string()) })
+      .transform((one) => ({ ...one, primary: one.hosts[0], hosts: one.hosts.toSorted() })),
+    { port: 1, hosts: ['c', 'b', 'a'] },
+    ['spread beside a sorted list', (one) => ({ ...one, port: 2 }), { port: 2, hosts: ['c', 'b', 'a'] }],
+    ['remove a sorted text', (one) => ({ ...one, hosts: one.hosts.slice(1) }), { port: 1, hosts: ['c', 'b'] }],
+  ),
+  ...rows(
+    z.object({ count: z.number(), log: grants.transform((list) => list.toReversed()) }),
+    { count: 1, log: [ann, bob, eve] },
+    ['spread beside a reversed list', (one) => ({ ...one, count: 2 }), { count: 2, log: [ann, bob, eve] }],
+    ['shorten a reversed list', (one) => ({ ...one, log: one.log.slice(0, 2) }), { count: 1, log: [bob, eve] }],
   ),
   ...rows(
     z.record(z.string(), grant),
