@@ -50,7 +50,7 @@ export class Merge {
       this.owners.of(wanted, path) ?? (Array.isArray(wanted) && Array.isArray(place?.value) ? place : undefined);
     if (owner?.isTraced === false && owner !== place && owner.stored !== undefined) {
       if (origins.isUnchanged(owner, wanted)) return this.keep(wanted, path, owner);
-      if (owner.hidesData) throw refusal(owner.path);
+      if (owner.hidesData && isContainer(owner.stored)) throw refusal(owner.path);
     }
     let traced = owner?.isTraced ? owner : undefined;
     if (traced !== undefined && this.isMoved(traced, path)) {
@@ -125,10 +125,13 @@ export class Merge {
     const leaves = groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
     const counts = new Map([...leaves].map(([print, all]) => [print, all.length]));
     const sources: (Origin | undefined)[] = [];
+    let isEdited = false;
     const merged = Array.from(wanted, (item, index): Written => {
       const itemPath = [...path, `${index}`];
       const leaf = isUnchanged ? list.parts.get(`${index}`) : leaves.get(fingerprint(item))?.pop();
-      sources.push(leaf ?? (isContainer(item) ? this.owners.of(item, itemPath) : undefined));
+      const source = leaf ?? (isContainer(item) ? this.owners.of(item, itemPath) : undefined);
+      sources.push(source);
+      isEdited ||= source !== undefined && source.print !== fingerprint(item);
       if (leaf === undefined || leaf.isTraced) return this.merge(item, itemPath, leaf);
       const written = this.merge(item, itemPath, leaf);
       return written.kind === 'kept' && !isUnchanged ? { ...written, kind: 'same' } : written;
@@ -149,7 +152,8 @@ export class Merge {
       wanted.some((item) => Array.isArray(item) && !this.call.origins.of(item))
     )
       throw refusal(path);
-    const items = list === undefined || this.isMoved(list, path) ? merged : inStoredOrder(list, sources, merged);
+    const items =
+      list === undefined || isEdited || this.isMoved(list, path) ? merged : inStoredOrder(list, sources, merged);
     return {
       kind: 'list',
       wanted,
@@ -170,7 +174,8 @@ export class Merge {
 }
 
 /**
- * A schema may sort a list. The stored order stays if the function has only changed, removed or appended items.
+ * A schema may sort a list. The stored order stays if the function has only removed or appended items. An edited item
+ * may tie with another one, and then only the order of the result reads as the function has returned it.
  * @param sources the old part for each item; undefined for a new item
  */
 function inStoredOrder(list: Origin, sources: readonly (Origin | undefined)[], items: Written[]): Written[] {

@@ -72,6 +72,14 @@ export class Origins {
     return this.byValue.get(value);
   }
 
+  /** Treats a part that the schema has supplied as if it had this stored form, which must read as that part. */
+  adopt(origin: Origin, form: unknown): void {
+    const isTraced = isContainer(form) && isContainer(origin.value);
+    Object.assign(origin, { stored: form, isTraced });
+    if (isTraced) for (const [name, part] of origin.parts) this.adopt(part, fieldOf(form, name));
+    if (isTracedObject(origin)) this.objects.set(idOf(origin.path), origin);
+  }
+
   /** Tells whether the function has left a part alone that has no traced parts. */
   isUnchanged(origin: Origin, after: unknown): boolean {
     if (origin.print !== fingerprint(after) || origin.innerPrint !== innerPrintOf(after)) return false;

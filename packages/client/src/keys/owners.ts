@@ -24,8 +24,10 @@ const commonPrints = new Set([true, false, null, 0, '', [], {}].map(fingerprint)
 export class Owners {
   /** The objects that the function has got, and that are not in the result. */
   readonly gone: readonly Origin[];
-  /** The objects with hidden data that have left a field, which now has a new object. */
-  readonly displaced: readonly Origin[];
+  /** The objects that are elsewhere in the result, while their slot has a new object. */
+  readonly moved: readonly Origin[];
+  /** The moved objects that have hidden data, and have left a field. */
+  private readonly displaced: readonly Origin[];
   private readonly call: Call;
   private readonly added: NewObject[] = [];
   private readonly copies = new Map<unknown, Origin>();
@@ -52,12 +54,14 @@ export class Owners {
     };
     visit(result, [], '');
     this.gone = [...this.unclaimed];
-    this.supplied = new SuppliedFields(this.gone);
     const addedSlots = new Set(this.added.map(({ slot }) => slot));
-    this.displaced = [...origins.objects.values()].filter(
+    // A copy of a moved item never gets its hidden data.
+    this.moved = [...origins.objects.values()].filter(
       (one) =>
-        one.hidesData && !isItem(one) && addedSlots.has(one.slot) && !staying.has(one) && !this.unclaimed.has(one),
+        !(one.hidesData && isItem(one)) && addedSlots.has(one.slot) && !staying.has(one) && !this.unclaimed.has(one),
     );
+    this.displaced = this.moved.filter(({ hidesData }) => hidesData);
+    this.supplied = new SuppliedFields([...this.gone, ...this.moved]);
   }
 
   of(value: unknown, path: Path): Origin | undefined {

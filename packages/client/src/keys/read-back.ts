@@ -64,7 +64,7 @@ const isIgnored = (place: Origin, wanted: unknown, read: unknown): boolean =>
   (typeOf(wanted) === typeOf(read) && !Array.isArray(read) && normalize(wanted) !== normalize(read));
 
 /** Returns a copy of a stored value with other parts at these paths. */
-function replaced(root: unknown, changes: readonly (readonly [Path, unknown])[]): string {
+export function replaced(root: unknown, changes: readonly (readonly [Path, unknown])[]): string {
   const holder = { root: JSON.parse(JSON.stringify(root)) };
   for (const [path, value] of changes) {
     const steps = ['root', ...path];

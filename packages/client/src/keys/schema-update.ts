@@ -1,10 +1,11 @@
 import { InvalidValueError } from '../errors.ts';
-import { hasFields, isSame } from './fingerprint.ts';
+import { findEditedSections, storedFormOf } from './default-sections.ts';
+import { hasFields, isSame, partAt } from './fingerprint.ts';
 import { type Call, describeChanges, type Lineage, Marks } from './marks.ts';
 import { Merge } from './merge.ts';
 import { hasPart, idOf, isPlain, isTracedObject, type Origin, Origins } from './origins.ts';
 import { Owners } from './owners.ts';
-import { ReadBack, refusal } from './read-back.ts';
+import { ReadBack, refusal, replaced } from './read-back.ts';
 
 export interface SchemaUpdateDeps {
   /** Validates a JSON text, and returns the output of the schema. */
@@ -45,8 +46,8 @@ const isOpaque = ({ value, parts }: Origin): boolean => hasFields(value) && !isP
  */
 export class SchemaUpdate {
   private readonly deps: SchemaUpdateDeps;
-  private readonly source: string;
-  private readonly stored: unknown;
+  private source: string;
+  private stored: unknown;
   private readonly firstOutput: unknown;
   private readonly origins: Origins;
 
@@ -78,6 +79,7 @@ export class SchemaUpdate {
       origins = this.trace();
     }
     const first = await callWith(change, origins);
+    guard(() => this.storeEditedSections(first));
     const owners = guard(() => new Owners(first));
     if (!owners.isInDoubt) {
       const readBack = new ReadBack(this.deps.parse, this.stored);
@@ -87,8 +89,20 @@ export class SchemaUpdate {
         if (!readBack.hasWrongAssumption) throw error;
       }
     }
-    const { call, lineage } = await this.learnOwners(change, first, [...owners.gone, ...owners.displaced]);
+    const { call, lineage } = await this.learnOwners(change, first, [...owners.gone, ...owners.moved]);
     return this.write(call, lineage, new ReadBack(this.deps.parse, this.stored));
+  }
+
+  private storeEditedSections(call: Call, parent = call.origins.root): void {
+    const { parse } = this.deps;
+    for (const section of findEditedSections(call.origins, parent, partAt(call.result, parent.path))) {
+      const form = storedFormOf(parse, this.stored, section, partAt(this.firstOutput, section.path));
+      if (form === undefined) continue;
+      this.source = replaced(this.stored, [[section.path, form]]);
+      this.stored = JSON.parse(this.source);
+      call.origins.adopt(section, form);
+      this.storeEditedSections(call, section);
+    }
   }
 
   private trace(): Origins {

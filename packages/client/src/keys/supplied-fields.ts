@@ -18,7 +18,7 @@ interface EqualFields {
 }
 
 /**
- * Knows the *supplied* fields of the objects that are gone from a result: defaults, computed fields, and texts that the
+ * Knows the *supplied* fields of the objects that have left their places: defaults, computed fields, and texts that the
  * schema has only normalized. A copy of such an object must not store them, but a new object must.
  */
 export class SuppliedFields {

@@ -235,7 +235,7 @@ export const edits: readonly Edit[] = [
     [bob, ann],
     ['remove from a sorted list', (list) => list.slice(1), [bob]],
     ['leave a sorted list alone', (list) => list, [bob, ann]],
-    ['spread an item of a sorted list', ([a, b]) => [{ ...a, role: 'x' }, b], [bob, { ...ann, role: 'x' }]],
+    ['spread an item of a sorted list', ([a, b]) => [{ ...a, role: 'x' }, b], [{ ...ann, role: 'x' }, bob]],
     ['append to a sorted list', (list) => [...list, eve], [bob, ann, eve]],
   ),
   ...rows(
@@ -245,8 +245,8 @@ export const edits: readonly Edit[] = [
       'spread an item of a list that is sorted by date',
       ([first, second]) => [{ ...first, done: true }, second],
       [
-        { at: days[1], done: false, job: 0 },
         { at: days[0], done: true, job: 1 },
+        { at: days[1], done: false, job: 0 },
       ],
     ],
   ),
@@ -494,6 +494,46 @@ export const edits: readonly Edit[] = [
         { name: 'b', price: 100 },
         { name: 'a', price: 10_000 },
       ],
+    ],
+  ),
+  ...rows(z.object({ now: replicas, before: z.array(replicas) }), { now: { primary: 'a' }, before: [] }, [
+    'keep the former version of an object with a computed field',
+    ({ now, before }) => ({ now: { ...now, primary: 'b' }, before: [...before, now] }),
+    { now: { primary: 'b' }, before: [{ primary: 'a' }] },
+  ]),
+  ...rows(
+    z.object({ main: z.object({ db: replicas.prefault({ primary: 'a' }), port: z.number().default(1) }).prefault({}) }),
+    {},
+    ['leave a default section alone', (one) => structuredClone(one), {}],
+    ['spread a default section', ({ main }) => ({ main: { ...main, port: 2 } }), { main: { port: 2 } }],
+    [
+      'edit the source of a computed field in a default section',
+      (one) => lodash.set(one, 'main.db.primary', 'b'),
+      { main: { db: { primary: 'b' } } },
+    ],
+    [
+      'spread the source of a computed field in a default section',
+      ({ main }) => ({ main: { ...main, db: { ...main.db, primary: 'b' } } }),
+      { main: { db: { primary: 'b' } } },
+    ],
+  ),
+  ...rows(z.object({ db: database.default({ host: 'a', port: 1 }) }), {}, [
+    'edit a default section whose fields have other defaults',
+    (one) => lodash.set(one, 'db.host', 'b'),
+    { db: { host: 'b', port: 1 } },
+  ]),
+  ...rows(
+    z.array(z.union([z.string().transform((host) => ({ host, port: 1 })), database])),
+    ['a', 'b'],
+    ['edit an item in its short form', (list) => lodash.set(list, '0.port', 2), [{ host: 'a', port: 2 }, 'b']],
+  ),
+  ...rows(
+    z.record(z.string(), z.object({ env: z.record(z.string(), z.string()).default({}) })),
+    { a: { env: { x: '1' } }, b: {} },
+    [
+      'swap an object with one that has a default section',
+      ({ a, b }) => ({ a: b, b: a }),
+      { a: {}, b: { env: { x: '1' } } },
     ],
   ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
