@@ -19,6 +19,7 @@ interface Line {
   readonly address: string;
   readonly method: string;
   readonly keys?: readonly { readonly key: string; readonly range_end?: string }[];
+  readonly keys_omitted?: number;
   readonly request_bytes: number;
   readonly response_bytes: number;
   readonly took_ms: number;
@@ -84,6 +85,22 @@ test('a rejected transaction is logged with the keys of all its branches, binary
     { key: 'a', range_end: '\0', op: 'failure.range' },
   ]);
   assert.deepEqual([lines[0]?.code, lines[0]?.error], ['PermissionDenied', 'etcdserver: permission denied']);
+});
+
+test('the reads of a transaction displace no written key, and the line counts what it omits', async () => {
+  const { server, lines } = setUp();
+  const names = (prefix: string, length: number) => Array.from({ length }, (_, i) => `${prefix}${i}`);
+  const put = (key: string) => RequestOp.create({ requestPut: PutRequest.create({ key: bytes(key) }) });
+  const request = TxnRequest.create({
+    compare: names('read', 100).map((key) => etcdserverpb.Compare.create({ key: bytes(key) })),
+    success: names('won', 128).map(put),
+    failure: names('lost', 128).map(put),
+  });
+  await assert.rejects(server.local.unary(txnPath, TxnRequest.encode(request), asAlice));
+  assert.deepEqual(
+    [lines[0]?.keys?.map(({ key }) => key), lines[0]?.keys_omitted],
+    [[...names('read', 32), ...names('won', 128), ...names('lost', 128)], 68],
+  );
 });
 
 test('a failed authentication is logged with the user name and without the password', async () => {

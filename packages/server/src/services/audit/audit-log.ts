@@ -12,7 +12,7 @@ import {
   type UnaryHandler,
 } from '@quorate/transport';
 import { addressOf } from '../call-address.ts';
-import { keysOf, type ShownRange, shownLengthMax, shownRangesMax, tryDecode } from './request-keys.ts';
+import { ShownRanges, shownLengthMax, tryDecode } from './request-keys.ts';
 import { subjectOf } from './request-subject.ts';
 
 export interface AuditDeps {
@@ -32,7 +32,7 @@ interface Entry {
   readonly startedMs: number;
   user: string;
   requestBytes: number;
-  readonly keys: ShownRange[];
+  readonly keys: ShownRanges;
   details?: object;
 }
 
@@ -71,14 +71,19 @@ export class AuditLog implements HandlerWrapper {
   }
 
   private begin(call: Call): Entry {
-    const { clock, userOf } = this.deps;
-    return { call, startedMs: clock.nowMs(), user: shown(userOf(call)), requestBytes: 0, keys: [] };
+    const { clock, userOf, txnOpsMax } = this.deps;
+    return {
+      call,
+      startedMs: clock.nowMs(),
+      user: shown(userOf(call)),
+      requestBytes: 0,
+      keys: new ShownRanges(txnOpsMax),
+    };
   }
 
   private received(entry: Entry, message: Uint8Array): void {
     entry.requestBytes += message.length;
-    const room = shownRangesMax - entry.keys.length;
-    if (room > 0) entry.keys.push(...keysOf(entry.call.path, message, this.deps.txnOpsMax).slice(0, room));
+    entry.keys.addRequest(entry.call.path, message);
   }
 
   private write(
@@ -94,7 +99,8 @@ export class AuditLog implements HandlerWrapper {
       ...(certificate?.verified === true && { certificate: shown(certificate.commonName) }),
       address: addressOf(call),
       method: call.path,
-      ...(keys.length === 0 ? {} : { keys }),
+      ...(keys.ranges.length > 0 && { keys: keys.ranges }),
+      ...(keys.omittedCount > 0 && { keys_omitted: keys.omittedCount }),
       ...details,
       request_bytes: requestBytes,
       response_bytes: bytes,

@@ -12,8 +12,9 @@ export interface ShownRange {
   readonly op?: string;
 }
 
-/** The limit of ranges that are logged for one request. */
-export const shownRangesMax = 32;
+/** The limit of compared, read and watched ranges that are logged for one call. */
+const shownReadsMax = 32;
+const defaultTxnOpsMax = 128;
 /** A line has up to this number of bytes of a key, and of characters of a name or an error. `…` marks a cut. */
 export const shownLengthMax = 1024;
 
@@ -21,28 +22,56 @@ interface Range {
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
   readonly lease?: bigint | undefined;
-  readonly op?: string;
 }
 
 const { KV, Watch } = services;
 
-/**
- * Returns the key ranges in a request, in their order. A request without keys has none, and neither has a request that
- * its handler does not decode.
- */
-export function keysOf(path: string, message: Uint8Array, txnOpsMax?: number): ShownRange[] {
-  const ranges: Range[] = [];
-  if (path === KV.methods.Txn.path) {
-    const request = tryDecode(etcdserverpb.TxnRequest, message, txnOpsMax);
-    if (request !== undefined) collectTxn(request, ranges);
-    return ranges.slice(0, shownRangesMax).map(shown);
+/** The ranges that are logged for one call, in their order. */
+export class ShownRanges {
+  readonly ranges: ShownRange[] = [];
+  /** The number of ranges beyond the limits. */
+  omittedCount = 0;
+  private readonly txnOpsMax: number | undefined;
+  private readonly room: Record<'read' | 'write', number>;
+
+  constructor(txnOpsMax: number | undefined) {
+    this.txnOpsMax = txnOpsMax;
+    // Reads never displace a write, and the writes of both branches fit unless transactions are nested.
+    this.room = { read: shownReadsMax, write: 2 * (txnOpsMax ?? defaultTxnOpsMax) };
   }
-  const codec = keyedRequests.get(path);
-  const range =
-    path === Watch.methods.Watch.path
-      ? tryDecode(AnyIdWatchRequest, message)?.createRequest
-      : codec && tryDecode(codec, message);
-  return range === undefined ? [] : [shown(range)];
+
+  /** Adds the ranges of a request. A request that its handler does not decode has none. */
+  addRequest(path: string, message: Uint8Array): void {
+    if (path === KV.methods.Txn.path) {
+      const request = tryDecode(etcdserverpb.TxnRequest, message, this.txnOpsMax);
+      if (request !== undefined) this.addTxn(request, '');
+      return;
+    }
+    const codec = keyedRequests.get(path);
+    const range =
+      path === Watch.methods.Watch.path
+        ? tryDecode(AnyIdWatchRequest, message)?.createRequest
+        : codec && tryDecode(codec, message);
+    // Only a stream has several such requests, and no stream writes.
+    if (range !== undefined) this.add('read', range);
+  }
+
+  private addTxn(request: etcdserverpb.TxnRequest, path: string): void {
+    for (const { key, rangeEnd } of request.compare) this.add('read', { key, rangeEnd }, `${path}compare`);
+    for (const branch of ['success', 'failure'] as const) {
+      for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of request[branch]) {
+        const range = requestRange ?? requestPut ?? requestDeleteRange;
+        const name = requestRange ? 'range' : requestPut ? 'put' : 'delete';
+        if (range !== undefined) this.add(requestRange ? 'read' : 'write', range, `${path}${branch}.${name}`);
+        else if (requestTxn !== undefined) this.addTxn(requestTxn, `${path}${branch}.`);
+      }
+    }
+  }
+
+  private add(kind: 'read' | 'write', range: Range, op?: string): void {
+    if (this.room[kind]-- > 0) this.ranges.push(shown(range, op));
+    else this.omittedCount++;
+  }
 }
 
 const keyedRequests = new Map<string, Pick<MessageCodec<Range>, 'decode' | 'fields' | 'name'>>(
@@ -61,21 +90,7 @@ export function tryDecode<M>(
   return decodeRequest({ fail() {} }, codec, message, txnOpsMax);
 }
 
-function collectTxn(request: etcdserverpb.TxnRequest, ranges: Range[], path = ''): void {
-  for (const { key, rangeEnd } of request.compare.slice(0, shownRangesMax))
-    ranges.push({ key, rangeEnd, op: `${path}compare` });
-  for (const branch of ['success', 'failure'] as const) {
-    for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of request[branch]) {
-      if (ranges.length >= shownRangesMax) return;
-      const range = requestRange ?? requestPut ?? requestDeleteRange;
-      const name = requestRange ? 'range' : requestPut ? 'put' : 'delete';
-      if (range !== undefined) ranges.push({ ...range, op: `${path}${branch}.${name}` });
-      else if (requestTxn !== undefined) collectTxn(requestTxn, ranges, `${path}${branch}.`);
-    }
-  }
-}
-
-function shown({ key, rangeEnd, lease = 0n, op }: Range): ShownRange {
+function shown({ key, rangeEnd, lease = 0n }: Range, op: string | undefined): ShownRange {
   return {
     key: textOf(key),
     ...(rangeEnd !== undefined && rangeEnd.length > 0 && { range_end: textOf(rangeEnd) }),
