@@ -136,7 +136,8 @@ export class Autopilot {
     const request = decodeRequest(text);
     if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
     const { member, joinToken, address } = this.deps;
-    const reachesSought = request.sought === undefined ? undefined : await this.addresses?.reaches(request.sought);
+    const { sought, soughtUrls } = request;
+    const found = sought === undefined ? undefined : await this.addresses?.search({ sought, soughtUrls });
     return encodeMessage({
       kind: 'member',
       id: member.memberId,
@@ -146,7 +147,7 @@ export class Autopilot {
       clusterToken: this.options.clusterToken,
       refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
       processId: address?.processId,
-      reachesSought,
+      ...found,
       staysLearner: this.staysLearner,
       lacksWorkingVoters: member.raft.isLeader && missingVoters(member) !== undefined,
     });
@@ -168,7 +169,8 @@ export class Autopilot {
     const hadLeader = this.hasLeader;
     this.hasLeader = member.raft.leader !== 0n;
     if (hadLeader || this.hasLeader) return;
-    const foreign = (await this.findForeignUrls()).flat();
+    const [urls, evidence] = await Promise.all([this.findForeignUrls(), member.describeMembers()]);
+    const foreign = urls.flat();
     const advice =
       foreign.length === 0
         ? recoverAdvice.lostMajority
@@ -177,7 +179,7 @@ export class Autopilot {
     const entry = Math.min(member.appliedIndex(), member.raft.syncedIndex ?? Infinity);
     const unsynced =
       entry < member.appliedIndex() ? { 'entry-in-memory': member.appliedIndex(), warning: unsyncedWarning } : {};
-    if (!this.isStopped) log.warn('waits for a majority', { entry, advice, ...unsynced });
+    if (!this.isStopped) log.warn('waits for a majority', { entry, evidence, advice, ...unsynced });
   }
 
   /** Asks at every peer URL. Each result has that URL if another cluster runs there, and is empty otherwise. */

@@ -57,6 +57,8 @@ export interface PilotedMember {
   /** Returns the ids of the members that have this alarm. */
   alarmedIds(name: 'NOSPACE' | 'CORRUPT'): readonly bigint[];
   disarm(name: 'NOSPACE' | 'CORRUPT', id: bigint): Promise<ErrorSymbol | undefined>;
+  /** Tells in sentences which members respond, and whose data is newer. */
+  describeMembers(): Promise<string>;
   /** Tells whether a member responds, stores entries and may vote. Only the leader knows that of all members. */
   isWorking(id: bigint): boolean;
 }

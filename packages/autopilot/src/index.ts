@@ -2,6 +2,7 @@ export { disarmNoSpace } from './alarms/disarm-no-space.ts';
 export { Autopilot } from './autopilot.ts';
 export { catchUpPeer } from './catch-up-peer.ts';
 export type { AutopilotOptions, PilotedMember } from './contract.ts';
+export { copyError } from './members/address-keeper.ts';
 export { missingCredentials } from './members/credentials.ts';
 export { AutopilotClient, type JoinToken } from './protocol.ts';
 export { freeShare } from './space/decide-compaction.ts';

@@ -19,7 +19,21 @@ export interface WaitingStatus {
   readonly id: bigint;
 }
 
-export interface MemberStatus {
+/** Asks the receiver to look for a member. */
+export interface Search {
+  readonly sought: bigint;
+  /** The peer URLs that this member wants to publish. */
+  readonly soughtUrls?: readonly string[] | undefined;
+}
+
+export interface SearchResult {
+  /** The sought member responds at its listed URLs. */
+  readonly reachesSought?: boolean | undefined;
+  /** Has a process id for each of `soughtUrls` at which the sought member responds. */
+  readonly foundProcessIds?: readonly bigint[] | undefined;
+}
+
+export interface MemberStatus extends SearchResult {
   readonly kind: 'member';
   readonly id: bigint;
   readonly leader: bigint;
@@ -35,8 +49,6 @@ export interface MemberStatus {
   readonly lacksWorkingVoters?: boolean;
   /** A random number that the member draws at each start. */
   readonly processId?: bigint | undefined;
-  /** The member that the request seeks responds at its listed URLs. */
-  readonly reachesSought?: boolean | undefined;
 }
 
 /** Asks the leader to add a learner, in place of the member `replaces` unless that is 0. */
@@ -67,16 +79,16 @@ export type ChangeResponse =
    */
   | { readonly kind: 'later' | 'forbidden' | 'keep-id'; readonly reason: string };
 
-interface StatusRequest {
+interface StatusRequest extends Partial<Search> {
   readonly kind: 'status';
-  /** The id of a member that the receiver tries to reach. */
-  readonly sought?: bigint | undefined;
 }
 
 type Message = StatusRequest | WaitingStatus | MemberStatus | ChangeRequest | ChangeResponse;
 type Fields = Readonly<Record<string, unknown>>;
 
 const reasonLengthMax = 1_000;
+/** A search sends a request to each of its URLs. */
+const soughtUrlsMax = 64;
 
 export function encodeMessage(message: Message, signature?: string): string {
   return JSON.stringify({ ...message, signature }, (key, value) => {
@@ -106,13 +118,23 @@ const idOf = (fields: Fields, key: string): bigint => memberIdFromText(textOf(fi
 const countOf = (fields: Fields, key: string): number =>
   Number.isSafeInteger(fields[key]) ? (fields[key] as number) : invalid(key);
 
+function textsOf(fields: Fields, key: string): string[] {
+  const list = fields[key];
+  return Array.isArray(list) && list.every((text) => typeof text === 'string') ? list : invalid(key);
+}
+
+const urlsOf = (fields: Fields, key: string): string[] => checkPeerUrls(textsOf(fields, key)) ?? invalid(key);
+
 /** @throws CodedError peer/bad-message */
 export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & { readonly signature: string } {
   const fields = parseFields(text);
-  const { kind, peerUrls } = fields;
+  const { kind } = fields;
   if (kind === 'status') {
     const signature = typeof fields.signature === 'string' ? fields.signature : '';
-    return { kind, signature, ...(fields.sought !== undefined && { sought: idOf(fields, 'sought') }) };
+    if (fields.sought === undefined) return { kind, signature };
+    const soughtUrls = fields.soughtUrls === undefined ? [] : urlsOf(fields, 'soughtUrls');
+    if (soughtUrls.length > soughtUrlsMax) invalid('soughtUrls');
+    return { kind, signature, sought: idOf(fields, 'sought'), soughtUrls };
   }
   const common = {
     clusterId: idOf(fields, 'clusterId'),
@@ -121,13 +143,12 @@ export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & {
   };
   if (kind === 'promote') return { kind, ...common };
   if (kind !== 'admit') return invalid('kind');
-  const isList = Array.isArray(peerUrls) && peerUrls.every((url) => typeof url === 'string');
   return {
     kind,
     ...common,
     replaces: idOf(fields, 'replaces'),
     name: textOf(fields, 'name'),
-    peerUrls: (isList ? checkPeerUrls(peerUrls) : undefined) ?? invalid('peerUrls'),
+    peerUrls: urlsOf(fields, 'peerUrls'),
     reason: textOf(fields, 'reason'),
   };
 }
@@ -142,8 +163,8 @@ export class AutopilotClient {
     this.token = token;
   }
 
-  async status(url: string, timeoutMs: number, sought?: bigint): Promise<WaitingStatus | MemberStatus | undefined> {
-    const text = await this.client.autopilot?.(url, this.signed({ kind: 'status', sought }), timeoutMs);
+  async status(url: string, timeoutMs: number, search?: Search): Promise<WaitingStatus | MemberStatus | undefined> {
+    const text = await this.client.autopilot?.(url, this.signed({ kind: 'status', ...search }), timeoutMs);
     if (text === undefined) return undefined;
     const fields = parseFields(text);
     const { kind } = fields;
@@ -163,6 +184,11 @@ export class AutopilotClient {
       staysLearner: fields.staysLearner === true,
       ...(fields.processId !== undefined && { processId: idOf(fields, 'processId') }),
       ...(typeof fields.reachesSought === 'boolean' && { reachesSought: fields.reachesSought }),
+      ...(fields.foundProcessIds !== undefined && {
+        foundProcessIds: textsOf(fields, 'foundProcessIds').map(
+          (one) => memberIdFromText(one) ?? invalid('process id'),
+        ),
+      }),
     };
   }
 

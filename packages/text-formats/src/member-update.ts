@@ -12,6 +12,29 @@ export const movedCertificateAdvice = (peerUrls: readonly string[] = []): string
     ? ' The certificates of the member must be valid for the new host, or the other members reject it.'
     : '';
 
+interface ListedMember {
+  readonly id: bigint;
+  readonly peerUrls: readonly string[];
+}
+
+/** Returns a peer URL that leads nowhere and needs no lookup. A member has it while it frees its URLs for another. */
+export const placeholderUrl = (id: bigint): string => `unix://moved-${id.toString(16)}:0`;
+
+/** Returns the other members that are listed with one of these URLs. They make an update to these URLs fail. */
+export const holdersOf = <Member extends ListedMember>(
+  urls: readonly string[],
+  id: bigint,
+  members: readonly Member[],
+): Member[] => members.filter((other) => other.id !== id && other.peerUrls.some((url) => urls.includes(url)));
+
 /** Returns the advice for a member that advertises other peer URLs than the member list has. */
-export const movedMemberAdvice = (id: bigint, advertisedUrls: readonly string[]): string =>
-  `If the advertised URLs are right, run \`quorate ctl ${memberUpdateWords(id, advertisedUrls)}\`.${movedCertificateAdvice(advertisedUrls)}`;
+export function movedMemberAdvice(id: bigint, urls: readonly string[], members: readonly ListedMember[]): string {
+  const holders = holdersOf(urls, id, members);
+  const updates = [...holders.map((other) => ({ id: other.id, urls: [placeholderUrl(other.id)] })), { id, urls }];
+  const commands = updates.map((update) => `\`quorate ctl ${memberUpdateWords(update.id, update.urls)}\``);
+  const swap =
+    holders.length === 0
+      ? ''
+      : ' The first command frees the URLs, which another member has in the list. That member then needs its own update.';
+  return `If the advertised URLs are right, run ${commands.join(', and then ')}.${swap}${movedCertificateAdvice(urls)}`;
+}

@@ -60,11 +60,12 @@ export class Diagnosis {
     const listed = memberAt(leader?.members ?? [], this.ownUrls);
     if (listed !== undefined && listed.id !== failed?.id)
       return { kind: 'different', text: 'the directory is from before an earlier repair of this member' };
-    const urls = this.withoutOwn(
-      leader?.members.flatMap(({ peerUrls }) => peerUrls) ?? [...knownUrls, ...options.peerUrls],
-    );
     deps.logger.warn('autopilot leaves a removed member out', {
-      advice: `To join again, ${recoverAdvice.rejoin(urls)}`,
+      evidence:
+        leader === undefined
+          ? 'No leader responds, so it is unknown whose data is newer.'
+          : `The leader at ${leader.url} has revision ${leader.status?.revision}, and does not list this member.`,
+      advice: `To join again, ${leader === undefined ? recoverAdvice.compare : recoverAdvice.rejoin(leader.url)}`,
     });
     throw error;
   }

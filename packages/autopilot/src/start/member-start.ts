@@ -171,10 +171,10 @@ export class MemberStart {
   private async checkForce(): Promise<void> {
     const peers = await this.diagnosis.surveyOthers([]);
     if (!(await this.diagnosis.hasMajority(peers))) return;
-    const rejoin = recoverAdvice.rejoin(runningOf(peers).map(({ url }) => url));
+    const urls = runningOf(peers).map(({ url }) => url);
     throw new CodedError(
       'config/start',
-      `the cluster has a majority, whose members --force-new-cluster would remove: start without that flag. If this member cannot rejoin then, ${rejoin}`,
+      `the cluster has a majority, whose members --force-new-cluster would remove: start without that flag. Members respond at ${urls.join(', ')}. If this member cannot rejoin then, ${recoverAdvice.compare}`,
     );
   }
 }

@@ -38,9 +38,10 @@ export function planRejoin(
   const rest = cluster.members.filter((member) => member !== former);
   const namesake = rest.find((member) => member.name === name && name !== 'default');
   if (namesake !== undefined) {
-    return refused(
-      `The cluster has a member ${name} at ${namesake.peerUrls}. Correct the flags, or run "quorate ctl member remove ${memberIdText(namesake.id)}".`,
-    );
+    const removal = isAt(namesake, urlsOf(group))
+      ? 'That member responds, so correct the flags.'
+      : `That member does not respond. Correct the flags, or, if it is gone for good, run "quorate ctl member remove ${memberIdText(namesake.id)}".`;
+    return refused(`The cluster has a member ${name} at ${namesake.peerUrls}. ${removal}`);
   }
   const instance = group.find(hasInstanceId)?.instance;
   const join = { clusterId: cluster.clusterId, instance, peerUrls: rest.flatMap(({ peerUrls }) => peerUrls) };

@@ -6,7 +6,12 @@ const command = (keep?: string): string => `\`quorate recover${keep === undefine
 const run = (keep?: string, who = 'this member'): string =>
   `stop ${who}, and run ${command(keep)} with its usual flags`;
 
-/** The sentences with which a member points to `quorate recover`. The URLs are peer URLs of other members. */
+const compare = `${run()}: it compares both histories, and you choose one.`;
+
+/**
+ * The sentences with which a member points to `quorate recover`. Without `--keep`, that command asks the members and
+ * prints their data before it changes anything. So a sentence has `--keep` only beside the evidence for that choice.
+ */
 export const recoverAdvice = {
   /** The files are damaged or lost. */
   repair: `Check the flags and the mounts of the directories. If they are right, ${run()}.`,
@@ -15,12 +20,13 @@ export const recoverAdvice = {
   /** The member applies its log to an older database, of which this file is a copy. */
   olderDatabase: (path: string): string => `If you have put that database there to undo writes, ${run(path)}.`,
   lostMajority: `If a majority is lost for good, stop the member with the newest data, and run ${command()} with its usual flags`,
-  /** The member gives up its data and joins the others. */
-  rejoin: ([url = 'PEER-URL']: readonly string[]): string => run(url),
-  /** Another member gives up its data and joins this one, which has these URLs. */
-  addOthers: ([url]: readonly string[]): string => `To add another member, ${run(url, 'that member')}`,
+  /** The member gives up its data and joins the member that has responded at this URL. */
+  rejoin: (url: string): string => run(url),
+  compare,
+  /** Another member joins this one. Its data is unknown, so the command does not choose. */
+  addOthers: `To add another member, ${run(undefined, 'that member')}: it compares both histories, and you choose one.`,
   /** The operator chooses between the history of this member and that of the others. */
-  choose: `If the other members have the wrong directories, give them the right ones. Otherwise ${run()}: it compares both histories, and you choose one.`,
+  choose: `If the other members have the wrong directories, give them the right ones. Otherwise ${compare}`,
 };
 
 /** Adds the way out to an error about damaged files. Other errors stay as they are. */

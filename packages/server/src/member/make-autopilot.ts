@@ -1,17 +1,18 @@
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
-import { nextUint64 } from '@quorate/base';
+import { nextUint64, withTimeout } from '@quorate/base';
 import { readBarrier } from '@quorate/replica/core';
-import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
+import { autopilotIdentity, type MemberInfo, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
 import { isSecure } from '@quorate/text-formats';
+import { fixedPeerUrls } from '../config/any-port.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { alarmCalls } from '../maintenance/alarm-request.ts';
 import type { IndexMemory } from '../maintenance/index-memory.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { proposeCompaction } from '../replica/proposals.ts';
+import type { IdentityParts } from './make-instance.ts';
 import type { MemberDeps } from './member-deps.ts';
 import type { PartContext } from './part-context.ts';
-import { fixedPeerUrls } from './warn-if-moved.ts';
 
 interface AutopilotParts {
   readonly replica: MemberReplica;
@@ -20,12 +21,13 @@ interface AutopilotParts {
   readonly index: IndexMemory;
   readonly history: HistorySize | undefined;
   readonly appliedIndex: () => number;
+  readonly compare: IdentityParts['compare'];
 }
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
   { deps, config, storage, state, instance }: PartContext,
-  { replica, changes, quota, index, history, appliedIndex }: AutopilotParts,
+  { replica, changes, quota, index, history, appliedIndex, compare }: AutopilotParts,
 ): Autopilot | undefined {
   if (config.autopilot === undefined) return undefined;
   const { memberId, clusterId, cluster } = storage;
@@ -42,6 +44,7 @@ export function makeAutopilot(
     changeAsLeader: (change, term) => changes.proposeOnce(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
     ...alarmCalls(state.alarms, replica),
+    describeMembers: async () => (await compare()).evidence,
     isWorking: (id) => replica.isWorking(id),
   };
   const options = {
@@ -50,12 +53,21 @@ export function makeAutopilot(
     clusterToken: clusterTokenDigest(deps, config),
   };
   const advertisedUrls = fixedPeerUrls(config);
-  const publish = async () => {
-    const result = await changes.update(memberId, advertisedUrls, () => {});
+  const update = async (id: bigint, urls: readonly string[]) => {
+    let cancel = () => {};
+    const updating = changes.update(id, urls, (callback) => {
+      cancel = callback;
+    });
+    // Raft drops a change of the members while another one is pending.
+    const result = await withTimeout(deps.clock, 2 * config.electionMs, updating, () => {
+      cancel();
+      return { kind: 'failed', symbol: 'ErrGRPCTimeout' } as const;
+    });
     return result.kind === 'failed' ? result.symbol : undefined;
   };
+  const connect = ({ id, peerUrls }: MemberInfo) => replica.network.setPeer(id, peerUrls);
   const address =
-    advertisedUrls.length > 0 ? { processId: nextUint64(deps.random), advertisedUrls, publish } : undefined;
+    advertisedUrls.length > 0 ? { processId: nextUint64(deps.random), advertisedUrls, update, connect } : undefined;
   return new Autopilot({ ...deps, member, quota, index, history, address }, options);
 }
 

@@ -1,4 +1,7 @@
 import { readBarrier } from '@quorate/replica/core';
+import { fixedPeerUrls } from '../config/any-port.ts';
+import { CopyCheck } from '../membership/address/copy-check.ts';
+import { type Comparison, compareMembers } from '../membership/instance/compare-members.ts';
 import { InstanceHandler } from '../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { hasLeaderEntries } from '../membership/instance/open-instance.ts';
@@ -13,11 +16,20 @@ interface InstanceParts {
   readonly appliedIndex: () => number;
 }
 
+/** The parts that tell who this member and the other members are. */
+export interface IdentityParts {
+  readonly monitor: InstanceMonitor;
+  readonly handler: InstanceHandler;
+  readonly copyCheck: CopyCheck;
+  /** Asks the members at these peer URLs, and by default the other listed members, whose data is newer. */
+  readonly compare: (urls?: readonly string[]) => Promise<Comparison>;
+}
+
 /** Creates the parts that exchange the instance with other members. */
 export function makeInstanceParts(
   { deps, config, storage, state, instance }: PartContext,
   { replica, versions, appliedIndex }: InstanceParts,
-): { readonly monitor: InstanceMonitor; readonly handler: InstanceHandler } {
+): IdentityParts {
   const { memberId, clusterId, cluster, firstPeers, raftStorage } = storage;
   const member = {
     ...deps,
@@ -49,5 +61,13 @@ export function makeInstanceParts(
       () => {},
     );
   });
-  return { monitor, handler: new InstanceHandler({ ...member, monitor }, config) };
+  const { electionMs } = config;
+  const copyCheck = new CopyCheck(member, { electionMs, advertisedUrls: fixedPeerUrls(config) });
+  const otherUrls = () => cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+  return {
+    monitor,
+    handler: new InstanceHandler({ ...member, monitor, isConnected, processId: copyCheck.processId }, config),
+    copyCheck,
+    compare: (urls = otherUrls()) => compareMembers(member, urls, electionMs),
+  };
 }

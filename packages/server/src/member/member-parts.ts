@@ -14,7 +14,6 @@ import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
 import { WriteAdmission } from '../maintenance/write-admission.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
-import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { DivergenceReports } from '../membership/versions/divergence-reports.ts';
@@ -36,7 +35,7 @@ import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
 import { makeDamageMonitor } from './make-damage-monitor.ts';
 import { makeInitialAuth } from './make-initial-auth.ts';
-import { makeInstanceParts } from './make-instance.ts';
+import { type IdentityParts, makeInstanceParts } from './make-instance.ts';
 import { makeLoadParts } from './make-load.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
@@ -68,7 +67,7 @@ export interface MemberParts {
   readonly maintenance: Maintenance;
   readonly versions: ClusterVersions;
   readonly autopilot: Autopilot | undefined;
-  readonly instanceMonitor: InstanceMonitor;
+  readonly identity: IdentityParts;
   readonly damage: DamageMonitor;
   readonly finishJoin: (join: Join) => Promise<void>;
   /** Handles the requests of the other members. */
@@ -141,7 +140,15 @@ export function makeParts(context: PartContext): MemberParts {
   });
   for (const [index, divergence] of context.storage.doubtfulEntries ?? []) reports.entryDiverged(divergence, index);
   const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
-  const autopilot = makeAutopilot(context, { replica, changes, quota, index: indexMemory, history, appliedIndex });
+  const autopilot = makeAutopilot(context, {
+    replica,
+    changes,
+    quota,
+    index: indexMemory,
+    history,
+    appliedIndex,
+    compare: instanceParts.compare,
+  });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry, releases });
   const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
@@ -206,7 +213,7 @@ export function makeParts(context: PartContext): MemberParts {
     onDivergence: (divergence, index) => reports.entryDiverged(divergence, index),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
-  replica.network = deps.connect(peerRequestHandler);
+  replica.network = instanceParts.copyCheck.guard(deps.connect(peerRequestHandler));
   const watches: MemberPart = {
     snapshotInstalled: () => {
       state.store.setObserver(hub);
@@ -239,6 +246,7 @@ export function makeParts(context: PartContext): MemberParts {
   );
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [
+    instanceParts.copyCheck,
     instanceParts.monitor,
     speed,
     stalls,
@@ -288,7 +296,7 @@ export function makeParts(context: PartContext): MemberParts {
     damage,
     finishJoin: (join) => finishJoin(context, { replica, changes }, join),
     peerRequestHandler,
-    instanceMonitor: instanceParts.monitor,
+    identity: instanceParts,
     services: {
       random,
       tokens,

@@ -14,6 +14,7 @@ import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { openMemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
+import type { Comparison } from '../membership/instance/compare-members.ts';
 import { openInstance } from '../membership/instance/open-instance.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
 import type { Proposals } from '../replica/proposals.ts';
@@ -34,7 +35,6 @@ import { registerServices } from './member-services.ts';
 import { MemberState } from './member-state.ts';
 import type { PeerRequestHandler } from './peer-request-handler.ts';
 import { ServingState } from './serving-state.ts';
-import { warnIfMoved } from './warn-if-moved.ts';
 
 /**
  * A member of a cluster: its storage, its state machine and its Raft node, without sockets. {@link MemberDeps} contains
@@ -63,7 +63,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private readonly instance: ClusterInstance;
   private readonly parts: MemberParts;
   private readonly space: DiskSpace;
-  private readonly resolver: MemberDeps['resolver'];
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
 
@@ -90,7 +89,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.state = state;
     this.instance = instance;
     this.space = deps.space;
-    this.resolver = deps.resolver;
     const notify: Notify = (event) => {
       const { all, machine, replica } = this.parts;
       for (const part of all) event(part, machine, replica);
@@ -223,27 +221,34 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     if (this.storage.join !== undefined) await this.parts.finishJoin(this.storage.join);
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
-    this.warnIfAlone();
-    const own = this.cluster.member(this.memberId);
-    // The autopilot updates the URLs itself.
-    if (own !== undefined && this.parts.autopilot === undefined)
-      void warnIfMoved({ clock: this.clock, logger: this.logger, resolver: this.resolver }, this.config, own);
+    void this.warnIfAlone();
   }
 
   /** Members that were each restored or forced alone are as many clusters, and each of them looks healthy. */
-  private warnIfAlone(): void {
-    const others = [...this.config.initialCluster.keys()].filter((name) => name !== this.config.name);
+  private async warnIfAlone(): Promise<void> {
+    const others = [...this.config.initialCluster].filter(([name]) => name !== this.config.name);
     if (this.cluster.members.length > 1 || others.length === 0) return;
-    const ownUrls = this.cluster.members.flatMap(({ peerUrls }) => peerUrls);
+    const { respondingUrls, evidence } = await this.compareMembers(others.flatMap(([, urls]) => urls));
+    // A stop fails the requests, and another member may have joined meanwhile.
+    if (this.serving.kind === 'stopping' || this.cluster.members.length > 1) return;
     this.logger.warn('this member is alone in its cluster, although --initial-cluster names others', {
-      'missing-members': others,
-      advice: recoverAdvice.addOthers(ownUrls),
+      'missing-members': others.map(([name]) => name),
+      evidence,
+      advice: respondingUrls.length > 0 ? recoverAdvice.choose : recoverAdvice.addOthers,
     });
+  }
+
+  /**
+   * Asks the members at these peer URLs, and by default the other listed members, whose data is newer.
+   * @internal
+   */
+  compareMembers(urls?: readonly string[]): Promise<Comparison> {
+    return this.parts.identity.compare(urls);
   }
 
   /** Asks the members at these peer URLs whether this member has committed entries that those members do not have. */
   hasForked(urls: readonly string[]): Promise<boolean> {
-    return this.parts.instanceMonitor.hasForked(urls);
+    return this.parts.identity.monitor.hasForked(urls);
   }
 
   /** Tells whether this member has a connection to the member with this id, or is that member. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyBytes, SeededRandom, utf8FromBytes } from '@quorate/base';
+import { waitUntil } from '@quorate/harness';
 import { copyFile, layoutOf } from '@quorate/storage';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
 import type { MemberRecoveryOptions } from './member-recovery.ts';
@@ -166,7 +167,11 @@ test('a recovered member is found as forced, and warns that the members of its f
   await machine.loseMajority();
   assert.match(await machine.recover(), /keys +1 at revision 2.*make this member the only one/s);
   await machine.expectKey();
-  assert.match(String(machine.warnings), /alone in its cluster, although --initial-cluster names others/);
+  const hasWarned = () =>
+    /alone in its cluster, although --initial-cluster names others/.test(String(machine.warnings));
+  const member = await machine.open(clusterFlag);
+  await member.start();
+  await waitUntil('the warning', 60_000, hasWarned).finally(() => member.stop());
   assert.match(await machine.recover(), /state +forced.*The files are usable/s);
 });
 

@@ -1,57 +1,175 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { cpSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { type LogFields, silentLogger } from '@quorate/base';
 import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
 import { startQuorate } from './start-quorate.ts';
 
-/** Starts three members. The fourth URL is free. */
-async function setUp(t: TestContext, autopilot: boolean) {
-  const [folder, urls] = [scratchDir('moved'), (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`)];
+interface Start {
+  /** The index of the URL that the member listens on. */
+  readonly at?: number;
+  readonly directory?: string;
+  readonly advertised?: string;
+  readonly signal?: AbortSignal;
+  readonly flags?: Record<string, string>;
+}
+
+/** Forwards the connections at one URL to another, until the returned function is called. */
+async function forward(t: TestContext, from: string, to: string): Promise<() => void> {
+  const sockets = new Set<Socket>();
+  const server = createServer((near) => {
+    const far = connect(Number(new URL(to).port), '127.0.0.1');
+    sockets.add(near);
+    pipeline(near, far, near, () => sockets.delete(near));
+  });
+  await once(server.listen(Number(new URL(from).port), '127.0.0.1'), 'listening');
+  const end = () => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  };
+  t.after(end);
+  return end;
+}
+
+/** Starts three members. The other URLs are free. */
+async function setUp(t: TestContext, autopilot: boolean, flags: Record<string, number> = {}) {
+  const [folder, urls] = [scratchDir('moved'), (await freePorts(6)).map((port) => `http://127.0.0.1:${port}`)];
+  const urlAt = (i: number) => urls[i] as string;
   const warnings: (LogFields & { text: string })[] = [];
   const failures: unknown[] = [];
   const initialCluster = urls.slice(0, 3).map((url, i) => `m${i}=${url}`);
-  const start = async (i: number, at = i, directory = `m${i}`) => {
+  const start = async (i: number, how: Start = {}) => {
+    const { at = i, directory = `m${i}`, advertised = urlAt(at), signal } = how;
     const member = await startQuorate({
       autopilot,
       dataDir: join(folder, directory),
-      peerUrls: urls.slice(at, at + 1),
       logger: { ...silentLogger, warn: (text, fields) => void warnings.push({ ...fields, text }) },
       onFatal: (error) => failures.push(error),
+      ...(signal && { signal }),
       flags: {
         name: `m${i}`,
+        'listen-peer-urls': urlAt(at),
+        'initial-advertise-peer-urls': advertised,
         'initial-cluster': initialCluster.join(),
         'heartbeat-interval': 50,
         'election-timeout': 500,
+        ...flags,
+        ...how.flags,
       },
     });
     t.after(() => member.stop());
     return member;
   };
-  const [first, , third] = await Promise.all([start(0), start(1), start(2)]);
+  const [first, second, third] = await Promise.all([start(0), start(1), start(2)]);
   const client = first.client();
-  const listedUrl = async () => (await client.cluster.members()).find(({ name }) => name === 'm2')?.peerUrls[0];
-  return { folder, urls, warnings, failures, start, third, listedUrl };
+  const listedUrl = async (wanted = 'm2') =>
+    (await client.cluster.members()).find(({ name }) => name === wanted)?.peerUrls[0];
+  const whenListed = (name: string, at: number) =>
+    waitUntil(`the update of ${name}`, 60_000, async () => (await listedUrl(name)) === urls[at]);
+  const warning = async (words: string, matches: (fields: LogFields) => boolean = () => true) => {
+    const find = () => warnings.find((one) => one.text.includes(words) && matches(one));
+    await waitUntil(`the warning "${words}"`, 60_000, () => find() !== undefined);
+    return find() as LogFields;
+  };
+  const copy = () =>
+    cpSync(join(folder, 'm2'), join(folder, 'copy'), { recursive: true, filter: (path) => !path.endsWith('.sock') });
+  const members = { first, second, third };
+  return { ...members, urlAt, client, warnings, failures, start, copy, listedUrl, whenListed, warning };
 }
 
 test('with the autopilot, a member follows its address', async (t) => {
-  const { urls, start, third, listedUrl } = await setUp(t, true);
+  const { start, third, whenListed } = await setUp(t, true);
   await third.stop();
-  await start(2, 3);
-  await waitUntil('the update', 60_000, async () => (await listedUrl()) === urls[3]);
+  await start(2, { at: 3 });
+  await whenListed('m2', 3);
 });
 
-test('a copy of a directory stops, and the member that still runs keeps its place', async (t) => {
-  const { folder, urls, failures, start, third, listedUrl } = await setUp(t, true);
+test('a moved member that needs a snapshot follows its address', async (t) => {
+  const short = { 'snapshot-count': 10, 'snapshot-catchup-entries': 5 };
+  const { start, client, third, whenListed } = await setUp(t, true, short);
   await third.stop();
-  cpSync(join(folder, 'm2'), join(folder, 'copy'), { recursive: true, filter: (path) => !path.endsWith('.sock') });
-  const original = await start(2);
-  await start(2, 3, 'copy').catch(() => {});
-  await waitUntil('the stop of the copy', 60_000, () => failures.length > 0);
-  assert.match(failures.join(), /^[^;]*this directory is a copy/);
-  await original.client().put('a', '');
-  assert.deepEqual([await listedUrl(), failures.length], [urls[2], 1]);
+  for (let i = 0; i < 300; i++) await client.put('key', `${i}`);
+  const moved = await start(2, { at: 3 });
+  await whenListed('m2', 3);
+  assert.equal((await moved.client().get('key'))?.value, '299');
+});
+
+for (const autopilot of [true, false])
+  test(`a copy of a directory stops, and the original keeps its place, ${autopilot ? 'with' : 'without'} the autopilot`, async (t) => {
+    const { urlAt, failures, start, copy, third, listedUrl } = await setUp(t, autopilot);
+    await third.stop();
+    copy();
+    const original = await start(2);
+    await assert.rejects(start(2, { at: 3, directory: 'copy' }), /this directory is a copy/);
+    await waitUntil('the stop of the copy', 60_000, () => failures.length > 0);
+    assert.match(failures.join(), /^[^;]*this directory is a copy/);
+    await original.client().put('a', '');
+    assert.deepEqual([await listedUrl(), failures.length], [urlAt(2), 1]);
+  });
+
+test('a copy stops although its original has moved since', async (t) => {
+  const { start, copy, third, whenListed } = await setUp(t, true);
+  await third.stop();
+  copy();
+  await start(2, { at: 3 });
+  await whenListed('m2', 3);
+  await assert.rejects(start(2, { at: 4, directory: 'copy' }), /this directory is a copy/);
+});
+
+test('a moved member waits while no other member responds, and joins the first that does', async (t) => {
+  const { urlAt, start, first, second, third, warning } = await setUp(t, false);
+  await Promise.all([first, second, third].map((member) => member.stop()));
+  const moved = start(2, { at: 3 });
+  const { reason, ...fields } = await warning('sends no raft message');
+  assert.equal(reason, 'no other member responds');
+  assert.deepEqual([fields['listed-peer-urls'], fields['advertised-peer-urls']], [[urlAt(2)], [urlAt(3)]]);
+  await start(0);
+  await (await moved).client().put('a', '');
+});
+
+test('a new address is reported while the old one works, and published when that ends', async (t) => {
+  const { urlAt, start, third, listedUrl, whenListed, warning } = await setUp(t, true);
+  await third.stop();
+  const endOldAddress = await forward(t, urlAt(2), urlAt(3));
+  await start(2, { at: 3 });
+  const fields = await warning('other peer URLs');
+  assert.deepEqual([fields['listed-peer-urls'], fields['advertised-peer-urls']], [[urlAt(2)], [urlAt(3)]]);
+  assert.equal(await listedUrl(), urlAt(2));
+  endOldAddress();
+  await whenListed('m2', 3);
+});
+
+test('the autopilot publishes no address at which the other voters do not reach the member', async (t) => {
+  const { urlAt, start, third, listedUrl, warning } = await setUp(t, true);
+  await third.stop();
+  await start(2, { at: 3, advertised: urlAt(4) });
+  await warning('cannot update the peer URLs', ({ reason }) => /does not reach this process/.test(String(reason)));
+  assert.equal(await listedUrl(), urlAt(2));
+});
+
+test('with the autopilot, two members swap their addresses', async (t) => {
+  const { start, second, third, whenListed } = await setUp(t, true);
+  await Promise.all([second.stop(), third.stop()]);
+  await Promise.all([start(1, { at: 2 }), start(2, { at: 1 })]);
+  await Promise.all([whenListed('m1', 2), whenListed('m2', 1)]);
+});
+
+test('without the autopilot, the advised commands complete a swap of addresses', async (t) => {
+  const { start, client, second, third, whenListed, warning } = await setUp(t, false);
+  await Promise.all([second.stop(), third.stop()]);
+  const starts = Promise.all([start(1, { at: 2 }), start(2, { at: 1 })]);
+  const follow = async (matches: (fields: LogFields) => boolean) => {
+    const { advice } = await warning('other peer URLs', matches);
+    for (const [, id, url] of String(advice).matchAll(/member update (\w+) --peer-urls=([^`]+)/g))
+      await client.cluster.update(BigInt(`0x${id}`), [url as string]);
+  };
+  await follow(() => true);
+  await follow((fields) => String(fields['listed-peer-urls']).startsWith('unix'));
+  await Promise.all([whenListed('m1', 2), whenListed('m2', 1), starts]);
 });
 
 test('a member follows its address although another cluster with the same ids runs at its old one', async () => {
@@ -73,12 +191,37 @@ test('a member follows its address although another cluster with the same ids ru
 });
 
 test('without the autopilot, a member at a new address warns with both addresses and the command', async (t) => {
-  const { urls, warnings, start, third, listedUrl } = await setUp(t, false);
-  const find = () => warnings.find(({ text }) => text.includes('other peer URLs'));
+  const { urlAt, warnings, start, third, listedUrl, warning } = await setUp(t, false);
   await third.stop();
-  assert.equal(find(), undefined);
-  await start(2, 3);
-  await waitUntil('the warning', 60_000, () => find() !== undefined);
-  assert.deepEqual([find()?.['listed-peer-urls'], await listedUrl()], [[urls[2]], urls[2]]);
-  assert.ok(String(find()?.advice).includes(`member update ${third.memberId.toString(16)} --peer-urls=${urls[3]}`));
+  assert.ok(!warnings.some(({ text }) => text.includes('other peer URLs')));
+  await start(2, { at: 3 });
+  const fields = await warning('other peer URLs');
+  assert.deepEqual([fields['listed-peer-urls'], await listedUrl()], [[urlAt(2)], urlAt(2)]);
+  assert.ok(String(fields.advice).includes(`member update ${third.memberId.toString(16)} --peer-urls=${urlAt(3)}`));
+});
+
+test('a member that is alone beside a running cluster reports that cluster, and advises no choice', async (t) => {
+  const { urlAt, start, client, third, warning } = await setUp(t, false);
+  await third.stop();
+  await client.put('later', '');
+  const alone = await start(2, { directory: 'alone', flags: { 'initial-cluster': `m2=${urlAt(2)}` } });
+  await alone.stop();
+  await start(2, { directory: 'alone' });
+  const { evidence, advice } = await warning('alone in its cluster');
+  for (const i of [0, 1])
+    assert.ok(String(evidence).includes(`${urlAt(i)} has a majority and revision 2 of another history`), `${evidence}`);
+  assert.match(String(evidence), /^This member has revision 1,/);
+  assert.doesNotMatch(String(advice), /--keep/);
+});
+
+test('a member without a majority reports the members that do not respond', async (t) => {
+  const { urlAt, start, first, second, third, warning } = await setUp(t, true);
+  await Promise.all([first, second, third].map((member) => member.stop()));
+  const stop = new AbortController();
+  const waiting = start(2, { signal: stop.signal });
+  const { evidence } = await warning('waits for a majority');
+  assert.ok(String(evidence).includes(`No member responds at `), `${evidence}`);
+  for (const i of [0, 1]) assert.ok(String(evidence).includes(urlAt(i)));
+  stop.abort();
+  await assert.rejects(waiting);
 });

@@ -20,6 +20,7 @@ import { openPilotedMember, type PilotedMemberDeps } from '../member/open-pilote
 import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
+import { AddressMonitor } from './address-monitor.ts';
 import { openAuditFile } from './audit-file.ts';
 import { withBoundPorts } from './bound-ports.ts';
 import { combineWrappers } from './call-wrappers.ts';
@@ -150,6 +151,7 @@ async function openAndServe(
   onStartStep('waiting for the cluster');
   const started = startWithPeerPorts(member, peers);
   cleanup.add(new ProblemMonitor(member));
+  cleanup.add(new AddressMonitor(member, hostResolver));
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);

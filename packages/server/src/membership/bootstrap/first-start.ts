@@ -32,7 +32,7 @@ async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Prom
   if (found !== undefined && found.clusterId !== first.clusterId && isRestored(found.instance)) {
     throw new CodedError(
       'bootstrap/restored-cluster',
-      `the cluster at ${found.url} was restored with another cluster id, so this member would found a second cluster. To join that cluster, ${recoverAdvice.rejoin([found.url])}`,
+      `the cluster at ${found.url} was restored with another cluster id, so this member would found a second cluster. To join that cluster, ${recoverAdvice.rejoin(found.url)}`,
     );
   }
   // A member that has started before and has lost its data could vote twice in a term.

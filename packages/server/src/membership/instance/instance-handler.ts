@@ -8,6 +8,8 @@ import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } fro
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
+  readonly processId?: bigint | undefined;
+  readonly isConnected: (id: bigint) => boolean;
   readonly raft: InstanceDeps['raft'] & { matchOf(id: bigint): number | undefined };
 }
 
@@ -42,7 +44,7 @@ export class InstanceHandler implements InstanceSource {
 
   /** @throws CodedError peer/bad-message */
   async handle(text: string): Promise<string> {
-    const { instance, monitor, clusterId, memberId, appliedIndex, revision } = this.deps;
+    const { instance, monitor, cluster, clusterId, memberId, appliedIndex, revision, isConnected } = this.deps;
     const request = decodeInstanceRequest(text);
     const hasCaughtUp = request.catchesUp && (await this.catchUpInTime());
     // An id from an applied entry must not be missing in the report.
@@ -62,6 +64,8 @@ export class InstanceHandler implements InstanceSource {
       last: this.deps.lastEntry(),
       isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
       acknowledgedIndex: this.deps.raft.matchOf(request.memberId),
+      processId: this.deps.processId,
+      connectedUrls: isConnected(request.memberId) ? cluster.member(request.memberId)?.peerUrls : undefined,
     });
   }
 

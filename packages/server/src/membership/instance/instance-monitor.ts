@@ -4,10 +4,11 @@ import type { PeerClient } from '@quorate/rafthttp';
 import type { EntrySample } from '@quorate/recovery';
 import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine';
 import { areCompatible, type Instance, instanceText, isBeginning } from '@quorate/storage';
+import { askInstance, dialSlackMs } from './ask-instance.ts';
 import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
 import { type AppliedLog, sampleEntries } from './entry-samples.ts';
-import { decodeInstanceReport, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
+import type { InstanceReport } from './instance-protocol.ts';
 import { findFork, findOtherHistory } from './judge-instance.ts';
 import type { OtherHistories } from './other-histories.ts';
 
@@ -43,8 +44,6 @@ type Report = InstanceReport & { readonly url: string };
 
 /** The number of refused senders that one round asks. */
 const refusedUrlsMax = 32;
-/** A request gets an election timeout for the receiver to catch up, and this time for the connection. */
-const dialSlackMs = 1_000;
 /** The pause between two rounds while members lack an id or run etcd. A refused request shortens it. */
 const pauseElections = 3;
 
@@ -214,12 +213,11 @@ export class InstanceMonitor {
 
   /** Returns the reports of the members with this cluster id. etcd, preview builds and silent members have none. */
   private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
-    const { peerClient, clusterId, memberId, instance } = this.deps;
+    const { clusterId } = this.deps;
     const samples = catchesUp ? [...this.firstSamples, ...sampleEntries(this.deps)] : [];
-    const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, catchesUp, samples });
     const ask = async (url: string): Promise<Report[]> => {
-      const text = await peerClient.instance?.(url, request, this.electionMs + dialSlackMs);
-      return text === undefined ? [] : [{ ...decodeInstanceReport(text), url }];
+      const report = await askInstance(this.deps, url, this.electionMs + dialSlackMs, { catchesUp, samples });
+      return report === undefined ? [] : [{ ...report, url }];
     };
     const reports = await Promise.all(urls.map((url) => ask(url).catch(() => [])));
     return reports.flat().filter((report) => report.clusterId === clusterId);

@@ -1,4 +1,5 @@
 /* The request and the response of /quorate/instance, as JSON (docs/spec/peer-protocol.md#instance). */
+import { checkPeerUrls } from '@quorate/api';
 import { attempt, CodedError } from '@quorate/base';
 import type { EntrySample } from '@quorate/recovery';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
@@ -39,12 +40,15 @@ export interface InstanceReport extends Introduction {
   readonly isSuccessor?: boolean;
   /** The receiver leads, and the sender's member id has acknowledged the entries up to this index. */
   readonly acknowledgedIndex?: number | undefined;
+  /** The receiver has a raft connection to the sender's member id, which it lists with these URLs. */
+  readonly connectedUrls?: readonly string[] | undefined;
+  /** A random number that the receiver has drawn if it has started at another address than its listed one. */
+  readonly processId?: bigint | undefined;
 }
 
 export function encodeInstanceMessage(message: InstanceRequest | InstanceReport): string {
-  const { clusterId, memberId, instance } = message;
-  const texts = { clusterId: memberIdText(clusterId), memberId: memberIdText(memberId) };
-  return JSON.stringify({ ...message, ...texts, instance: instanceText(instance) });
+  const fields = { ...message, instance: instanceText(message.instance) };
+  return JSON.stringify(fields, (_, value) => (typeof value === 'bigint' ? memberIdText(value) : value));
 }
 
 function invalid(what: string): never {
@@ -71,6 +75,7 @@ export function decodeInstanceRequest(text: string): InstanceRequest {
 export function decodeInstanceReport(text: string): InstanceReport {
   const [introduction, fields] = decode(text);
   const { index, term } = { ...(fields.last as { index?: unknown; term?: unknown }) };
+  const { connectedUrls, processId } = fields;
   return {
     ...introduction,
     standing: standings.find((each) => each === fields.standing) ?? invalid('standing'),
@@ -82,5 +87,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
     ...(typeof index === 'number' && typeof term === 'number' && { last: { index, term } }),
     ...(fields.isSuccessor === true && { isSuccessor: true }),
     ...(typeof fields.acknowledgedIndex === 'number' && { acknowledgedIndex: fields.acknowledgedIndex }),
+    ...(Array.isArray(connectedUrls) && { connectedUrls: checkPeerUrls(connectedUrls.map(String)) ?? [] }),
+    ...(typeof processId === 'string' && { processId: memberIdFromText(processId) }),
   };
 }
