@@ -1,4 +1,5 @@
 import { listed } from '@quorate/text-formats';
+import { checkAddresses } from './checks/addresses.ts';
 import { checkAuthOff } from './checks/auth-off.ts';
 import { checkAuthRevisions } from './checks/auth-revisions.ts';
 import { checkCertificates } from './checks/certificates.ts';
@@ -49,6 +50,7 @@ type Check = (context: Context) => Result[];
 const memberChecks: readonly Check[] = [
   checkQuorum,
   checkConnections,
+  checkAddresses,
   checkLag,
   checkData,
   checkAuthRevisions,

@@ -28,6 +28,8 @@ export const findingCodes = [
   'member-lost-log',
   'member-not-started',
   'peers-not-connected',
+  'peer-url-loopback',
+  'peer-url-differs',
   'member-without-leader',
   'member-fails-reads',
   'no-failure-tolerated',

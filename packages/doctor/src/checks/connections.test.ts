@@ -23,11 +23,16 @@ test('a listed URL that one peer reaches stays', () => {
   assert.deepEqual(commands(diagnosis), []);
 });
 
-test('swapped directories go back, because the member list rejects a URL that is taken', () => {
+test('swapped members go back or first get placeholders, because the member list rejects a URL that is taken', () => {
   const swapped = failing([1n, 2n], [3n, 2n], [1n, 3n], [2n, 3n]);
   const diagnosis = examine([runsAt(1n, 'p1'), runsAt(2n, 'p3'), runsAt(3n, 'p2')], swapped);
   assert.match(textOf(diagnosis), /are swapped.*The directory that runs at http:\/\/p3:1 belongs to http:\/\/p2:1/s);
-  assert.deepEqual(commands(diagnosis), []);
+  assert.deepEqual(commands(diagnosis), [
+    'c1:1 member update 3 --peer-urls=unix://moved-3:0',
+    'c1:1 member update 2 --peer-urls=unix://moved-2:0',
+    'c1:1 member update 2 --peer-urls=http://p3:1',
+    'c1:1 member update 3 --peer-urls=http://p2:1',
+  ]);
 });
 
 test('a member that has stopped during the examination is only reported as down', () => {

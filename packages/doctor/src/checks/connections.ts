@@ -1,7 +1,8 @@
-import { memberUpdateWords, movedCertificateAdvice } from '@quorate/text-formats';
+import { holdersOf, memberUpdateWords, placeholderUrl } from '@quorate/text-formats';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import { type Result, type Step, step } from '../finding.ts';
 import { type Connection, metricsOf } from '../observations.ts';
+import { advertisedUrlsOf, correctionSteps } from './addresses.ts';
 import { type Context, failuresOf, skippedFor } from './context.ts';
 
 const swapText =
@@ -31,7 +32,7 @@ export function checkConnections(context: Context): Result[] {
       summary: `The next failure or restart may stop the cluster: ${pairs.join('; ')}.`,
       members: [...new Set(targets.flatMap(({ id }) => [id, ...sourcesOf(id)]))],
       steps: [
-        ...swapSteps(view, unreached),
+        ...swapSteps(context, unreached),
         ...unreached.flatMap((member) => updateSteps(context, member)),
         step(`If the URLs are right, check --listen-peer-urls, the network and the peer certificates for ${urls}.`),
       ],
@@ -46,28 +47,22 @@ function isReached(view: ClusterView, failing: readonly Connection[], id: bigint
   return peers.some(({ now }) => !failing.some(({ from, to }) => from === now.id && to === id));
 }
 
-/** Returns the peer URLs in the flags of a member. etcd does not show them. */
-function advertisedUrlsOf(view: ClusterView, id: bigint): readonly string[] | undefined {
-  const responder = view.responderOf(id);
-  return responder && metricsOf(responder.now)?.probes?.advertisedUrls;
-}
-
 /**
  * Returns the other member at whose listed URL this member runs. The id comes from the data directory, and the URLs
  * from the flags.
  */
 function ownerOfAddress(view: ClusterView, id: bigint): ViewedMember | undefined {
-  const advertised = advertisedUrlsOf(view, id) ?? [];
-  return view.members.find((other) => other.id !== id && other.peerUrls.some((url) => advertised.includes(url)));
+  return holdersOf(advertisedUrlsOf(view, id) ?? [], id, view.members)[0];
 }
 
-function swapSteps(view: ClusterView, unreached: readonly ViewedMember[]): Step[] {
+function swapSteps(context: Context, unreached: readonly ViewedMember[]): Step[] {
+  const { view } = context;
   const misplaced = unreached.filter(({ id }) => ownerOfAddress(view, id) !== undefined);
   if (misplaced.length > 0) {
     const details = misplaced.map(
       ({ id, peerUrls }) => `The directory that runs at ${advertisedUrlsOf(view, id)} belongs to ${peerUrls}.`,
     );
-    return [{ ...step(`The data directories are swapped. ${swapText}`), details }];
+    return [{ ...step(`The data directories are swapped. ${swapText}`), details }, ...keepSteps(context, misplaced)];
   }
   const unknown = unreached.filter(({ id }) => advertisedUrlsOf(view, id) === undefined).map(({ id }) => id);
   if (unknown.length < 2) return [];
@@ -75,17 +70,23 @@ function swapSteps(view: ClusterView, unreached: readonly ViewedMember[]): Step[
   return [step(`${condition}, their data directories are swapped. ${swapText}`)];
 }
 
-function updateSteps({ view, command }: Context, { id, peerUrls }: ViewedMember): Step[] {
+/** The member list rejects a URL that another member has, so those members first get placeholders. */
+function keepSteps({ view, command }: Context, misplaced: readonly ViewedMember[]): Step[] {
+  if (view.isDown) return [];
+  const ids = misplaced.map(({ id }) => id);
+  const holders = new Set(ids.flatMap((id) => holdersOf(advertisedUrlsOf(view, id) ?? [], id, view.members)));
+  const updates = [
+    ...[...holders].map(({ id }) => memberUpdateWords(id, [placeholderUrl(id)])),
+    ...ids.map((id) => memberUpdateWords(id, advertisedUrlsOf(view, id))),
+  ];
+  const commands = updates.map((words) => command(view.endpointsWithout(...ids), words));
+  return [step('Or, if the members should keep their new addresses, run these commands in order:', ...commands)];
+}
+
+function updateSteps(context: Context, member: ViewedMember): Step[] {
+  const { view } = context;
+  const { id, peerUrls } = member;
   const advertised = advertisedUrlsOf(view, id);
   if (ownerOfAddress(view, id) !== undefined || advertised?.every((url) => peerUrls.includes(url)) === true) return [];
-  const name = view.nameOf(id);
-  const urls = advertised?.join(',');
-  // The member list cannot change without a leader.
-  if (view.isDown) return [step(`If ${name} listens elsewhere, make it reachable at ${peerUrls.join(', ')} again.`)];
-  const words = memberUpdateWords(id, advertised);
-  const condition =
-    urls === undefined
-      ? `If ${name} has other peer URLs`
-      : `${name} advertises ${urls}.${movedCertificateAdvice(advertised)} If that address is right`;
-  return [step(`${condition}, correct the member list:`, command(view.endpointsWithout(id), words))];
+  return correctionSteps(context, member, advertised);
 }

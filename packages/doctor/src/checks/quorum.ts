@@ -1,4 +1,4 @@
-import { listed } from '@quorate/text-formats';
+import { isLoopbackUrl, listed } from '@quorate/text-formats';
 import { type ClusterView, idsOf, isSameAddress, servesReads } from '../cluster-view.ts';
 import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
@@ -125,6 +125,12 @@ function withoutLeader({ view }: Context): Finding[] {
 
 /** Tells how the cluster gets another voter. */
 function growthText(view: ClusterView): string {
+  const local = view.voters.flatMap(({ peerUrls }) => (peerUrls.every(isLoopbackUrl) ? peerUrls : []));
+  const first = `A member on another machine cannot reach ${listed(local)}, so change that with "member update" first. `;
+  return `${local.length > 0 ? first : ''}${additionText(view)}`;
+}
+
+function additionText(view: ClusterView): string {
   const { learners, voters } = view;
   if (learners.some((member) => !view.isPermanentLearner(member))) return 'A learner counts once it is promoted.';
   if (!view.hasAutopilot) return 'Add a member with "member add NAME --learner --peer-urls=URL".';

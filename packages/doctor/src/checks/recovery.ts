@@ -51,7 +51,7 @@ function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
   const details = [
     'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
     'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
-    `Stop all clients. Before you recover, run "quorate utl inspect" on the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
+    `Stop all clients. Before you recover, run "quorate recover --dry-run" with the usual flags of the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
     `If its log ends before entry ${last}, run "quorate ctl import --original-leases keys.json" with the --endpoints and the user of the new cluster. Start the clients only after the import.`,
     'The new cluster may have a lower revision than clients have seen, so clients must not reuse stored revisions.',
     'The import restores only values. Deleted keys may return. Changes of leases, users and roles may be lost, so a key may expire early or never.',
@@ -143,7 +143,10 @@ function comparison(situation: Situation, source: Candidate | undefined): Step[]
   const given = [...observations.responders, ...observations.failed].filter(({ isGiven }) => isGiven);
   return [
     step(
-      'To compare the members, stop each one whose disk is left, and run the first command on its machine. If a member has --wal-dir, inspect that directory instead. Bring the files here for the second:',
+      'To compare the members, stop each one whose disk is left, and run "quorate recover --dry-run" with its usual flags. Read the line that begins with "log": the highest term wins, and among equal terms the highest entry.',
+    ),
+    step(
+      'Or let the doctor compare them. Run the first command on each machine, with its --wal-dir if it has one, and bring the files here for the second:',
       'quorate utl inspect -w json DATA_DIR > member-NAME.json',
       command(given.map(({ endpoint }) => endpoint).sort(), 'doctor member-*.json'),
     ),
