@@ -94,4 +94,22 @@ export const autopilotModel = [
     detectedAt: 4,
     edits: [edit('space/space-keeper.js', 'compaction === undefined', 'true')],
   },
+  {
+    name: 'a moved member sends at once',
+    why: 'A copy of a directory acknowledges entries in the name of its original.',
+    detectedAt: 1,
+    edits: [edit('address/copy-check.js', 'this.processId === undefined', 'true')],
+  },
+  {
+    name: 'a moved member needs no witness',
+    why: 'A copy whose network is late takes its original for dead.',
+    detectedAt: 1,
+    edits: [edit('address/copy-check.js', 'isConnected ? undefined', 'true ? undefined')],
+  },
+  {
+    name: 'a moved member ignores the connections of others',
+    why: 'A copy that does not reach its original takes the original for dead.',
+    detectedAt: 1,
+    edits: [edit('address/copy-check.js', 'witness !== undefined', 'false')],
+  },
 ].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

@@ -2,14 +2,12 @@ import { latin1FromBytes, latin1ToBytes, type MemoryDisk, nextBelow } from '@quo
 import { between, chance, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { databaseOf, removeStamps } from '../faults/corrupt-files.ts';
+import { type Image, memberDirectory, readImage, writeImage } from './disk-image.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';
 
 /** The value of a key that is written once, before all faults. */
 export const marker = 'a value that rots on one disk';
 
-type Image = ReadonlyMap<string, Uint8Array>;
-
-const memberDirectory = ({ name }: SimulatedNode): string => `${name}.etcd/member`;
 /** A member finds the damage that it can find within this time. */
 const detectionMs = 5_000;
 
@@ -27,16 +25,7 @@ export class DataFaults {
 
   /** Copies the files of a member, as a snapshot of its volume does. */
   async takeImage(node: SimulatedNode): Promise<void> {
-    const disk = this.stop(node);
-    const image = new Map<string, Uint8Array>();
-    for (const folder of ['snap', 'wal']) {
-      const directory = `${memberDirectory(node)}/${folder}`;
-      for (const name of await disk.list(directory))
-        image.set(`${directory}/${name}`, await disk.readFile(`${directory}/${name}`));
-    }
-    const instancePath = `${memberDirectory(node)}/quorate.instance`;
-    if (await disk.exists(instancePath)) image.set(instancePath, await disk.readFile(instancePath));
-    this.images.set(node, image);
+    this.images.set(node, await readImage(this.stop(node), memberDirectory(node)));
     this.piloted.cluster.startNode(node);
   }
 
@@ -77,16 +66,7 @@ export class DataFaults {
     await cluster.scheduler.delay(300);
     const reached = Math.max(...indexes());
     await piloted.until(() => indexes().every((index) => index > reached));
-    const { disk } = node.disk;
-    for (const [path, content] of image) {
-      await disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));
-      const file = await disk.open(path, { write: true, create: true });
-      await file.writeAndDatasync([content], 0);
-      await file.close();
-    }
-    const directory = memberDirectory(node);
-    for (const path of [`${directory}/snap`, `${directory}/wal`, directory, `${node.name}.etcd`, '.'])
-      await disk.syncDirectory(path);
+    await writeImage(node.disk.disk, memberDirectory(node), image);
     cluster.corruptedNodes.add(node);
     cluster.startNode(node);
     await this.recover();

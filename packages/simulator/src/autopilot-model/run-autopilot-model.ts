@@ -7,6 +7,7 @@ import { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { hasResolved } from '../has-resolved.ts';
+import { AddressFaults } from './address-faults.ts';
 import { DataFaults, marker } from './data-faults.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
 import { SecondClusters } from './second-clusters.ts';
@@ -16,8 +17,9 @@ const operationCount = 3;
 const votersMax = 5;
 
 /**
- * Wipes, damages and adds members of a cluster that gets no command, and runs other clusters at its addresses. It
- * checks that the clusters stay apart, and that the right one keeps every write and becomes whole again.
+ * Wipes, damages and adds members of a cluster that gets no command, moves and copies them, and runs other clusters at
+ * its addresses. It checks that the clusters stay apart, and that the right one keeps every write and becomes whole
+ * again.
  */
 export function runAutopilotModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new AutopilotModel(seed, deps).run();
@@ -37,7 +39,8 @@ class AutopilotModel {
     };
     this.piloted = new PilotedCluster(seed, { ...deps, onTrace });
     this.piloted.cluster.onSent = ({ type, entries }) => {
-      if (this.operation.startsWith('recover')) return;
+      // A moved member proposes its own update.
+      if (/^(recover|move|swap)/.test(this.operation)) return;
       // Without an operator only leaders decide, so a forwarded change is that of a former one.
       if (type === MessageType.MsgProp && entries.some((entry) => entry.type !== EntryType.Normal))
         this.piloted.check('former leader', false, 'a former leader has forwarded a change of the members');
@@ -102,6 +105,7 @@ class AutopilotModel {
     await piloted.settle();
     for (let i = 0; i < operationCount; i++) await this.operate();
     if (chance(random, 0.4)) await this.recover();
+    if (chance(random, 0.6)) await this.changeAddresses();
     piloted.isCalm = true;
     await writing;
     for (const { disk } of piloted.members) disk.plannedFaults.length = 0;
@@ -145,6 +149,21 @@ class AutopilotModel {
     piloted.cluster.trace.add('operator', this.operation);
     await (kind === 'one' ? others.recoverOne() : others.recoverAll(kind));
     piloted.check(this.operation, true, '');
+  }
+
+  /** It follows all other operations, which find the members at the addresses in their flags. */
+  private async changeAddresses(): Promise<void> {
+    const { piloted } = this;
+    const addresses = new AddressFaults(piloted);
+    for (let i = 0; i < 2; i++) {
+      const { length } = piloted.members;
+      const kinds = ['copy', 'move', 'swap'] as const;
+      const kind = pick(piloted.random, kinds.slice(length === 1 ? 1 : 0, length < 3 ? 2 : 3));
+      this.operation = kind;
+      piloted.cluster.trace.add('operator', kind);
+      await addresses[kind]();
+      piloted.check(kind, true, '');
+    }
   }
 
   private secondOperations(): Record<string, () => Promise<void>> {

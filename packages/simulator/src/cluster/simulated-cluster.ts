@@ -18,6 +18,7 @@ import {
   type PeerNetworks,
   type PeerObserver,
   peerClientOf,
+  redialMs,
   SimulatedPeerNetwork,
 } from '../network/simulated-peer-network.ts';
 import type { Scenario } from '../scenario.ts';
@@ -44,8 +45,6 @@ const plaintextHashing: PasswordHashing = {
 const tokenTtlMs = 300_000;
 /** The time after which a node whose member failed starts again. */
 const restartMs = 500;
-/** The pause between two attempts of rafthttp to connect. */
-const redialMs = 100;
 
 /** Defines how a node recovers from its next crash. */
 interface Recovery {

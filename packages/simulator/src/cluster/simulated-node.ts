@@ -102,6 +102,8 @@ export class SimulatedNode implements ProcessScheduler {
   failureCode: string | undefined;
   /** Tells whether an operation of the disk has ever failed, which may have lost data. */
   hasDiskFailed = false;
+  /** The peer URL of a node that has left its first address. */
+  movedUrl: string | undefined;
   /** The flags of every start. */
   flags: readonly string[] = [];
   joinToken: MemberDeps['joinToken'];
@@ -146,7 +148,7 @@ export class SimulatedNode implements ProcessScheduler {
   }
 
   get url(): string {
-    return `http://localhost:${12_000 + this.index}`;
+    return this.movedUrl ?? `http://localhost:${12_000 + this.index}`;
   }
 
   get clientUrl(): string {

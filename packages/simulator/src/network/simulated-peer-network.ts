@@ -29,6 +29,8 @@ export interface PeerObserver {
 
 /** The time until a node detects that a peer is unreachable. */
 const unreachableMs = 50;
+/** The pause between two attempts of rafthttp to connect. */
+export const redialMs = 100;
 
 /** The peer network of the member in one process of a node. Messages travel in encoded form. */
 export class SimulatedPeerNetwork implements PeerNetwork {
@@ -89,8 +91,9 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   private connectedSince(id: bigint): number | undefined {
-    const peer = this.nodeOf(id);
+    const peer = this.receiverOf(id);
     if (peer === undefined || !peer.isAlive || peer.runsTool) return undefined;
+    if (peer.movedUrl !== undefined && !this.hasStreamFrom(peer, id)) return undefined;
     const openMs = this.network.openSince(this.node.name, peer.name);
     if (openMs === undefined) return undefined;
     const sinceMs = Math.max(openMs, peer.upSinceMs, this.node.upSinceMs);
@@ -107,14 +110,36 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     return url === undefined ? undefined : this.nodeAt(url);
   }
 
+  /**
+   * A member opens its streams itself, so it also gets messages at an address that is not listed. Two processes with
+   * one id take the stream from each other.
+   */
+  private receiverOf(id: bigint): SimulatedNode | undefined {
+    const listed = this.nodeOf(id);
+    let moved: SimulatedNode | undefined;
+    for (const peer of this.peerNetworks.keys())
+      if (peer.movedUrl !== undefined && peer !== listed && this.hasStreamFrom(peer, id)) moved = peer;
+    if (moved === undefined) return listed;
+    const isTurnOfListed = Math.floor(this.network.scheduler.nowMs / redialMs) % 2 === 0;
+    return listed !== undefined && isTurnOfListed && this.hasStreamFrom(listed, id) ? listed : moved;
+  }
+
+  private hasStreamFrom(peer: SimulatedNode, id: bigint): boolean {
+    const other = this.peerNetworks.get(peer);
+    if (other?.isAlive !== true || other.source.memberId !== id || !this.urls.has(id)) return false;
+    const { memberId } = this.source;
+    return other.urls.has(memberId) && (other.nodeOf(memberId) === this.node || this.nodeOf(id) === peer);
+  }
+
   send(messages: readonly Message[]): void {
     if (!this.isAlive) return;
     for (const message of messages) {
       if (!this.observer.maySend(message)) continue;
-      const peer = this.nodeOf(message.to);
-      if (peer === undefined) continue;
-      if (message.type === MessageType.MsgSnap) this.sendSnapshot(message, peer);
-      else this.sendMessage(message, peer);
+      // A snapshot is a request to the listed URL.
+      const isSnapshot = message.type === MessageType.MsgSnap;
+      const peer = isSnapshot ? this.nodeOf(message.to) : this.receiverOf(message.to);
+      if (isSnapshot) this.sendSnapshot(message, peer);
+      else if (peer !== undefined) this.sendMessage(message, peer);
     }
   }
 
@@ -184,8 +209,13 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     if (this.isAlive) action();
   }
 
-  private sendSnapshot(message: Message, peer: SimulatedNode): void {
+  private sendSnapshot(message: Message, peer: SimulatedNode | undefined): void {
     const { network, node, source } = this;
+    if (peer === undefined) {
+      const fail = () => this.runInProcess(() => source.reportSnapshot(message.to, 'failed'));
+      node.at(network.scheduler.nowMs + unreachableMs, fail);
+      return;
+    }
     network.trace.add(node.name, `sends a snapshot to ${peer.name}`);
     sendSnapshot({ network, from: node, to: peer, source, message })
       .then(() => 'finished' as const)
