@@ -1,11 +1,16 @@
 import type { LeaseTtls } from './lease-ttls.ts';
 import type { StoredKey } from './record.ts';
 
-/** The cluster that an import writes to. `read` and `write` each make one transaction. */
+/** The cluster that an import writes to. `read`, `write` and `create` each make one transaction. */
 export interface Destination {
   readonly ttls: LeaseTtls;
   read(keys: readonly Uint8Array[]): Promise<readonly (StoredKey | undefined)[]>;
   write(keys: readonly StoredKey[]): Promise<void>;
+  /**
+   * Writes the keys only if none of them exists. Only an import of the missing keys needs this method.
+   * @returns undefined if it has written the keys, and otherwise what `read` would return
+   */
+  create?(keys: readonly StoredKey[]): Promise<readonly (StoredKey | undefined)[] | undefined>;
   grant(ttlSeconds: number): Promise<bigint>;
   /** @param key is a key that the user may read */
   clusterId(key: Uint8Array): Promise<bigint>;

@@ -1,4 +1,4 @@
-import { equalBytes, latin1FromBytes } from '@quorate/base';
+import { assert, equalBytes, latin1FromBytes } from '@quorate/base';
 import type { Destination } from './destination.ts';
 import { type OriginalLeasePolicy, OriginalLeases } from './original-leases.ts';
 import type { KeyRecord, SourceLease, StoredKey } from './record.ts';
@@ -9,6 +9,8 @@ export type Effect = 'created' | 'changed' | 'unchanged';
 export interface ImportOptions {
   readonly isDryRun: boolean;
   readonly originalLeases: OriginalLeasePolicy;
+  /** Leaves every key that exists as it is, also if a client creates the key during the import. */
+  readonly isOnlyMissing?: boolean;
   /** Is called for each key before it is written. */
   readonly onKey?: (key: Uint8Array, effect: Effect, current: StoredKey | undefined) => void;
 }
@@ -33,6 +35,8 @@ const plannedBytesMax = 8_000_000;
 export class Importer {
   readonly counts: Record<Effect, number> = { created: 0, changed: 0, unchanged: 0 };
   readonly warnings = new Warnings();
+  /** The number of keys that an import of the missing keys has left with another value. `counts` lacks them. */
+  skippedKeys = 0;
   writtenKeys = 0;
   /** The number of keys in a transaction that was sent and has not succeeded. */
   unconfirmedKeys = 0;
@@ -47,6 +51,7 @@ export class Importer {
   private isStopped = false;
 
   constructor(destination: Destination, options: ImportOptions) {
+    assert(!options.isOnlyMissing || destination.create !== undefined, 'the destination cannot create keys');
     this.destination = destination;
     this.options = options;
     this.originals = new OriginalLeases(destination, options.originalLeases);
@@ -87,6 +92,11 @@ export class Importer {
     const writes: Write[] = [];
     for (const [i, record] of records.entries()) {
       const current = this.planned.get(latin1FromBytes(record.key)) ?? stored[i];
+      if (this.options.isOnlyMissing && current !== undefined) {
+        this.leave(record, current);
+        this.options.onKey?.(record.key, 'unchanged', current);
+        continue;
+      }
       const effect = (await this.isMoved(record, current)) ? 'changed' : effectOf(record, current);
       this.counts[effect]++;
       this.options.onKey?.(record.key, effect, current);
@@ -100,8 +110,11 @@ export class Importer {
   private async write(writes: readonly Write[]): Promise<void> {
     if (this.isStopped) return;
     this.unconfirmedKeys = writes.length;
+    const keys = writes.map(({ key, value, lease }) => ({ key, value, lease }));
+    let found: readonly (StoredKey | undefined)[] | undefined;
     try {
-      await this.destination.write(writes.map(({ key, value, lease }) => ({ key, value, lease })));
+      if (this.options.isOnlyMissing) found = await this.destination.create?.(keys);
+      else await this.destination.write(keys);
     } catch (error) {
       if (!this.destination.isLeaseMissing(error)) throw error;
       this.unconfirmedKeys = 0;
@@ -110,7 +123,30 @@ export class Importer {
       return this.write(replaced);
     }
     this.unconfirmedKeys = 0;
-    this.writtenKeys += writes.length;
+    if (found === undefined) this.writtenKeys += writes.length;
+    else await this.writeMissing(writes, found);
+  }
+
+  /** Repeats a transaction without the keys that clients have created since the import read them. */
+  private async writeMissing(writes: readonly Write[], found: readonly (StoredKey | undefined)[]): Promise<void> {
+    const missing = writes.filter((_, i) => found[i] === undefined);
+    if (missing.length === writes.length) throw new Error('the cluster has refused keys that it does not have');
+    for (const [i, write] of writes.entries()) {
+      const current = found[i];
+      if (current === undefined) continue;
+      this.counts.created--;
+      this.leave(write, current);
+    }
+    await this.inTransactions(missing, (part) => this.write(part));
+  }
+
+  /** Counts an existing key, which keeps its value and its lease. */
+  private leave({ key, value }: Pick<StoredKey, 'key' | 'value'>, current: StoredKey): void {
+    if (equalBytes(value, current.value)) this.counts.unchanged++;
+    else {
+      this.skippedKeys++;
+      this.warnings.add('skipped', key);
+    }
   }
 
   /** Chooses the lease again for each key whose original lease has ended during the import. */

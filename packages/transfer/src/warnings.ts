@@ -13,6 +13,7 @@ const sentences = {
   leaseNotCopied: (keys) => `${keys} with a lease at the source will never expire at the destination`,
   leaseNotExported: (keys) => `the file has no expiry for ${keys} with a lease`,
   ttlDiffers: (keys) => `the lease of ${keys} with an unchanged value is kept, although the source has another TTL`,
+  skipped: (keys) => `the import skips ${keys} with another value in the cluster`,
   flags: (keys) => `the Consul flags of ${keys} are not stored`,
   variable: (keys) => `variables in the value of ${keys} are stored as typed, not expanded`,
   escapes: (keys) => `backslashes in the value of ${keys} are read as escapes; single quotes keep them`,

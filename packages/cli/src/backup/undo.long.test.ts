@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { services } from '@quorate/api';
+import { type etcdserverpb, services } from '@quorate/api';
 import { startBackup } from '@quorate/backup';
 import { scratchDir } from '@quorate/harness';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { wordOf } from '../command-line/words.ts';
 import { runCtl } from '../ctl/main.ts';
+import { Session } from '../ctl/session.ts';
 import { startInMemory } from '../testing/servers.ts';
 import { runBackup } from './main.ts';
 
@@ -68,9 +69,9 @@ for (const [id, isCompacted] of [
     const cluster = await startCluster(t);
     const file = await deleteAndExport(cluster, id);
     if (isCompacted) await cluster.compact();
-    assert.equal((await cluster.ctl(['import', file, '--dry-run'])).stderr, '');
-    const outcome = await cluster.ctl(['import', file]);
-    assert.deepEqual(outcome, { code: 0, stdout: 'created: 2, changed: 0, unchanged: 0\n', stderr: '' });
+    assert.equal((await cluster.ctl(['import', file, '--only-missing', '--dry-run'])).stderr, '');
+    const outcome = await cluster.ctl(['import', file, '--only-missing']);
+    assert.deepEqual(outcome, { code: 0, stdout: 'created: 2, changed: 0, unchanged: 0, skipped: 0\n', stderr: '' });
     assert.deepEqual([await cluster.leaseOf('config/a'), await cluster.leaseOf('config/b')], [id, id]);
     await cluster.ctl(['import', file, '--prefix=copy/']);
     assert.notEqual(await cluster.leaseOf('copy/config/a'), id);
@@ -88,6 +89,43 @@ test('keys whose lease has ended share a new lease, with a warning', async (t) =
   const lease = (await cluster.leaseOf('config/a')) ?? 0n;
   assert.equal((await cluster.client.leases.timeToLive(lease)).grantedSeconds, 500);
   assert.equal(await cluster.leaseOf('config/b'), lease);
+});
+
+test('--only-missing leaves the values and leases of existing keys, also with --original-leases', async (t) => {
+  const cluster = await startCluster(t);
+  const file = await deleteAndExport(cluster, generatedId);
+  await cluster.client.put('config/a', 'newer');
+  await cluster.put('config/b');
+  const before = (await cluster.client.maintenance.status()).revision;
+  for (const flags of [['--dry-run'], [], ['--original-leases']]) {
+    const { stdout, stderr } = await cluster.ctl(['import', file, '--only-missing', ...flags]);
+    assert.match(stdout, /^created: 0, changed: 0, unchanged: 1, skipped: 1\b/);
+    assert.equal(stderr, 'Warning: the import skips 1 key with another value in the cluster: "config/a"\n');
+  }
+  assert.equal((await cluster.client.maintenance.status()).revision, before);
+});
+
+test('--only-missing keeps a key that a client creates between the read and the write of the import', async (t) => {
+  const cluster = await startCluster(t);
+  const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);
+  const original = Session.prototype.tryCall;
+  const racing = ['k3', 'k127', 'k150'];
+  t.mock.method(Session.prototype, 'tryCall', async function (this: Session, ...args: Parameters<typeof original>) {
+    const puts = (args[2] as Partial<etcdserverpb.TxnRequest>).success?.flatMap(({ requestPut }) => requestPut ?? []);
+    // One key appears before each attempt, so that the repeated transaction also meets a new key.
+    if (puts?.some(({ key }) => Buffer.from(key).toString() === racing[0]))
+      await cluster.client.put(racing.shift() ?? '', 'newer');
+    return original.apply(this, args);
+  });
+  const input = keys.map((key) => `${JSON.stringify({ key, value: 'old' })}\n`).join('');
+  const { stdout } = await cluster.ctl(['import', '--only-missing'], input);
+  assert.equal(stdout, 'created: 197, changed: 0, unchanged: 0, skipped: 3\n');
+  const values = await Promise.all(keys.map(async (key) => (await cluster.client.get(key))?.value));
+  assert.deepEqual(
+    keys.filter((_, i) => values[i] !== 'old'),
+    ['k3', 'k127', 'k150'],
+  );
+  assert.deepEqual(new Set(values), new Set(['old', 'newer']));
 });
 
 test('a key that its owner has written again keeps its present lease', async (t) => {

@@ -117,6 +117,11 @@ and for a user without the role root.`,
       dryRun,
       flag('prefix', 'string', 'a prefix to add to each key, for example config/'),
       flag(
+        'only-missing',
+        'bool',
+        'writes only the keys that do not exist; every other key keeps its value and its lease',
+      ),
+      flag(
         'original-leases',
         'bool',
         'attaches keys to the leases that the file names, if these leases still exist; use it only for a file from this cluster',

@@ -53,7 +53,8 @@ export async function importKeys(invocation: Invocation): Promise<void> {
     if (path === '-') announceInput(program, 'Type the content to import, and end with Ctrl-D.');
     const input = checkedInput(program, path, flags.isOn('dry-run') ? undefined : check);
     try {
-      await writeKeys(session, session.client, 'import', (warnings) => readRecords(input, warnings, options), policy);
+      const records = (warnings: Warnings) => readRecords(input, warnings, options);
+      await writeKeys(session, session.client, 'import', records, policy, flags.isOn('only-missing'));
     } catch (error) {
       const isFileProblem = error instanceof FileError || (error as NodeJS.ErrnoException).syscall !== undefined;
       if (!isFileProblem) throw session.failure(error);

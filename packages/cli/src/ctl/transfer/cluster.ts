@@ -7,7 +7,7 @@ import type { Session } from '../session.ts';
 
 const { Range, Txn } = services.KV.methods;
 const { LeaseGrant, LeaseTimeToLive } = services.Lease.methods;
-const { PutRequest, RangeRequest, RequestOp } = etcdserverpb;
+const { Compare, PutRequest, RangeRequest, RequestOp } = etcdserverpb;
 
 /** The keys of a cluster with a prefix, at a revision. */
 export interface KeySource {
@@ -28,32 +28,38 @@ export function leaseTtlsOf(session: Session, client: Client): LeaseTtls {
   return new LeaseTtls(async (id) => (await session.tryCall(client, LeaseTimeToLive, { id, keys: false })).grantedTtl);
 }
 
+type Condition = Pick<etcdserverpb.TxnRequest, 'compare' | 'failure'>;
+
+const readOf = (key: Uint8Array) => RequestOp.create({ requestRange: RangeRequest.create({ key }) });
+const keysIn = ({ responses }: etcdserverpb.TxnResponse) => responses.map(({ responseRange }) => responseRange?.kvs[0]);
+
 export function destinationOf(session: Session, client: Client): Destination {
-  const commit = (success: etcdserverpb.RequestOp[]) =>
-    session.tryCall(client, Txn, Txn.request.create({ success }), {
+  const commit = (success: etcdserverpb.RequestOp[], condition?: Condition) =>
+    session.tryCall(client, Txn, Txn.request.create({ success, ...condition }), {
       isExpected: (error) => (success.length > 1 && isTooLarge(error)) || isLeaseMissing(error) || isTooFast(error),
     });
+  const put = async (keys: readonly StoredKey[], condition?: Condition) => {
+    const puts = keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) }));
+    for (let failures = 1; ; failures++) {
+      try {
+        return await commit(puts, condition);
+      } catch (error) {
+        // Several keys also count as too large, so the caller divides them.
+        if (keys.length > 1 || !isTooFast(error)) throw error;
+        await sleep(backoffMs(firstPauseMs, failures, pauseMsMax));
+      }
+    }
+  };
   let clusterId: bigint | undefined;
   return {
     ttls: leaseTtlsOf(session, client),
-    async read(keys) {
-      const { responses } = await commit(
-        keys.map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key }) })),
-      );
-      return responses.map(({ responseRange }) => responseRange?.kvs[0]);
-    },
-    async write(keys) {
-      const puts = keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) }));
-      for (let failures = 1; ; failures++) {
-        try {
-          await commit(puts);
-          return;
-        } catch (error) {
-          // Several keys also count as too large, so the caller divides them.
-          if (keys.length > 1 || !isTooFast(error)) throw error;
-          await sleep(backoffMs(firstPauseMs, failures, pauseMsMax));
-        }
-      }
+    read: async (keys) => keysIn(await commit(keys.map(readOf))),
+    write: async (keys) => void (await put(keys)),
+    async create(keys) {
+      // Only a missing key has the version 0.
+      const compare = keys.map(({ key }) => Compare.create({ key, version: 0 }));
+      const response = await put(keys, { compare, failure: keys.map(({ key }) => readOf(key)) });
+      return response.succeeded ? undefined : keysIn(response);
     },
     grant: async (ttl) => (await session.tryCall(client, LeaseGrant, LeaseGrant.request.create({ ttl }))).id,
     async clusterId(key) {

@@ -18,6 +18,7 @@ export async function writeKeys(
   title: string,
   records: (warnings: Warnings) => AsyncIterable<KeyRecord>,
   originalLeases: OriginalLeasePolicy = 'never',
+  isOnlyMissing = false,
 ): Promise<void> {
   const { program, flags } = session;
   const isDryRun = flags.isOn('dry-run');
@@ -26,6 +27,7 @@ export async function writeKeys(
   const importer = new Importer(destinationOf(session, client), {
     isDryRun,
     originalLeases,
+    isOnlyMissing,
     onKey: () => progress.report(++count),
   });
   const reportPart = (cause: string, unknownKeys: number): void => {
@@ -52,7 +54,8 @@ export async function writeKeys(
   }
   warn(program, ...importer.warnings.messages());
   const { created, changed, unchanged } = importer.counts;
+  const skipped = isOnlyMissing ? `, skipped: ${importer.skippedKeys}` : '';
   program.stdout.write(
-    `created: ${created}, changed: ${changed}, unchanged: ${unchanged}${isDryRun ? ' (nothing was written)' : ''}\n`,
+    `created: ${created}, changed: ${changed}, unchanged: ${unchanged}${skipped}${isDryRun ? ' (nothing was written)' : ''}\n`,
   );
 }
