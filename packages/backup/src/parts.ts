@@ -1,9 +1,12 @@
 /** The parts from which the command `quorate backup` is built. */
+
+export { loadUsersSpans, type UsersGap, usersGapsOf } from './catalog/saved-users.ts';
 export * from './core.ts';
-export { clusterIdOf } from './format/names.ts';
+export { baseNameOf, clusterIdOf } from './format/names.ts';
 export { createDecoding, generateKey } from './node/coding.ts';
 export { openBackup } from './node/start-backup.ts';
 export { openStore } from './node/stores/open-store.ts';
+export { chooseUsers, type UsersChoice } from './restore/choose-users.ts';
 export { hasPrefix, withKeys } from './restore/read-keys.ts';
 export { type Change, replay } from './restore/replay.ts';
 export { bumpStep, chooseBump, loadRestores, recordRestore, restoreOf } from './restore/restore-records.ts';

@@ -1,4 +1,5 @@
 import { isSameProcess, type SegmentFile } from '../format/names.ts';
+import type { Mark } from '../format/users.ts';
 import type { Period } from './periods.ts';
 import type { Snapshot } from './timeline.ts';
 
@@ -88,8 +89,12 @@ export function stretchesAt(period: Period, timeMs: number): Stretch[] {
   return [{ ...before, untilMs: after.untilMs, segments, snapshots }];
 }
 
-/** Tells whether a snapshot was saved by a time of a stretch. */
-export function isSavedBy(snapshot: Snapshot, { job, runMs, segments }: Stretch, timeMs: number): boolean {
+/** Tells whether a snapshot was saved, or a mark was read, by a time of a stretch. */
+export function isSavedBy(
+  snapshot: Omit<Mark, 'revision'>,
+  { job, runMs, segments }: Stretch,
+  timeMs: number,
+): boolean {
   if (snapshot.job === job || runMs === 0 || snapshot.runMs === Infinity) return snapshot.timeMs <= timeMs;
   const own = segments.filter((one) => one.job === job);
   const near = own.find(({ untilMs }) => untilMs >= timeMs) ?? own.at(-1);

@@ -17,6 +17,8 @@ export interface Snapshot extends SnapshotFile {
   readonly runMs: number;
   /** Its member had a CORRUPT alarm later. */
   readonly isSuspect: boolean;
+  /** The id of the span whose users it has. */
+  readonly span?: string | undefined;
 }
 
 /** The files of one history of one cluster. A revision has the same meaning in all of them. */
@@ -66,8 +68,8 @@ export function timelineOf(
   const parse = <File>(parser: (file: StoredFile) => File | undefined) => files.flatMap((file) => parser(file) ?? []);
   const entries = new Map(manifest.snapshots.map((entry) => [entry.name, entry]));
   const placed = (file: SnapshotFile): Snapshot => {
-    const { runMs = Infinity, members = [] } = entries.get(file.name) ?? {};
-    return { ...file, runMs, isSuspect: isSuspect(manifest, members, entries.has(file.name) ? runMs : 0) };
+    const { runMs = Infinity, members = [], span } = entries.get(file.name) ?? {};
+    return { ...file, runMs, span, isSuspect: isSuspect(manifest, members, entries.has(file.name) ? runMs : 0) };
   };
   const belongs = (job: string, revision: number) =>
     !manifest.diverged.some((other) => other.job === job && revision > other.after);

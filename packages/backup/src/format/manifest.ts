@@ -5,6 +5,7 @@
  */
 import { CodedError, crc32c, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { damaged } from '../errors.ts';
+import { latestSpanFirst, type UsersSpan } from './users.ts';
 
 const version = 1;
 
@@ -33,6 +34,8 @@ export interface SnapshotEntry extends SnapshotPlace {
   readonly bytes: number;
   /** One of these members has sent it. The list is empty if they are unknown. */
   readonly members: readonly string[];
+  /** The id of the span whose users the snapshot has. */
+  readonly span?: string | undefined;
 }
 
 /** Holds what the file names of a timeline cannot. Jobs only add to it, so manifests merge in any order. */
@@ -48,6 +51,8 @@ export interface Manifest {
   readonly corrupt: readonly { readonly member: string; readonly runMs: number }[];
   /** These jobs have saved another history after these revisions. */
   readonly diverged: readonly { readonly job: string; readonly after: number }[];
+  /** The manifests of earlier releases have no spans. */
+  readonly users: readonly UsersSpan[];
 }
 
 export const emptyManifest: Manifest = {
@@ -57,6 +62,7 @@ export const emptyManifest: Manifest = {
   keptFrom: { high: 0, runMs: 0 },
   corrupt: [],
   diverged: [],
+  users: [],
 };
 
 /** Two snapshots that no manifest has yet both have the run time Infinity. */
@@ -99,6 +105,7 @@ export function mergeManifests(a: Manifest, change: Partial<Manifest>): Manifest
       ({ job }) => job,
       (x, y) => x.after - y.after,
     ),
+    users: union([...a.users, ...b.users], ({ id }) => id, latestSpanFirst),
   };
 }
 

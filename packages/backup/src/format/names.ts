@@ -80,6 +80,9 @@ const padded = (revision: number): string => String(revision).padStart(16, '0');
 
 export const hex32 = (value: number): string => value.toString(16).padStart(8, '0');
 
+/** Returns the name of a file without its folders, as the flags of a restore take it. */
+export const baseNameOf = ({ name }: { readonly name: string }): string => name.slice(name.lastIndexOf('/') + 1);
+
 /** Tells whether two ids are those of one process, the second one the same or after jumps of its clock. */
 export const isSameProcess = (first: string, second: string): boolean =>
   (Number.parseInt(second, 16) - Number.parseInt(first, 16)) >>> 0 < jumpsMax;

@@ -19,6 +19,7 @@ import type { BackupStore } from '../backup-store.ts';
 import { damaged } from '../errors.ts';
 import { joinChunks } from '../join-chunks.ts';
 import type { SegmentFile } from './names.ts';
+import type { UsersSpan } from './users.ts';
 
 const version = 1;
 const headerBytesMax = 4096;
@@ -46,6 +47,8 @@ export interface SegmentHeader {
   readonly keys: string;
   readonly sumBefore: number;
   readonly end: Position;
+  /** The last span of the job. Earlier releases neither write nor read it. */
+  readonly users?: UsersSpan | undefined;
 }
 
 function uint32(value: number): Uint8Array {

@@ -1,10 +1,9 @@
 import { assert, backoffMs, hasCode, unreachable } from '@quorate/base';
-import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
 import { formatDuration } from '@quorate/text-formats';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { Succession } from '../catalog/succession.ts';
 import { WallClock } from './clocks.ts';
-import { ClusterReads } from './cluster-reads.ts';
+import { ClusterReads, isDenied } from './cluster-reads.ts';
 import { compareEndpoints } from './compare-endpoints.ts';
 import type { JobContext, JobDeps, JobOptions } from './contract.ts';
 import { findStart, logTimelineEnd, type Previous } from './find-start.ts';
@@ -156,7 +155,7 @@ export class BackupJob {
     const { state } = this;
     switch (state.name) {
       case 'starting':
-        return { timeline: '', revision: 0, keysMs: state.sinceMs, usersMs: -Infinity };
+        return { timeline: '', revision: 0, keysMs: state.sinceMs, usersMs: -Infinity, throttledMs: -Infinity };
       case 'following':
         return state.timeline.progress;
       case 'changing':
@@ -263,8 +262,7 @@ export class BackupJob {
         return result;
       } catch (error) {
         this.scope.signal.throwIfAborted();
-        const isDenied = error instanceof AuthenticationError || error instanceof PermissionDeniedError;
-        const isWrong = isDenied || hasCode(error, 'backup/target') || hasCode(error, 'backup/version');
+        const isWrong = isDenied(error) || hasCode(error, 'backup/target') || hasCode(error, 'backup/version');
         // Another member may be sound.
         const mayWait =
           this.options.waitsAtStart || (hasCode(error, 'backup/corrupt') && failures < corruptAttemptsMax);

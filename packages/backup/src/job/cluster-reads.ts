@@ -1,6 +1,12 @@
 import { etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
 import { crc32c, utf8ToBytes } from '@quorate/base';
-import { CompactedError, callPolicies, type EtcdError } from '@quorate/client';
+import {
+  AuthenticationError,
+  CompactedError,
+  callPolicies,
+  type EtcdError,
+  PermissionDeniedError,
+} from '@quorate/client';
 import { compareVersions } from '@quorate/state-machine';
 import { type HashFields, hex32 } from '../format/names.ts';
 import type { Probe } from '../format/records.ts';
@@ -38,6 +44,29 @@ export interface MemberStatus {
   /** A compaction of this member removes the deletes of its own revision, which a watch from there then misses. */
   readonly losesDeletes: boolean;
 }
+
+export interface UsersRead {
+  /** It changes with the users and roles. */
+  readonly checksum: string;
+  readonly calls: number;
+  /** Users or roles were changed at some time. The checksum has only the count, which another history may reach too. */
+  readonly areCounted: boolean;
+  /** The cluster has never had a user or a role. */
+  readonly isUntouched: boolean;
+  /**
+   * The cluster has users and runs etcd 3.4, so the checksum changes neither with a password nor with `auth enable`.
+   */
+  readonly isPartial: boolean;
+}
+
+/** Tells whether the cluster has rejected the user of the job. */
+export const isDenied = (error: unknown): boolean =>
+  error instanceof AuthenticationError || error instanceof PermissionDeniedError;
+
+const summaryOf = (responses: readonly unknown[]) => ({
+  checksum: hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses)))),
+  calls: responses.length,
+});
 
 /** The unary calls of a job. None of them changes data. */
 export class ClusterReads {
@@ -115,21 +144,17 @@ export class ClusterReads {
     return { revision: hashRevision || (header?.revision ?? 0), compactRevision: Math.max(0, compactRevision), hash };
   }
 
-  /**
-   * Returns a checksum of the users and roles, and the number of calls for it. With etcd 3.4 it does not change with a
-   * password.
-   */
-  async users(): Promise<{ readonly checksum: string; readonly calls: number; readonly areCounted: boolean }> {
-    const responses = await this.call(AuthStatus, {}).then(
-      ({ enabled, authRevision }) => [[enabled, authRevision]],
-      (error: EtcdError) => (error.code === GrpcStatus.Unimplemented ? this.listUsers() : Promise.reject(error)),
+  async users(): Promise<UsersRead> {
+    const status = await this.call(AuthStatus, {}).catch((error: EtcdError) =>
+      error.code === GrpcStatus.Unimplemented ? undefined : Promise.reject(error),
     );
-    // The checksum has only the number of changes, which another history may reach too.
-    const areCounted = responses.length === 1 && (responses[0] as [boolean, number])[1] > 1;
-    return { areCounted, checksum: hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses)))), calls: responses.length };
+    if (status === undefined) return this.listUsers();
+    const areCounted = status.authRevision > 1;
+    const summary = summaryOf([[status.enabled, status.authRevision]]);
+    return { ...summary, areCounted, isUntouched: !areCounted && !status.enabled, isPartial: false };
   }
 
-  private async listUsers(): Promise<unknown[]> {
+  private async listUsers(): Promise<UsersRead> {
     const [{ users }, { roles }] = await Promise.all([this.call(UserList, {}), this.call(RoleList, {})]);
     const responses: unknown[] = [users, roles];
     for (const name of users) responses.push((await this.call(UserGet, { name })).roles);
@@ -137,7 +162,7 @@ export class ClusterReads {
       const { perm } = await this.call(RoleGet, { role });
       responses.push(perm.map(({ permType, key, rangeEnd }) => [permType, [...key], [...rangeEnd]]));
     }
-    return responses;
+    return { ...summaryOf(responses), areCounted: false, isUntouched: false, isPartial: users.length > 0 };
   }
 
   private call<Request, Response>(method: Method<Request, Response>, request: Init<Request>, ms = timeoutMs) {

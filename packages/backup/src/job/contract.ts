@@ -53,6 +53,8 @@ export const jobTiming = {
   mergeMs: 300_000,
   /** It looks for changes of users and roles, and for alarms, this often. */
   usersMs: 5_000,
+  /** It also looks for these changes before it saves changes of keys, and waits this long for the result. */
+  confirmMs: 250,
   /** It lists the target at least this often, for the retention and for missing files. */
   listMs: 30_000,
   /** It repeats a failed step after this time, and then ever more slowly. */

@@ -4,7 +4,7 @@ import type { Step } from './job-report.ts';
 export interface BackupStatus {
   /**
    * True if a restore would return the keys as they were a few seconds ago. The restored users and roles would be at
-   * most one minute old.
+   * most one minute old, unless they change so often that the job postpones its snapshots. `problem` then says so.
    */
   readonly healthy: boolean;
   /**
@@ -31,6 +31,8 @@ export interface Progress {
   readonly keysMs: number;
   /** The saved users and roles were still those of the cluster at this time. */
   readonly usersMs: number;
+  /** At this time, only the job's own throttle kept it from saving the users. */
+  readonly throttledMs: number;
 }
 
 interface Conditions {
@@ -46,17 +48,19 @@ const vitalSteps: readonly Step[] = ['member', 'endpoints', 'changes', 'snapshot
 
 export const unsavedUsers = 'a change of users or roles is not saved yet';
 
-export function statusOf({ timeline, revision, keysMs, usersMs }: Progress, conditions: Conditions): BackupStatus {
+export function statusOf(progress: Progress, conditions: Conditions): BackupStatus {
+  const { timeline, revision, keysMs, usersMs, throttledMs } = progress;
   const { nowMs, intervalMs, problems } = conditions;
   const lagMs = Math.max(0, Math.round(nowMs - keysMs));
   const defects = [
     revision === 0 && 'the first snapshot is not complete',
     lagMs > lagMsMax + intervalMs && 'the job is behind: the cluster or the target is slow',
-    nowMs - usersMs > usersLagMsMax && unsavedUsers,
+    nowMs - Math.max(usersMs, throttledMs) > usersLagMsMax && unsavedUsers,
   ];
   const failure = vitalSteps.map((step) => problems.get(step)?.text).find(Boolean);
   const defect = defects.find(Boolean);
-  const problem = failure ?? [...problems.values()][0]?.text ?? defect;
+  const delay = nowMs - usersMs > usersLagMsMax ? `${unsavedUsers}, because they change too often` : undefined;
+  const problem = failure ?? [...problems.values()][0]?.text ?? defect ?? delay;
   const healthy = failure === undefined && defect === undefined;
   return { healthy, timeline, savedRevision: revision, lagSeconds: lagMs / 1000, ...(problem && { problem }) };
 }

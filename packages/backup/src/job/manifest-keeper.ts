@@ -1,7 +1,8 @@
 import { equalBytes } from '@quorate/base';
 import type { Timeline } from '../catalog/timeline.ts';
 import { comparePlaces, emptyManifest, encodeManifest, type Manifest, mergeManifests } from '../format/manifest.ts';
-import { manifestName } from '../format/names.ts';
+import { manifestName, parseSnapshot } from '../format/names.ts';
+import { isInSpan } from '../format/users.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext } from './contract.ts';
 import type { Scope } from './scope.ts';
@@ -56,9 +57,14 @@ export class ManifestKeeper {
     const all = mergeManifests(known, { snapshots });
     // An expired snapshot stays in the manifest until it is gone, because it would otherwise count as the newest of its
     // revision.
+    const kept = all.snapshots.filter((one) => stored.has(one.name) || comparePlaces(one, all.keptFrom) >= 0);
+    const files = kept.map((entry) => ({ ...parseSnapshot(entry), span: entry.span }));
     const content = {
       ...all,
-      snapshots: all.snapshots.filter((one) => stored.has(one.name) || comparePlaces(one, all.keptFrom) >= 0),
+      snapshots: kept,
+      users: all.users.filter(
+        (span) => span.until.revision >= all.keptFrom.high && files.some((file) => isInSpan(file, span)),
+      ),
       predecessors: all.predecessors.filter(({ timeline }) => timelines?.has(timeline) ?? true),
     };
     if (before !== undefined && before === this.saved && !areEqual(listed.manifest, before)) this.saved = undefined;

@@ -21,6 +21,7 @@ import { SnapshotKeeper } from './snapshot-keeper.ts';
 import { TargetKeeper } from './target-keeper.ts';
 import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts';
 import { TimelineWriter, type WriterStart } from './timeline-writer.ts';
+import { UserPoller } from './user-poller.ts';
 
 const retryMsMax = 2_000;
 /** Every so many probes also read the raft index. */
@@ -60,6 +61,7 @@ export class OpenTimeline {
   private readonly writer: TimelineWriter;
   private readonly manifest: ManifestKeeper;
   private readonly snapshots: SnapshotKeeper;
+  private readonly users: UserPoller;
   private readonly proxy: ProxyGuard;
   private target: TargetKeeper | undefined;
   private session: Session | undefined;
@@ -76,10 +78,11 @@ export class OpenTimeline {
     this.scope = parent.child();
     this.following = this.scope.child();
     const run = new RunClock(deps.clock, listed.runMs);
-    const writer = new TimelineWriter({ ...deps, run }, options, start, this.scope);
     const manifest = new ManifestKeeper({ ...deps, run }, id, this.scope);
-    [this.run, this.writer, this.manifest] = [run, writer, manifest];
-    this.snapshots = new SnapshotKeeper({ ...deps, run, writer, manifest }, options);
+    const users = new UserPoller({ ...deps, run, manifest }, options);
+    const writer = new TimelineWriter({ ...deps, run, users }, options, start, this.scope);
+    [this.run, this.writer, this.manifest, this.users] = [run, writer, manifest, users];
+    this.snapshots = new SnapshotKeeper({ ...deps, run, writer, manifest, users }, options);
     this.proxy = new ProxyGuard(deps.clock, options.timing.probeMs + options.timing.proxySilenceMs);
     manifest.takeListing(listed, undefined);
     manifest.add({ instance: cluster.instance, isEncrypted: deps.encoding.keys !== '', predecessors });
@@ -94,7 +97,8 @@ export class OpenTimeline {
     const { writer, snapshots } = this;
     if (snapshots.isRestorable) this.keysMs = Math.max(this.keysMs, writer.savedUntilMs);
     const revision = snapshots.isRestorable ? writer.savedRevision : 0;
-    return { timeline: this.id, revision, keysMs: this.keysMs, usersMs: snapshots.usersMs };
+    const { usersMs, throttledMs } = snapshots;
+    return { timeline: this.id, revision, keysMs: this.keysMs, usersMs, throttledMs };
   }
 
   get snapshotProgress(): SnapshotProgress | undefined {
@@ -157,6 +161,7 @@ export class OpenTimeline {
   async close(): Promise<void> {
     const reason = new Error('the timeline is closed');
     this.following.end(reason);
+    this.users.record();
     await this.writer.end();
     await this.manifest.whenSaved();
     this.scope.end(reason);

@@ -5,6 +5,7 @@ import { databaseOf } from '../format/snapshot-digest.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext } from './contract.ts';
 import { readMembers, type Session } from './session.ts';
+import type { EqualPolls, UserPoller } from './user-poller.ts';
 
 const { Snapshot: SnapshotMethod } = services.Maintenance.methods;
 
@@ -20,16 +21,25 @@ export interface SnapshotProgress {
 
 export interface SavedSnapshot extends Snapshot {
   readonly members: readonly string[];
+  /** The snapshot has the users of these polls. They are missing if the users changed when the snapshot began. */
+  readonly polls: EqualPolls | undefined;
 }
 
 /** Streams a snapshot of the cluster into a timeline. */
 export async function saveSnapshot(
-  { client, clock, encoding, store, run }: JobContext & { readonly run: RunClock },
+  {
+    client,
+    clock,
+    encoding,
+    store,
+    run,
+    users: poller,
+  }: JobContext & { readonly run: RunClock; readonly users: UserPoller },
   session: Session,
   timeline: string,
   onProgress: (progress: SnapshotProgress) => void,
 ): Promise<SavedSnapshot> {
-  const { checksum: usersBefore } = await session.reads.users();
+  const before = await poller.poll(session);
   const { revision: low, members } = await readMembers(session);
   await session.checkStatus();
   const scope = session.scope.child();
@@ -64,11 +74,12 @@ export async function saveSnapshot(
     const runMs = run.next();
     // Another member may not have applied the revision of the first read.
     if (!members.has(member)) throw new Error('the client has moved to another member');
-    const users = (await session.reads.users()).checksum === usersBefore ? usersBefore : unknownUsers;
+    const polls = (await poller.poll(session)) === before ? before : undefined;
+    const users = polls?.read.checksum ?? unknownUsers;
     const fields = { low, high, timeMs, users, job, isEncrypted: encoding.keys !== '' };
     const name = snapshotName(timeline, fields);
     await store.write(name, counted(encoding.encrypt(checked(blobs(first)))));
-    return { ...fields, name, bytes, runMs, isSuspect: false, members: [...members] };
+    return { ...fields, name, bytes, runMs, isSuspect: false, members: [...members], span: polls?.span.id, polls };
   } finally {
     scope.end(new Error('the snapshot has ended'));
     await responses.return();

@@ -10,21 +10,22 @@ import type { ManifestKeeper } from './manifest-keeper.ts';
 import { type SnapshotProgress, saveSnapshot } from './save-snapshot.ts';
 import type { Session } from './session.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
-import { UserPoller, type UsersPoll } from './user-poller.ts';
+import type { EqualPolls, UserPoller } from './user-poller.ts';
+import { UsersThrottle } from './users-throttle.ts';
 
 /**
  * Changes of the size of the last snapshot cause the next one, which limits the work of a restore. Less than this never
  * does.
  */
 const changeBytesMin = 256 * 1024 * 1024;
-/** Changes of users cause snapshots in at most this share of the time, unless a caller waits for them. */
-const usersShare = 0.1;
+const usersReason = 'users or roles may have changed';
 const retryMsMax = 300_000;
 
 interface KeeperDeps extends JobContext {
   readonly run: RunClock;
   readonly writer: TimelineWriter;
   readonly manifest: ManifestKeeper;
+  readonly users: UserPoller;
 }
 
 /** Saves the snapshots of one timeline when they are due, and the hashes between them. */
@@ -33,26 +34,27 @@ export class SnapshotKeeper {
   last: Snapshot | undefined;
   /** The users and roles of that snapshot were those of the cluster at this monotonic time. */
   usersMs = -Infinity;
+  /** The monotonic time of the last poll whose users had to wait for the throttle. */
+  throttledMs = -Infinity;
   progress: SnapshotProgress | undefined;
   private readonly deps: KeeperDeps;
   private readonly options: JobOptions;
-  private readonly users: UserPoller;
+  private readonly throttle: UsersThrottle;
   private readonly hashes: HashKeeper;
   /** The timeline can be restored once its segments reach this revision. */
   private firstRevision = Infinity;
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
   private unconfirmed: Snapshot | undefined;
-  /** The last snapshot before the present connection. A cluster that was rolled back since may have other users. */
-  private beforeConnection: Snapshot | undefined;
-  private durationMs = 0;
+  /** The span of the last snapshot that this job has saved, as long as the target has a snapshot of that span. */
+  private savedSpan: string | undefined;
   private failures = 0;
   private retryMs = -Infinity;
 
   constructor(deps: KeeperDeps, options: JobOptions) {
     this.deps = deps;
     this.options = options;
-    this.users = new UserPoller(deps, options);
+    this.throttle = new UsersThrottle(options.timing.usersMs);
     this.hashes = new HashKeeper(deps, options);
   }
 
@@ -67,6 +69,7 @@ export class SnapshotKeeper {
    */
   takePeriod(period: Period | undefined): void {
     const last = period?.snapshots.at(-1);
+    if (!period?.snapshots.some(({ span }) => span === this.savedSpan)) this.savedSpan = undefined;
     if (last?.name === this.last?.name) return;
     const isLost = !period?.snapshots.some(({ name }) => name === this.last?.name);
     if (isLost && last?.users !== this.last?.users) this.usersMs = -Infinity;
@@ -86,17 +89,19 @@ export class SnapshotKeeper {
 
   /** Runs until the session ends. */
   async run(session: Session): Promise<never> {
-    this.beforeConnection = this.last;
-    return Promise.race([this.users.run(session, () => this.compareUsers()), this.saveWhenDue(session)]);
+    return Promise.race([this.deps.users.run(session, () => this.compareUsers()), this.saveWhenDue(session)]);
   }
 
   private compareUsers(): void {
-    const { last } = this.users;
-    if (last !== undefined && this.hasUsersOf(last)) this.usersMs = Math.max(this.usersMs, last.startMs);
+    const { users } = this.deps;
+    if (users.last === undefined || !this.hasUsersOf(users.last)) return;
+    this.usersMs = Math.max(this.usersMs, users.last.startMs);
+    users.markSaved(users.last);
   }
 
-  private hasUsersOf({ checksum, areCounted }: UsersPoll): boolean {
-    return checksum === this.last?.users && !(areCounted && this.last.name === this.beforeConnection?.name);
+  /** An equal count of changes proves nothing, so a snapshot must have been saved between these very polls. */
+  private hasUsersOf({ read, span }: EqualPolls): boolean {
+    return read.checksum === this.last?.users && (!read.areCounted || this.savedSpan === span.id);
   }
 
   private isLastSuspect(): boolean {
@@ -133,15 +138,16 @@ export class SnapshotKeeper {
     const isOver = Math.max(ageMs, deps.wall.read().wallMs - last.timeMs) >= this.options.snapshotIntervalMs;
     if (isOver) return 'the interval is over';
     if (deps.writer.changeBytes - this.changeBytes > Math.max(changeBytesMin, last.bytes)) return 'much has changed';
-    const poll = this.users.last;
+    const poll = deps.users.last;
     // Only a snapshot has the hashes of the passwords.
-    const hasNewUsers = poll !== undefined && poll.startMs > this.usersMs && !this.hasUsersOf(poll);
-    const isAllowed = ageMs >= this.durationMs / usersShare || deps.flushMs() !== undefined;
-    return hasNewUsers && isAllowed ? 'users or roles may have changed' : undefined;
+    if (poll === undefined || poll.startMs <= this.usersMs || this.hasUsersOf(poll)) return undefined;
+    if (deps.clock.nowMs() >= this.throttle.nextMs || deps.flushMs() !== undefined) return usersReason;
+    this.throttledMs = poll.startMs;
+    return undefined;
   }
 
   private async save(session: Session, reason: string): Promise<void> {
-    const { clock, logger, report, manifest, writer } = this.deps;
+    const { clock, logger, report, manifest, writer, users } = this.deps;
     const startMs = clock.nowMs();
     const { changeBytes } = writer;
     this.progress = { bytes: 0, totalBytes: 0 };
@@ -150,16 +156,20 @@ export class SnapshotKeeper {
     }).finally(() => {
       this.progress = undefined;
     });
-    const { name, high, runMs, bytes, members } = snapshot;
-    manifest.add({ snapshots: [{ name, high, runMs, bytes, members }] });
+    const { name, high, runMs, bytes, members, span, polls } = snapshot;
+    manifest.add({ snapshots: [{ name, high, runMs, bytes, members, span }] });
+    if (polls !== undefined) users.markSaved(polls);
+    users.record();
+    this.savedSpan = span;
     if (!this.isRestorable) this.firstRevision = high;
     this.last = snapshot;
     this.usersMs = startMs;
     this.changeBytes = changeBytes;
-    this.durationMs = clock.nowMs() - startMs;
+    const durationMs = clock.nowMs() - startMs;
+    if (reason === usersReason) this.throttle.add(startMs, durationMs);
     this.hashes.makeDue();
     report.savedSnapshot(snapshot.timeMs, bytes);
-    const took = formatDuration(Math.round(this.durationMs));
+    const took = formatDuration(Math.round(durationMs));
     logger.info('saved a snapshot', { file: name, size: humanBytes(bytes), took, reason });
   }
 }

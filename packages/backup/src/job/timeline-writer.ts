@@ -1,5 +1,6 @@
 import { segmentName } from '../format/names.ts';
 import { encodeSegment, joinBlocks, type Position } from '../format/segment.ts';
+import type { UsersSpan } from '../format/users.ts';
 import { joinChunks } from '../join-chunks.ts';
 import type { RunClock } from './clocks.ts';
 import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
@@ -7,6 +8,7 @@ import type { JobContext, JobOptions } from './contract.ts';
 import { LeaseLookups } from './lease-lookups.ts';
 import type { Scope } from './scope.ts';
 import { type Cut, SegmentBuilder } from './segment-builder.ts';
+import type { UserPoller } from './user-poller.ts';
 
 /** A segment ends at this size of changes. While the one before it is not saved, the watch then pauses. */
 const segmentBytesMax = 8 * 1024 * 1024;
@@ -26,6 +28,7 @@ export interface WriterStart {
 interface NumberedCut extends Cut {
   readonly firstNumber: number;
   readonly lastNumber: number;
+  readonly users: UsersSpan | undefined;
 }
 
 /** Writes the segments of one timeline, one after the other and whatever happens to the cluster. */
@@ -41,7 +44,7 @@ export class TimelineWriter {
   /** The segments have all changes before this monotonic time. */
   savedUntilMs = -Infinity;
   private readonly finished: Promise<void>;
-  private readonly deps: JobContext & { readonly run: RunClock };
+  private readonly deps: JobContext & { readonly run: RunClock; readonly users: UserPoller };
   private readonly options: JobOptions;
   private readonly scope: Scope;
   private readonly leases: LeaseLookups;
@@ -99,7 +102,7 @@ export class TimelineWriter {
 
   private async run(): Promise<void> {
     const { builder, scope, leases, options } = this;
-    const { clock, report, wall, run, store, flushMs } = this.deps;
+    const { clock, report, wall, run, store, flushMs, users } = this.deps;
     const hasJumped = () => wall.read().job !== builder.job;
     const isUrgent = () => this.isEnding || this.isFull || hasJumped();
     for (let cutMs = -Infinity; ; ) {
@@ -113,8 +116,14 @@ export class TimelineWriter {
       cutMs = hasJumped() ? -Infinity : clock.nowMs();
       this.changeBytes += builder.changeBytes;
       const number = run.next();
-      const cut = { ...(await builder.cut(wall.read().job)), firstNumber: number, lastNumber: number };
+      const changes = await builder.cut(wall.read().job);
       scope.wake();
+      const cut = {
+        ...changes,
+        firstNumber: number,
+        lastNumber: number,
+        users: await users.confirm(changes.end.revision),
+      };
       const { name, content } = await this.encode(cut);
       await report.retry('changes', scope, () => store.write(name, content));
       this.savedRevision = cut.end.revision;
@@ -124,11 +133,17 @@ export class TimelineWriter {
     }
   }
 
-  private async encode({ start, end, blocks, ...fields }: NumberedCut): Promise<{ name: string; content: Uint8Array }> {
+  private async encode({
+    start,
+    end,
+    blocks,
+    users,
+    ...fields
+  }: NumberedCut): Promise<{ name: string; content: Uint8Array }> {
     const { keys, encrypt } = this.deps.encoding;
     const name = segmentName(this.id, { ...fields, after: start.revision, last: end.revision });
     const content = await joinChunks(encrypt([joinBlocks(blocks)]));
-    return { name, content: encodeSegment({ name, keys, sumBefore: start.sum, end }, content) };
+    return { name, content: encodeSegment({ name, keys, sumBefore: start.sum, end, users }, content) };
   }
 
   /** Two segments a second would slow a restore. The job cannot decrypt its files, so it merges from memory. */

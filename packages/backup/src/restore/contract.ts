@@ -1,6 +1,7 @@
 import type { Clock, Disk, Logger, Random } from '@quorate/base';
 import type { BackupStore } from '../backup-store.ts';
 import type { Period } from '../catalog/periods.ts';
+import type { Stretch } from '../catalog/stretches.ts';
 import type { Snapshot } from '../catalog/timeline.ts';
 import type { Decoding } from '../coding.ts';
 
@@ -27,6 +28,8 @@ export interface Moment {
   readonly timeline?: string | undefined;
   /** The name of the snapshot to begin with, without its folders. */
   readonly snapshot?: string | undefined;
+  /** The name of the snapshot whose users and roles to take, without its folders. */
+  readonly usersFrom?: string | undefined;
 }
 
 /** What a restore reads. */
@@ -34,4 +37,8 @@ export interface Plan {
   readonly period: Period;
   readonly snapshot: Snapshot;
   readonly revision: number;
+  /** The time of the moment, if the caller has asked for a time, and the stretch whose clock has shown it. */
+  readonly time?: { readonly ms: number; readonly stretch: Stretch } | undefined;
+  /** The users and roles come from this snapshot. The default is `snapshot`. */
+  readonly usersFrom?: Snapshot;
 }

@@ -4,7 +4,7 @@ import { type Period, periodsOf } from '../catalog/periods.ts';
 import { isSavedBy, precisionMs, type Stretch, stretchesAt, stretchesOf } from '../catalog/stretches.ts';
 import { Succession } from '../catalog/succession.ts';
 import { compareSnapshots, hasData, type Snapshot, type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
-import { clusterIdOf } from '../format/names.ts';
+import { baseNameOf, clusterIdOf } from '../format/names.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 import { findTime } from './find-time.ts';
 import { pinMoment } from './pin-moment.ts';
@@ -18,12 +18,11 @@ interface Nearest {
   readonly timeMs: number;
 }
 
-/** A revision of a period, and which snapshots are not later than the moment. */
-interface Target {
-  readonly period: Period;
-  readonly revision: number;
-  readonly isEarlyEnough: (snapshot: Snapshot) => boolean;
-}
+type Target = Pick<Plan, 'period' | 'revision' | 'time'>;
+
+/** Without changes of keys, only their times tell snapshots with different users apart. */
+const isEarlyEnough = (snapshot: Snapshot, time: Plan['time']): boolean =>
+  time === undefined || isSavedBy(snapshot, time.stretch, time.ms);
 
 /**
  * Lists the timelines, each after its predecessors, or only the chosen one.
@@ -71,10 +70,10 @@ export async function withPlan<Result>(
   }
 }
 
-function planFor({ logger }: ReadDeps, { period, revision, isEarlyEnough }: Target, moment: Moment): Plan {
+function planFor({ logger }: ReadDeps, { period, revision, time }: Target, moment: Moment): Plan {
   const fits = (one: Snapshot) =>
     one.high <= revision &&
-    (moment.snapshot === undefined ? isEarlyEnough(one) : one.name.endsWith(`/${moment.snapshot}`));
+    (moment.snapshot === undefined ? isEarlyEnough(one, time) : baseNameOf(one) === moment.snapshot);
   const snapshot = period.snapshots.findLast(fits);
   if (snapshot === undefined) {
     const problem = `revision ${revision} cannot be restored from the snapshot ${JSON.stringify(moment.snapshot)}`;
@@ -89,7 +88,7 @@ function planFor({ logger }: ReadDeps, { period, revision, isEarlyEnough }: Targ
       `the member that sent ${snapshot.name} had a CORRUPT alarm later; check it with "quorate backup verify --all"`,
     );
   }
-  return { period, snapshot, revision };
+  return { period, snapshot, revision, time };
 }
 
 async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment: Moment): Promise<Target> {
@@ -105,7 +104,7 @@ async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment
     if (target !== undefined) return target;
   } else {
     const period = own.findLast(has);
-    if (period !== undefined) return { period, revision, isEarlyEnough: () => true };
+    if (period !== undefined) return { period, revision };
   }
   const timeline = timelines.find(({ id }) => id === moment.timeline);
   const isArchived = timeline !== undefined && !own.some(has) && periodsOf(withArchivedFiles(timeline)).some(has);
@@ -126,12 +125,11 @@ async function findTimeTarget(deps: ReadDeps, periods: readonly Period[], timeMs
   const asked = deps.showTime(timeMs);
   const found = [];
   for (const stretch of periods.flatMap((period) => stretchesAt(period, timeMs))) {
-    // Without changes of keys, only their times tell snapshots with different users apart.
-    const isEarlyEnough = (snapshot: Snapshot) => isSavedBy(snapshot, stretch, timeMs);
+    const time = { ms: timeMs, stretch };
     const result = await findTime(deps, stretch, timeMs);
     const { period } = stretch;
-    if (period.snapshots.some((one) => one.high <= result.revision && isEarlyEnough(one))) {
-      found.push({ ...result, stretch, period, isEarlyEnough });
+    if (period.snapshots.some((one) => one.high <= result.revision && isEarlyEnough(one, time))) {
+      found.push({ ...result, period, time });
     }
   }
   const known = found.filter(({ untilMs }) => timeMs - untilMs <= precisionMs).sort((a, b) => a.revision - b.revision);
@@ -144,7 +142,7 @@ async function findTimeTarget(deps: ReadDeps, periods: readonly Period[], timeMs
     const problem = `the job could not see the cluster at ${asked}, so the revision of that time is unknown`;
     throw missing(deps, problem, [{ timeline, revision, timeMs: untilMs }, ...after]);
   }
-  if (latest.revision > revision && (await revisionJustBefore(deps, latest.stretch, timeMs)) > revision) {
+  if (latest.revision > revision && (await revisionJustBefore(deps, latest.time.stretch, timeMs)) > revision) {
     const both = `at revision ${revision} and at revision ${latest.revision} of timeline ${timeline.id}`;
     throw new CodedError(
       'backup/moment',

@@ -1,4 +1,4 @@
-import { hasCode, latin1ToBytes, readUint64BE } from '@quorate/base';
+import { copyBytes, hasCode, latin1ToBytes, readUint64BE } from '@quorate/base';
 import { Database, type WriteBucket, type WriteTransaction } from '@quorate/bbolt';
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, encodeRevisionKey, MetaKey } from '@quorate/storage';
@@ -25,6 +25,11 @@ export interface WrittenDatabase {
   readonly unknownLeases: number;
 }
 
+interface BucketContent {
+  readonly id: BucketId;
+  readonly entries: readonly (readonly [key: Uint8Array, value: Uint8Array])[];
+}
+
 export const bucketOf = (transaction: WriteTransaction, id: BucketId): WriteBucket =>
   transaction.createBucketIfMissing(bucketNameBytes[id] as Uint8Array);
 
@@ -34,14 +39,25 @@ export const bucketOf = (transaction: WriteTransaction, id: BucketId): WriteBuck
  * @throws CodedError backup/damaged, backup/key
  */
 export async function writeDatabase(deps: RestoreDeps, plan: Plan, path: string): Promise<WrittenDatabase> {
-  const { snapshot } = plan;
+  const { snapshot, usersFrom = snapshot } = plan;
+  // The second download replaces the first, so the restore needs no space for two databases.
+  const users = usersFrom.name === snapshot.name ? [] : await withSnapshot(deps, usersFrom, path, readUsers);
+  return withSnapshot(deps, snapshot, path, (database) => applyChanges(deps, plan, database, users));
+}
+
+async function withSnapshot<Result>(
+  deps: RestoreDeps,
+  snapshot: SnapshotFile,
+  path: string,
+  work: (database: Database) => Result | Promise<Result>,
+): Promise<Result> {
   await download(deps, snapshot, path).catch((error: unknown) => {
     throw withMissingFile(snapshot.name, error);
   });
   try {
     const database = await Database.open(deps, path, { cacheBytesMax });
     try {
-      return await applyChanges(deps, plan, database);
+      return await work(database);
     } finally {
       await database.close();
     }
@@ -70,7 +86,35 @@ async function download(deps: RestoreDeps, { name, bytes, isEncrypted }: Snapsho
   }
 }
 
-async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): Promise<WrittenDatabase> {
+function readUsers(database: Database): BucketContent[] {
+  const transaction = database.beginRead();
+  try {
+    return [BucketId.auth, BucketId.authUsers, BucketId.authRoles].map((id) => {
+      const entries: [Uint8Array, Uint8Array][] = [];
+      const cursor = transaction.bucket(bucketNameBytes[id] as Uint8Array)?.cursor();
+      for (let has = cursor?.first(); has && cursor !== undefined; has = cursor.next()) {
+        entries.push([copyBytes(cursor.key as Uint8Array), copyBytes(cursor.value as Uint8Array)]);
+      }
+      return { id, entries };
+    });
+  } finally {
+    transaction.close();
+  }
+}
+
+function replaceBucket(transaction: WriteTransaction, { id, entries }: BucketContent): void {
+  bucketOf(transaction, id);
+  transaction.deleteBucket(bucketNameBytes[id] as Uint8Array);
+  const bucket = bucketOf(transaction, id);
+  for (const [key, value] of entries) bucket.put(key, value);
+}
+
+async function applyChanges(
+  deps: RestoreDeps,
+  plan: Plan,
+  database: Database,
+  users: readonly BucketContent[],
+): Promise<WrittenDatabase> {
   const { period, snapshot, revision } = plan;
   const leases = new RestoredLeases();
   const encoder = new KeyValueEncoder();
@@ -106,9 +150,8 @@ async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): 
     }
     const unknownLeases = leases.write(bucketOf(transaction, BucketId.lease), first);
     // The alarms are those of other members at another time.
-    bucketOf(transaction, BucketId.alarm);
-    transaction.deleteBucket(bucketNameBytes[BucketId.alarm] as Uint8Array);
-    bucketOf(transaction, BucketId.alarm);
+    replaceBucket(transaction, { id: BucketId.alarm, entries: [] });
+    for (const content of users) replaceBucket(transaction, content);
     await transaction.commit();
     return { changes, unknownLeases };
   } finally {

@@ -1,14 +1,27 @@
 import type { TestContext } from 'node:test';
-import { CodedError, concatBytes, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
+import {
+  CodedError,
+  concatBytes,
+  type Logger,
+  latin1FromBytes,
+  MemoryDisk,
+  SeededRandom,
+  silentLogger,
+} from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { BucketId } from '@quorate/storage';
 import type { BackupStore } from '../backup-store.ts';
+import { periodsOf } from '../catalog/periods.ts';
+import { loadUsersSpans, type UsersGap, usersGapsOf } from '../catalog/saved-users.ts';
 import type { JobTiming } from '../job/contract.ts';
 import { createDecoding } from '../node/coding.ts';
 import { type BackupOptions, openBackup } from '../node/start-backup.ts';
+import { chooseUsers } from '../restore/choose-users.ts';
 import type { Moment, RestoreDeps } from '../restore/contract.ts';
 import { loadTimelines, withPlan } from '../restore/plan.ts';
 import { withKeys } from '../restore/read-keys.ts';
 import { type Verdict, verify } from '../restore/verify.ts';
+import { withStore } from '../restore/with-store.ts';
 import { writeDatabase } from '../restore/write-database.ts';
 
 const timing: JobTiming = {
@@ -16,6 +29,7 @@ const timing: JobTiming = {
   idleMs: 50,
   mergeMs: 300_000,
   usersMs: 20,
+  confirmMs: 5_000,
   listMs: 30,
   retryMs: 5,
   proxySilenceMs: 500,
@@ -124,6 +138,36 @@ export class BackupSetup {
       }
       return lines;
     });
+  }
+
+  /** Restores a moment. @returns the names of its users, and what the restore would warn of */
+  async usersAt(moment: Moment = {}) {
+    const deps = await this.deps();
+    const { doubt, alternatives } = await withPlan(deps, moment, async (plan) => {
+      const choice = await chooseUsers(deps, plan, moment);
+      await writeDatabase(deps, { ...plan, usersFrom: choice.snapshot }, '/db');
+      return choice;
+    });
+    const names: string[] = [];
+    await withStore(deps, '/db', async (_, backend) =>
+      backend.range(
+        BucketId.authUsers,
+        Uint8Array.of(0),
+        undefined,
+        1_000,
+        (key) => void names.push(latin1FromBytes(key)),
+      ),
+    );
+    return { names, ...(doubt !== undefined && { doubt, alternatives }) };
+  }
+
+  /** Returns the times without saved users that `list` would show. */
+  async usersGaps(): Promise<UsersGap[]> {
+    const deps = await this.deps();
+    const [timeline] = await loadTimelines(deps, undefined);
+    if (timeline === undefined) return [];
+    const spans = await loadUsersSpans(deps.store, timeline);
+    return periodsOf(timeline).flatMap((period) => usersGapsOf(period, spans));
   }
 
   async verify(): Promise<Verdict[]> {

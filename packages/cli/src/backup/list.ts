@@ -6,6 +6,7 @@ import {
   periodsOf,
   Succession,
   stretchesOf,
+  type UsersGap,
 } from '@quorate/backup/parts';
 import { humanBytes } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
@@ -13,6 +14,7 @@ import type { Invocation } from '../command-line/command.ts';
 import { localTime } from '../local-time.ts';
 import { type Source, timelineOf, wantsJson, withSource } from './source.ts';
 import { durationOf } from './times.ts';
+import { describeUsersGap, loadUsersGaps, usersGapText, warnOfUsersGap } from './users-gaps.ts';
 
 /** An idle job writes more often than this. */
 const silenceMs = 30_000;
@@ -24,11 +26,15 @@ export function list(invocation: Invocation): Promise<void> {
   const warnAgeMs = durationOf(flags, 'warn-age', { allowsZero: true });
   return withSource(invocation, async (source) => {
     const { timelines: all, latest } = new Succession(await loadTimelines(source, timelineOf(flags)));
-    const timelines = all.map((timeline) => {
+    const usersGaps = await Promise.all(all.map((timeline) => loadUsersGaps(source, timeline)));
+    const timelines = all.map((timeline, i) => {
       const periods = periodsOf(timeline);
       const [gaps, lost] = [gapsOf(timeline, periods), lostFilesOf(timeline, periods)];
       const untilMs = Math.max(...periods.map((period) => period.untilMs));
-      return { id: timeline.id, periods: periods.map(describe), gaps, lost, untilMs };
+      const lastGap = usersGaps[i]?.at(-1)?.at(-1);
+      if (lastGap?.isOpen && latest.includes(timeline)) warnOfUsersGap(source, timeline, lastGap);
+      const described = periods.map((period, j) => describe(period, usersGaps[i]?.[j] ?? []));
+      return { id: timeline.id, periods: described, gaps, lost, untilMs };
     });
     if (latest.length > 1) {
       source.note(
@@ -50,9 +56,12 @@ export function list(invocation: Invocation): Promise<void> {
       const lines = entries.map((entry) => {
         const revisions = `  revisions ${entry.firstRevision} to ${entry.lastRevision}`;
         if (!('from' in entry)) return `${revisions} cannot be restored: ${entry.problem}\n`;
-        const { from, until, snapshots, bytes, encrypted, withoutTimes } = entry;
+        const { from, until, snapshots, bytes, encrypted, withoutTimes, withoutUsers } = entry;
         const files = `${snapshots} snapshot${snapshots === 1 ? '' : 's'}, ${humanBytes(bytes)}${encrypted ? ', encrypted' : ''}`;
-        const notes = withoutTimes.map((gap) => `    only by revision: ${gap.from} to ${gap.until}\n`);
+        const notes = [
+          ...withoutTimes.map((gap) => `    only by revision: ${gap.from} to ${gap.until}\n`),
+          ...withoutUsers.map((gap) => `    without saved users and roles: ${usersGapText(gap)}\n`),
+        ];
         return `${revisions}, ${from} to ${until} (${files})\n${notes.join('')}`;
       });
       const losses = lost.map(({ firstRevision, problem }) => `  at revision ${firstRevision}, ${problem}\n`);
@@ -75,7 +84,7 @@ function warnOfAge({ note }: Source, newestMs: number, warnAgeMs: number): void 
   );
 }
 
-function describe(period: Period) {
+function describe(period: Period, usersGaps: readonly UsersGap[]) {
   const { timeline, firstRevision, lastRevision, snapshots, segments } = period;
   return {
     timeline: timeline.id,
@@ -88,6 +97,7 @@ function describe(period: Period) {
     bytes: [...snapshots, ...segments].reduce((sum, { bytes }) => sum + bytes, 0),
     encrypted: snapshots.some(({ isEncrypted }) => isEncrypted),
     withoutTimes: timesWithoutJob(period),
+    withoutUsers: usersGaps.map(describeUsersGap),
   };
 }
 

@@ -112,7 +112,8 @@ const root: Command = {
       name: 'export',
       usage: '[prefix]',
       summary: 'Writes keys as they were at a given moment, in a format for "quorate ctl import"',
-      examples: 'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import',
+      examples:
+        'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import --only-missing',
       flags: [...readFlags, ...momentFlags, ...exportFlags, tempFlag],
       argumentProblem: maximumArguments(1),
       run: async (invocation) => (await import('./export.ts')).exportKeys(invocation),
@@ -128,6 +129,11 @@ const root: Command = {
           'snapshot',
           'string',
           'the snapshot to start from; for each further member, pass the name that the restore of the first member printed',
+        ),
+        flag(
+          'users-from',
+          'string',
+          'the snapshot whose users and roles to restore; by default a snapshot that has those of the moment, or else the snapshot to start from',
         ),
         flag('data-dir', 'string', 'the new data directory', { isRequired: true }),
         ...newMemberFlags,

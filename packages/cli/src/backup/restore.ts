@@ -2,8 +2,10 @@ import { rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  baseNameOf,
   bumpStep,
   chooseBump,
+  chooseUsers,
   compactDatabase,
   defaultTtlSeconds,
   loadRestores,
@@ -15,6 +17,7 @@ import {
   Succession,
   spanOf,
   type Timeline,
+  type UsersChoice,
   type WrittenDatabase,
   withPlan,
   writeDatabase,
@@ -37,6 +40,7 @@ const compactBytesMin = 512 * 1024 * 1024;
 interface Restored extends WrittenDatabase {
   readonly plan: Plan;
   readonly bump: number;
+  readonly users: UsersChoice;
 }
 
 /** Creates a data directory as of a moment. */
@@ -45,14 +49,20 @@ export function restore(invocation: Invocation): Promise<void> {
   const isJson = wantsJson(flags);
   if (flags.text('data-dir') === '') throw badArguments('--data-dir is empty');
   return withSource(invocation, async (source) => {
-    const moment = { ...momentOf(invocation, source), snapshot: flags.text('snapshot').split('/').at(-1) || undefined };
+    const [start, usersFrom] = ['snapshot', 'users-from'].map(
+      (flag) => baseNameOf({ name: flags.text(flag) }) || undefined,
+    );
+    const moment = { ...momentOf(invocation, source), snapshot: start, usersFrom };
     const timelines = await loadTimelines(source, undefined);
     const highest = Math.max(...timelines.map((one) => spanOf(one).lastRevision));
-    const restored = await withPlan(source, moment, async (plan) => {
+    const restored = await withPlan(source, moment, async (keysPlan) => {
+      const users = await chooseUsers(source, keysPlan, moment);
+      const plan = { ...keysPlan, usersFrom: users.snapshot };
       const { bump, record } = await bumpOf(invocation, source, plan, highest);
-      return { plan, bump, ...(await writeDirectory(invocation, source, { plan, bump, record })) };
+      return { plan, bump, users, ...(await writeDirectory(invocation, source, { plan, bump, record })) };
     });
-    const { plan, bump, changes, unknownLeases } = restored;
+    const { plan, bump, changes, unknownLeases, users } = restored;
+    warnOfUsers(source, users);
     if (unknownLeases > 0) {
       source.note(
         `Warning: ${unknownLeases} leases had ended before the job saw them, and get a TTL of ${defaultTtlSeconds} s.`,
@@ -61,10 +71,21 @@ export function restore(invocation: Invocation): Promise<void> {
     if (moment.revision === undefined && moment.timeMs === undefined) warnOfOtherHistories(source, timelines, plan);
     source.endProgress();
     const { period, revision, snapshot } = plan;
-    const result = { timeline: period.timeline.id, revision, bump, changes, snapshot: snapshot.name };
+    const ofUsers = { usersFrom: users.snapshot.name, usersConfirmed: users.doubt === undefined };
+    const result = { timeline: period.timeline.id, revision, bump, changes, snapshot: snapshot.name, ...ofUsers };
     program.stdout.write(isJson ? `${JSON.stringify(result)}\n` : report(invocation, moment, restored));
   });
 }
+
+function warnOfUsers({ note }: Source, { doubt, alternatives }: UsersChoice): void {
+  if (doubt === undefined) return;
+  const choice = alternatives.length === 0 ? '.' : ', or restore again into an empty directory:';
+  const advice = `Check the users, roles and passwords before clients connect${choice}`;
+  note([`Warning: ${doubt}.`, advice, ...alternatives.map((line) => `  ${line}`)].join('\n'));
+}
+
+/** Returns the snapshot of the users, unless the restore starts from that snapshot. */
+const otherSnapshotOf = ({ snapshot, usersFrom }: Plan) => (usersFrom?.name === snapshot.name ? undefined : usersFrom);
 
 /** The latest timeline may be that of a cluster that has started without its data. */
 function warnOfOtherHistories({ note }: Source, timelines: readonly Timeline[], { period, revision }: Plan): void {
@@ -119,7 +140,10 @@ async function writeDirectory(
 ): Promise<WrittenDatabase> {
   const { flags, program } = invocation;
   // Members that were restored to different moments get different cluster ids, and so reject each other.
-  const origin = hasPeers(invocation) ? ` ${plan.snapshot.name} ${plan.revision} ${bump}` : '';
+  const other = otherSnapshotOf(plan);
+  const origin = hasPeers(invocation)
+    ? ` ${plan.snapshot.name} ${plan.revision} ${bump}${other ? ` ${other.name}` : ''}`
+    : '';
   const member = await newMemberOf(flags, source.clock, silentLogger, origin);
   const layout = layoutOfFlags(flags);
   let written: WrittenDatabase | undefined;
@@ -146,9 +170,11 @@ async function writeDirectory(
 
 function report(invocation: Invocation, moment: Moment, { plan, bump, changes }: Restored): string {
   const { period, revision, snapshot } = plan;
+  const other = otherSnapshotOf(plan);
+  const usersOrigin = other === undefined ? 'that time' : `the snapshot of ${localTime(other.timeMs)}`;
   const lines = [
     `Restored ${planText(plan, moment)} to ${invocation.flags.text('data-dir')}.`,
-    `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of that time, and ${changes} later changes.`,
+    `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of ${usersOrigin}, and ${changes} later changes.`,
   ];
   if (bump > 0) lines.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
   if (bump > bumpStep && !invocation.flags.isSet('bump-revision')) {
@@ -157,7 +183,8 @@ function report(invocation: Invocation, moment: Moment, { plan, bump, changes }:
     );
   }
   if (hasPeers(invocation)) {
-    const start = `--timeline=${period.timeline.id} --snapshot=${snapshot.name.split('/').at(-1)}`;
+    const users = other === undefined ? '' : ` --users-from=${baseNameOf(other)}`;
+    const start = `--timeline=${period.timeline.id} --snapshot=${baseNameOf(snapshot)}${users}`;
     lines.push(`Restore the other members with: ${start} --revision=${revision} --bump-revision=${bump}`);
   }
   return `${lines.join('\n')}\n`;

@@ -3,6 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
+  chooseUsers,
   createDecoding,
   type Moment,
   openStore,
@@ -72,8 +73,12 @@ export function withSource(
 /** Writes a database with the last state of a backup. */
 export function writeLatest(invocation: Invocation, location: string, path: string): Promise<void> {
   const moment = { timeline: timelineOf(invocation.flags) };
-  const write = async (source: Source) =>
-    void (await withPlan(source, moment, (plan) => writeDatabase(source, plan, path)));
+  const write = (source: Source) =>
+    withPlan(source, moment, async (plan) => {
+      const { snapshot: usersFrom, doubt } = await chooseUsers(source, plan, moment);
+      await writeDatabase(source, { ...plan, usersFrom }, path);
+      if (doubt !== undefined) source.note(`Warning: if users come from ${location}, ${doubt}.`);
+    });
   return withSource(invocation, write, location);
 }
 

@@ -1,7 +1,8 @@
-import { loadTimelines, verify } from '@quorate/backup/parts';
+import { loadTimelines, Succession, verify } from '@quorate/backup/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { jsonLine } from '../command-line/output.ts';
 import { timelineOf, wantsJson, withSource, withTemporaryFile } from './source.ts';
+import { loadUsersGaps, warnOfUsersGap } from './users-gaps.ts';
 
 /** Prints a line for each snapshot that it has checked and for each gap, and fails if any has a problem. */
 export function verifyBackup(invocation: Invocation): Promise<void> {
@@ -10,12 +11,13 @@ export function verifyBackup(invocation: Invocation): Promise<void> {
   return withSource(invocation, (source) =>
     withTemporaryFile(flags, async (path) => {
       let isWhole = true;
-      for await (const verdict of verify(
-        source,
-        await loadTimelines(source, timelineOf(flags)),
-        flags.isOn('all'),
-        path,
-      )) {
+      const timelines = await loadTimelines(source, timelineOf(flags));
+      for (const timeline of flags.isOn('all') ? timelines : new Succession(timelines).latest) {
+        const gaps = (await loadUsersGaps(source, timeline)).flat();
+        const last = gaps.at(-1);
+        if (last !== undefined) warnOfUsersGap(source, timeline, last, gaps.length - 1);
+      }
+      for await (const verdict of verify(source, timelines, flags.isOn('all'), path)) {
         const { timeline, firstRevision, lastRevision, hashRevision, problem, warning } = verdict;
         const result =
           hashRevision === undefined
