@@ -21,6 +21,8 @@ async function listSoleSegments(soak: Soak, timeline: string): Promise<Segment[]
 /** Runs a job with a long snapshot interval, and returns a segment after the last snapshot, which `verify` reads. */
 export async function writeVerifiedSegment(soak: Soak): Promise<Segment> {
   const { files } = soak.deps;
+  // A change of users would cause a snapshot after the segment.
+  soak.changesUsers = false;
   const { timeline } = await soak.job.whenSaved(await soak.whenSaved());
   await soak.job.stop();
   // A job saves a hash when it starts. It may save a snapshot before that hash.

@@ -4,6 +4,7 @@ import { mount } from '../../autopilot/files.ts';
 import { startAll } from '../../autopilot/site.ts';
 import type { Soak } from './soak.ts';
 import type { StoreFault } from './stores.ts';
+import { UserHistory } from './users.ts';
 
 /** Each fault begins and ends with one job, one server and the load running. */
 export function faultsOf(soak: Soak): [string, () => Promise<void>][] {
@@ -65,6 +66,7 @@ async function failStore(soak: Soak, begin: StoreFault): Promise<void> {
  */
 async function restoreCluster(soak: Soak, suspendJob: () => unknown): Promise<void> {
   const { machine } = soak.deps;
+  const users = new UserHistory(soak.history.users.current);
   await machine.kill();
   cpSync(machine.dataDir, `${machine.dataDir}.volume`, { recursive: true });
   await startAll([machine]);
@@ -73,7 +75,7 @@ async function restoreCluster(soak: Soak, suspendJob: () => unknown): Promise<vo
   const oldRevision = await soak.endHistory();
   await suspendJob();
   mount(machine);
-  await soak.beginHistory();
+  await soak.beginHistory(users);
   assert.ok(soak.history.firstRevision < oldRevision);
   await soak.advance(1, oldRevision + soak.below(40));
 }

@@ -4,6 +4,7 @@ import { services } from '@quorate/api';
 import { bytes, type Client, callPolicies } from '@quorate/client';
 import { waitUntil } from '@quorate/harness';
 import { TIMEOUT_MS } from '../../autopilot/machine.ts';
+import type { UserHistory } from './users.ts';
 
 type Metadata = Readonly<{ createRevision: number; modRevision: number; version: number; lease: bigint }>;
 type Entry = Metadata & { readonly valueHash: string };
@@ -32,6 +33,7 @@ export function assertSameState(actual: State, expected: State, what: string): v
 /** Records what a cluster holds at each revision, until the cluster is restored or replaced. */
 export class History {
   readonly client: Client;
+  readonly users: UserHistory;
   /** The timelines that the jobs have begun for this history. */
   readonly timelines = new Set<string>();
   /** The revisions that the backup must have. */
@@ -41,8 +43,13 @@ export class History {
   private compactedRevision: number;
   private readonly changes: { revision: number; key: string; entry: Entry | undefined }[];
 
-  constructor(client: Client, { state, currentRevision }: { state: State; currentRevision: number }) {
+  constructor(
+    client: Client,
+    { state, currentRevision }: { state: State; currentRevision: number },
+    users: UserHistory,
+  ) {
     this.client = client;
+    this.users = users;
     this.changes = [...state].map(([key, entry]) => ({ revision: currentRevision, key, entry }));
     this.firstRevision = this.lastRevision = this.compactedRevision = currentRevision;
   }

@@ -15,7 +15,16 @@ const unknownTtl = 60;
 
 /** Restores each moment, and starts Quorate and etcd in turn on the directories. Returns a summary. */
 export async function checkRestores(soak: Soak, moments: readonly Moment[], flags: readonly string[]): Promise<string> {
-  const counts = { attempts: 0, exact: 0, bumped: 0, leases: 0, unknownTtls: 0 };
+  const counts = {
+    attempts: 0,
+    exact: 0,
+    bumped: 0,
+    leases: 0,
+    unknownTtls: 0,
+    warned: 0,
+    wrongUsers: 0,
+    laterUsers: 0,
+  };
   const queue = [...moments];
   const named = new Set<string>();
   const check = async (machine: Machine, { timeline, revision, mayFail }: Moment) => {
@@ -38,7 +47,7 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
       }
       return;
     }
-    const { bump, ...printed } = JSON.parse(stdout) as Moment & { bump: number };
+    const { bump, ...printed } = JSON.parse(stdout) as Moment & { bump: number; snapshot: string; usersFrom: string };
     assert.deepEqual([printed.timeline, printed.revision], [timeline, revision]);
     // Each restore goes above the earlier restores.
     assert.ok(isBumped ? bump >= defaultBump : bump === 0, `${what} has the bump ${bump}`);
@@ -46,6 +55,13 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
     const expected = history?.stateAt(revision) ?? assert.fail(`the timeline ${timeline} belongs to no cluster`);
     machine.kind = attempt % 2 === 0 ? 'quorate' : 'etcd37';
     const ttls = await startAndCompare(soak, machine, { expected, revision: revision + bump, isBumped, what });
+    const hasUsers = await history?.users.isRestored(machine, revision);
+    await machine.kill();
+    const hasWarned = stderr.includes('may not have the users and roles');
+    assert.ok(hasUsers || hasWarned, `${what} has other users or passwords, and does not warn: ${stdout}${stderr}`);
+    counts.warned += Number(hasWarned);
+    counts.wrongUsers += Number(!hasUsers);
+    counts.laterUsers += Number(printed.usersFrom !== printed.snapshot);
     counts.exact++;
     counts.bumped += Number(isBumped);
     counts.leases += ttls.length;
@@ -57,8 +73,11 @@ export async function checkRestores(soak: Soak, moments: readonly Moment[], flag
   // The second machine works while the first machine waits for a disk or an election.
   const machines = [await addSingle(soak.deps.site), await addSingle(soak.deps.site)];
   await Promise.all(machines.map(work)).finally(() => queue.splice(0));
-  const { attempts, exact, bumped, leases, unknownTtls } = counts;
-  const details = `${bumped} bumped; ${leases} leases, ${unknownTtls} with the default TTL`;
+  const { attempts, exact, bumped, leases, unknownTtls, warned, wrongUsers, laterUsers } = counts;
+  // A restore that always warns would pass the check of its users.
+  assert.ok(warned < exact, `all ${exact} restores warn of their users`);
+  const users = `${laterUsers} with the users of another snapshot; ${warned} warn of their users, which differ in ${wrongUsers}`;
+  const details = `${bumped} bumped; ${leases} leases, ${unknownTtls} with the default TTL; ${users}`;
   return `${exact} restores are exact (${details}); ${attempts - exact} name a nearest revision that restores`;
 }
 
@@ -89,6 +108,5 @@ async function startAndCompare({ deps }: Soak, machine: Machine, restored: Resto
   }
   if (isBumped) await assert.rejects(readState(client, revision - 1), /compacted/, what);
   await client.close();
-  await machine.kill();
   return ttls;
 }

@@ -10,6 +10,7 @@ import type { BackupSite } from '../backup-site.ts';
 import { History, readState } from './history.ts';
 import type { Load } from './load.ts';
 import type { Store } from './stores.ts';
+import { UserHistory } from './users.ts';
 
 interface SoakDeps {
   readonly site: BackupSite;
@@ -26,7 +27,7 @@ interface SoakDeps {
 /** Adds a cluster of one member. The timeouts are short, because etcd waits for an election also when it is alone. */
 export async function addSingle(site: BackupSite): Promise<Machine> {
   const machine = await site.add();
-  machine.flags = [initialCluster([machine]), '--heartbeat-interval=10', '--election-timeout=100'];
+  machine.flags = [initialCluster([machine]), '--heartbeat-interval=10', '--election-timeout=100', '--bcrypt-cost=4'];
   return machine;
 }
 
@@ -40,6 +41,7 @@ export class Soak {
   readonly below = (bound: number): number => nextBelow(this.deps.random, bound);
   /** A fault excuses the revisions until the job has caught up again. */
   isExcused = true;
+  changesUsers = true;
   private latestJob: BackupJob | undefined;
   private readonly jobFlags: readonly string[];
 
@@ -62,11 +64,11 @@ export class Soak {
   }
 
   /** Starts the server on whatever its directory holds, and starts the load. */
-  async beginHistory(): Promise<void> {
+  async beginHistory(users = new UserHistory()): Promise<void> {
     const { machine, load, cleanup, fail } = this.deps;
     await startAll([machine]);
     const client = cleanup.add(connectTo(machine));
-    this.histories.push(new History(client, await readState(client)));
+    this.histories.push(new History(client, await readState(client), users));
     this.isExcused = true;
     Promise.all([this.history.record(), load.run()]).catch(fail);
   }
@@ -100,8 +102,12 @@ export class Soak {
     return savedRevision;
   }
 
-  /** Waits until the load has written between `count` and twice as many revisions after the revision `from`. */
-  advance(count = 40, from = this.history.lastRevision): Promise<void> {
+  /**
+   * Waits until the load has written between `count` and twice as many revisions after the revision `from`. It often
+   * changes the users first, so that such changes meet every fault.
+   */
+  async advance(count = 40, from = this.history.lastRevision): Promise<void> {
+    if (this.changesUsers && this.below(3) === 0) await this.history.users.change(this.deps.machine, this.deps.random);
     const revision = from + count + this.below(count);
     return waitUntil(`revision ${revision}`, 300_000, () => this.history.lastRevision >= revision);
   }
