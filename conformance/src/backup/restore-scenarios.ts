@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Machine } from '../autopilot/machine.ts';
-import { timingFlags } from '../autopilot/site.ts';
+import { killAll, startAll, timingFlags, whenWhole } from '../autopilot/site.ts';
 import type { Message } from '../grpc/services.ts';
+import { Page } from '../lab/page.ts';
 import type { BackupSite } from './backup-site.ts';
 import { restoreCluster, restoreMember, startRestored } from './new-history.ts';
 import { frequentSnapshots, moreSnapshots, save } from './progress.ts';
@@ -51,6 +52,30 @@ async function followPrintedFlags(site: BackupSite): Promise<void> {
   await expectOneCluster(cluster, 'saved');
 }
 
+/** Follows docs/production.md, whose restore needs no flags of the members. */
+async function followProductionPage(site: BackupSite): Promise<void> {
+  const cluster = await site.startThree();
+  const [first, ...others] = cluster;
+  const job = await site.startJob(first);
+  await save(job, first, 'saved');
+  await job.stop();
+  await write(first, 'not saved');
+  await killAll(cluster);
+  const page = new Page('production');
+  const inSite = (word: string) => word.replace(/=restored$/, `=${site.directory}/restored`);
+  const words = page.inline('backup restore').split(' ').slice(2);
+  await site.target.run(...words.filter((word) => !word.startsWith('--from=')).map(inSite));
+  for (const machine of cluster) machine.kind = 'quorate';
+  await first.recover(inSite(page.inline('--keep=')));
+  await startAll([first]);
+  for (const [i, machine] of others.entries()) {
+    await machine.recover(`--keep=${first.peerUrl}`);
+    machine.start();
+    await whenWhole(cluster.slice(0, i + 2));
+  }
+  await expectOneCluster(cluster, 'saved');
+}
+
 export const restoreScenarios: readonly BackupScenario[] = [
   {
     name: 'restore: a second restore of one member repeats no revision',
@@ -62,4 +87,9 @@ export const restoreScenarios: readonly BackupScenario[] = [
     run: (site) => raiseRevisionAgain(site, 3),
   },
   { name: 'restore: the printed flags give one cluster id, also after a later snapshot', run: followPrintedFlags },
+  {
+    name: 'restore: the recipe for production restores three members',
+    quickWith: 'quorate',
+    run: followProductionPage,
+  },
 ];
