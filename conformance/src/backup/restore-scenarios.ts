@@ -52,7 +52,7 @@ async function followPrintedFlags(site: BackupSite): Promise<void> {
   await expectOneCluster(cluster, 'saved');
 }
 
-/** Follows docs/production.md, whose restore needs no flags of the members. */
+/** Follows docs/production.md, with the paths and the URL of the site. */
 async function followProductionPage(site: BackupSite): Promise<void> {
   const cluster = await site.startThree();
   const [first, ...others] = cluster;
@@ -62,8 +62,9 @@ async function followProductionPage(site: BackupSite): Promise<void> {
   await write(first, 'not saved');
   await killAll(cluster);
   const page = new Page('production');
-  const inSite = (word: string) => word.replace(/=restored$/, `=${site.directory}/restored`);
-  const words = page.inline('backup restore').split(' ').slice(2);
+  const inSite = (word: string) =>
+    word.replace(/=restored$/, `=${site.directory}/restored`).replace('https://10.0.0.1:2380', first.peerUrl);
+  const words = `${page.inline('backup restore')} ${page.inline('--name=m1')}`.split(' ').slice(2);
   await site.target.run(...words.filter((word) => !word.startsWith('--from=')).map(inSite));
   for (const machine of cluster) machine.kind = 'quorate';
   await first.recover(inSite(page.inline('--keep=')));
