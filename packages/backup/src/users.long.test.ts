@@ -4,13 +4,16 @@ import { GrpcStatus } from '@quorate/api';
 import { type Client, EtcdError } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
-import { baseNameOf } from './format/names.ts';
+import { baseNameOf, hex32 } from './format/names.ts';
 import type { JobClient } from './job/contract.ts';
 import type { Backup } from './node/start-backup.ts';
+import { chooseUsers } from './restore/choose-users.ts';
+import { withPlan } from './restore/plan.ts';
 import { BackupSetup } from './testing/backup-setup.ts';
 import { observed } from './testing/clients.ts';
 
 const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
+const otherJobThan = (job: string) => hex32((Number.parseInt(job, 16) + 2 ** 31) >>> 0);
 const add = (client: Client, name: string) => client.auth.addUser(name, 'pw');
 
 /** Starts a member with the users `leaver` and `root`, at revision 1. */
@@ -76,6 +79,22 @@ test('a restore takes the users of a later snapshot that provably has those of t
 
   setup.files.get(setup.names('snapshots')[2] ?? '')?.fill(1, 100, 200);
   assert.match((await setup.usersAt({ revision })).doubt ?? '', /they have changed/);
+});
+
+test('a restore does not take the users of another job, which may have saved a copy of the cluster', async (t) => {
+  const { setup, client } = await start(t);
+  const backup = await startThrottled(setup, client);
+  await client.auth.deleteUser('leaver');
+  const revision = await put(client, backup);
+  await put(client, backup);
+  await backup.stop();
+  assert.deepEqual(await setup.usersAt({ revision }), { names: ['root'] });
+  const deps = await setup.deps();
+  const { doubt } = await withPlan(deps, { revision }, (plan) => {
+    const segments = plan.period.segments.flatMap((one) => [one, { ...one, job: otherJobThan(one.job) }]);
+    return chooseUsers(deps, { ...plan, period: { ...plan.period, segments } }, {});
+  });
+  assert.match(doubt ?? '', /they have changed/);
 });
 
 test('a restore warns of users that no snapshot has, and list shows them while they are the latest', async (t) => {

@@ -2,7 +2,7 @@ import { CodedError } from '@quorate/base';
 import { hasUsersOfRevision, loadUsersSpans, reasonAfter } from '../catalog/saved-users.ts';
 import { isSavedBy } from '../catalog/stretches.ts';
 import { compareSnapshots, type Snapshot } from '../catalog/timeline.ts';
-import { baseNameOf } from '../format/names.ts';
+import { baseNameOf, isSameProcess } from '../format/names.ts';
 import { isInSpan, latestSpanFirst, type UsersSpan } from '../format/users.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 
@@ -28,7 +28,8 @@ export async function chooseUsers(deps: ReadDeps, plan: Plan, moment: Moment): P
   const proofOf = (one: Snapshot) => proofs.find((span) => isInSpan(one, span));
   const others = timeline.snapshots.filter((one) => !one.isSuspect);
   const later = others.filter((one) => compareSnapshots(one, plan.snapshot) > 0);
-  const proven = [plan.snapshot, ...later, ...others.toReversed()].find(proofOf);
+  const isOfHistory = (one: Snapshot) => one.users === plan.snapshot.users || hasSavedRevisionAlone(one, plan);
+  const proven = [plan.snapshot, ...later, ...others.toReversed()].filter(isOfHistory).find(proofOf);
   const snapshot = named ?? proven ?? plan.snapshot;
   const proof = proofOf(snapshot);
   if (proof !== undefined && !proof.isPartial) return { snapshot, alternatives: [] };
@@ -46,6 +47,13 @@ export async function chooseUsers(deps: ReadDeps, plan: Plan, moment: Moment): P
       ...nearestRevisions(spans, plan).map((one) => `--revision=${one} restores a revision whose users are known`),
     ],
   };
+}
+
+/** A second job may save a copy of the cluster with other users, and the jobs need a minute to notice that. */
+function hasSavedRevisionAlone({ job }: Snapshot, { period, snapshot, revision }: Plan): boolean {
+  const segments = period.segments.filter(({ after, last }) => after < revision && revision <= last);
+  const files = snapshot.high === revision ? [snapshot, ...segments] : segments;
+  return files.every((file) => isSameProcess(file.job, job) || isSameProcess(job, file.job));
 }
 
 function namedSnapshot({ period, snapshot }: Plan, moment: Moment): Snapshot | undefined {
