@@ -18,7 +18,7 @@ export const backupModel = [
   {
     name: 'retention follows the wall clock',
     why: 'If the clock jumps a year ahead, the job deletes the saved history.',
-    detectedAt: 2,
+    detectedAt: 5,
     edits: [
       edit('job/clocks.js', 'startRunMs - clock.nowMs()', 'startRunMs - clock.wallMs()'),
       edit('job/clocks.js', 'this.clock.nowMs() + this.offsetMs', 'this.clock.wallMs() + this.offsetMs'),
@@ -28,19 +28,22 @@ export const backupModel = [
   {
     name: 'pause counts in full',
     why: 'If the clock is set ahead between two runs of the job, the job deletes the saved history.',
-    detectedAt: 2,
+    detectedAt: 7,
     edits: [edit('job/retention.js', 'Math.min(wallMs, retentionMs * pauseShare)', 'wallMs')],
   },
   {
     name: 'age of a snapshot follows the wall clock',
     why: 'If the clock showed a future time for a few seconds, the job saves no more snapshots.',
-    detectedAt: 2,
-    edits: [edit('job/snapshot-keeper.js', 'deps.run.next() - last.runMs', 'deps.wall.read().wallMs - last.timeMs')],
+    detectedAt: 5,
+    edits: [
+      edit('job/snapshot-keeper.js', 'deps.run.next() - last.runMs', 'deps.wall.read().wallMs - last.timeMs'),
+      edit('job/snapshot-keeper.js', 'deps.clock.nowMs() >= this.throttle.nextMs', 'ageMs >= 0'),
+    ],
   },
   {
     name: 'snapshots are ordered by the wall clock',
     why: 'A restore uses an older snapshot, so a deleted user exists again.',
-    detectedAt: 2,
+    detectedAt: 20,
     edits: [edit('catalog/timeline.js', 'comparePlaces(a, b) || a.timeMs', 'a.high - b.high || a.timeMs')],
   },
   {
