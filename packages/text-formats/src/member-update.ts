@@ -1,4 +1,5 @@
 import { shellWord } from './shell-word.ts';
+import { isLoopbackUrl } from './urls.ts';
 
 /** Returns the arguments of `quorate ctl` that change the peer URLs of a member, or a placeholder for unknown URLs. */
 export function memberUpdateWords(id: bigint, peerUrls: readonly string[] | undefined): string {
@@ -29,6 +30,8 @@ export const holdersOf = <Member extends ListedMember>(
 
 /** Returns the advice for a member that advertises other peer URLs than the member list has. */
 export function movedMemberAdvice(id: bigint, urls: readonly string[], members: readonly ListedMember[]): string {
+  if (urls.every(isLoopbackUrl) && !members.every(({ peerUrls }) => peerUrls.every(isLoopbackUrl)))
+    return 'The advertised URLs work only on this machine. Set --initial-advertise-peer-urls to the address at which other machines reach this member.';
   const holders = holdersOf(urls, id, members);
   const updates = [...holders.map((other) => ({ id: other.id, urls: [placeholderUrl(other.id)] })), { id, urls }];
   const commands = updates.map((update) => `\`quorate ctl ${memberUpdateWords(update.id, update.urls)}\``);
