@@ -1,7 +1,7 @@
 import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fieldOf, fingerprint, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call } from './marks.ts';
-import { hasPart, isTracedObject, namesOf, type Origin } from './origins.ts';
+import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
 import type { Owners } from './owners.ts';
 import { another, type ReadBack, refusal, type Written } from './read-back.ts';
 import { indexesIn } from './stored-form.ts';
@@ -90,6 +90,7 @@ export class Merge {
   private mergeFields(wanted: Fields, path: Path, owner?: Origin): Written {
     const stored = (owner?.stored ?? {}) as Fields;
     const parts = new Map<string, Written>();
+    const former = owner === undefined ? this.call.origins.objects.get(idOf(path)) : undefined;
     const isEditedSibling = owner?.path.length === path.length && owner.print !== fingerprint(wanted);
     const names = [
       ...(owner?.hidesData ? Object.keys(stored) : []),
@@ -101,7 +102,9 @@ export class Merge {
       const like =
         owner === undefined && this.options.omitsSupplied && this.owners.suppliedFieldAt([...path, name], value);
       this.hasAssumed ||= Boolean(like);
-      if (like) parts.set(name, { kind: 'assumed', wanted: value, form: like.stored });
+      // A field that the schema ignores in its input follows the other fields, also in a new object.
+      const follows = like && like.stored === undefined && !this.readBack.isInput(like.path, like.value);
+      if (like) parts.set(name, { kind: follows ? 'kept' : 'assumed', wanted: value, form: like.stored });
       else if (value === undefined && place === undefined)
         parts.set(name, { kind: 'hidden', wanted: value, form: old });
       // The schema knows this field, and has hidden its stored content.
@@ -111,7 +114,13 @@ export class Merge {
         const written = this.merge(value, [...path, name], place);
         // The schema may compute a field from those that have changed, also under a new key of a record.
         const mayFollow = written.kind === 'same' && old === undefined && isEditedSibling;
-        parts.set(name, mayFollow ? { ...written, kind: 'kept' } : written);
+        // The former object in this place shows which fields the schema may compute, and so ignore.
+        const supplied = former?.parts.get(name);
+        const isSupplied = supplied !== undefined && supplied.stored === undefined && written.kind === 'changed';
+        parts.set(
+          name,
+          mayFollow ? { ...written, kind: 'kept' } : isSupplied ? { ...written, place: supplied } : written,
+        );
       }
     }
     const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));

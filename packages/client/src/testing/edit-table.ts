@@ -536,6 +536,16 @@ export const edits: readonly Edit[] = [
       { a: {}, b: { env: { x: '1' } } },
     ],
   ),
+  ...rows(
+    z.array(linked),
+    [{ host: 'a' }],
+    ['change a computed field of a copy', ([one]) => [{ ...one, url: 'http://b' }]],
+    [
+      'edit a JSON copy beside a computed field',
+      (list) => lodash.set(throughJson(list), '0.host', 'b'),
+      [{ host: 'b' }],
+    ],
+  ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
 ];
