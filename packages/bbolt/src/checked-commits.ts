@@ -40,11 +40,14 @@ export class CheckedCommits {
     return this.kept.commits[0]?.meta.stamp.mark ?? this.mark;
   }
 
-  /**
-   * The mark of the newest commit that the checksum file had at the opening. The database may have lost that commit.
-   */
+  /** The mark of the newest commit that the checksum file had at the opening. A crash may have interrupted it. */
   get newestSavedMark(): CommitMark {
     return this.loaded.saved?.newestMark ?? this.mark;
+  }
+
+  /** The mark of the newest commit that the checksum file showed as complete at the opening. */
+  get newestCompletedMark(): CommitMark {
+    return this.loaded.saved?.completedMark ?? this.mark;
   }
 
   get isSaved(): boolean {
@@ -103,6 +106,12 @@ export class CheckedCommits {
     for (const each of [...(file.needsRewrite ? await this.history(slice) : []), change])
       records.push(await encodeRecord(each, this.checksums, slice));
     await file.write(records);
+  }
+
+  /** Notes in the checksum file that the meta page of the saved commit is durable. It never rejects. */
+  confirm(): Promise<void> | undefined {
+    this.lastSave = this.saving?.file.confirm();
+    return this.lastSave;
   }
 
   committed({ meta, added, removed }: CommitChange): void {

@@ -1,4 +1,5 @@
 import { type Disk, type DiskFile, type Logger, messageOf, parentOf } from '@quorate/base';
+import { confirmationOf } from './checksum-records.ts';
 
 /** The file is written anew when it is twice as long as at its last rewrite, and longer by this size. */
 const growthBytesMin = 1024 * 1024;
@@ -15,6 +16,7 @@ export class ChecksumFile {
   /** The position after the record of the last commit, or 0 if the file lacks that record. */
   private end: number;
   private rewrittenBytes: number;
+  private confirmation: Uint8Array | undefined;
   private hasWarned = false;
 
   /** @param firstEnd the position after the first record */
@@ -38,6 +40,7 @@ export class ChecksumFile {
   async write(records: readonly Uint8Array[]): Promise<void> {
     const start = this.needsRewrite ? 0 : this.end;
     this.end = 0;
+    this.confirmation = undefined;
     try {
       const isOpen = this.file !== undefined;
       this.file ??= await this.disk.open(this.path, { write: true, create: true });
@@ -48,12 +51,21 @@ export class ChecksumFile {
       if (!isOpen) await this.disk.syncDirectory(parentOf(this.disk, this.path));
       this.end = records.reduce((sum, { length }) => sum + length, start);
       if (start === 0) this.rewrittenBytes = this.end;
+      this.confirmation = confirmationOf(records.at(-1) as Uint8Array);
       this.hasWarned = false;
     } catch (error) {
       if (!this.hasWarned)
         this.logger.warn('failed to save the checksums of the database', { path: this.path, error: messageOf(error) });
       this.hasWarned = true;
     }
+  }
+
+  /**
+   * Notes that the meta page of the last record is durable. It never rejects, and does not sync: without the note, a
+   * start only takes the loss of this one commit for a crash.
+   */
+  async confirm(): Promise<void> {
+    if (this.confirmation !== undefined) await this.file?.write([this.confirmation], this.end).catch(() => undefined);
   }
 
   async close(): Promise<void> {

@@ -22,6 +22,9 @@ import type { Slice } from './slice.ts';
  *
  * The parities of the added slots end the record. Each word has 2 bits for each of 16 slots, and a zero follows it. So
  * it looks like an empty run of removed slots. The records of earlier releases have no parities.
+ *
+ * A record is durable before its meta page. When the meta page is durable too, the confirmation follows the record: a
+ * copy of its CRC-32C, which the next record overwrites. Earlier releases take it for a torn record, and write none.
  */
 const metaAt = 8;
 const keptAt = metaAt + metaBytes;
@@ -44,6 +47,8 @@ export interface ChecksumRecord {
   readonly runs: Uint8Array;
   /** The position after the record. */
   readonly end: number;
+  /** The confirmation follows the record. Only the last record can have one. */
+  readonly isConfirmed: boolean;
 }
 
 /** A commit as its difference from the commit before. The lists have pairs of id and count. */
@@ -79,6 +84,9 @@ export async function encodeRecord(change: CommitChange, checksums: PageChecksum
   return bytes;
 }
 
+/** Returns the bytes that follow an encoded record when its commit is complete. */
+export const confirmationOf = (record: Uint8Array): Uint8Array => record.slice(0, 4);
+
 function writeWord(word: number, target: Uint8Array, position: number): number {
   writeUint32LE(word, target, position);
   return position + 4;
@@ -98,7 +106,8 @@ function recordAt(bytes: Uint8Array, start: number): ChecksumRecord | undefined 
   if (typeof meta !== 'object' || meta.stamp === undefined) return undefined;
   if (readUint32LE(bytes, start) !== crc32c(0, bytes, start + 4, end)) return undefined;
   const keptTxids = [0, 8].map((at) => readUint64LE(bytes, start + keptAt + at)).filter((txid) => txid > 0);
-  return { meta: meta as StampedMeta, keptTxids, runs: bytes.subarray(start + runsAt, end), end };
+  const isConfirmed = end + 4 <= bytes.length && readUint32LE(bytes, end) === readUint32LE(bytes, start);
+  return { meta: meta as StampedMeta, keptTxids, runs: bytes.subarray(start + runsAt, end), end, isConfirmed };
 }
 
 /** Returns the records of the checksum file of a database, up to the first damaged one. The file may be missing. */

@@ -157,7 +157,7 @@ test('a checksum file without parities stays valid, and gets them from the pages
   // Earlier releases end each record after its last removed run.
   const records: Uint8Array[] = [];
   const file = Buffer.from(await store.disk.readFile('/db.checksums'));
-  for (let start = 0; start < file.length; start += file.readUInt32LE(start + 4)) {
+  for (let start = 0; start + 4 < file.length; start += file.readUInt32LE(start + 4)) {
     let record = file.subarray(start, start + file.readUInt32LE(start + 4));
     let end = 128;
     while (record.readUInt32LE(end) !== 0) end += 8 + 4 * record.readUInt32LE(end + 4);
@@ -185,6 +185,35 @@ test('a checksum file without parities stays valid, and gets them from the pages
   assert.deepEqual(await readRounds((database) => write(database, 1, 1)), [1]);
   store.disk.rot('/db', position, 1);
   assert.deepEqual(await readRounds(), [1]);
+});
+
+test('the checksum file tells a lost commit from an interrupted one', async () => {
+  const marksOf = async (store: Store) => {
+    const database = await store.open();
+    await database.close();
+    const { last, newestCompleted, newestSaved } = database.marks;
+    return [last.index, newestCompleted.index, newestSaved.index];
+  };
+  const store = await new Store().fill(1);
+  const first = await store.disk.readFile('/db');
+  const database = await store.open();
+  await write(database, 2);
+  // The member does not stop, so nothing but the commit itself can confirm it.
+  store.disk.crash(new SeededRandom(1), 'process');
+  const second = await store.disk.readFile('/db');
+  await store.overwrite(0, first);
+  assert.deepEqual(await marksOf(store), [1, 2, 2]);
+
+  await store.overwrite(0, second);
+  const interrupted = await store.open();
+  let syncs = 0;
+  store.disk.onOperation = (kind, path) => (kind === 'datasync' && path === '/db' && ++syncs === 2 ? 'crash' : undefined);
+  await assert.rejects(write(interrupted, 3));
+  store.disk.onOperation = undefined;
+  store.disk.crash(new SeededRandom(1), 'synced');
+  assert.deepEqual(await marksOf(store), [2, 2, 3]);
+  await store.overwrite(0, first);
+  assert.deepEqual(await marksOf(store), [1, 2, 3]);
 });
 
 test('the stamp alone finds a flipped bit in an image', async () => {

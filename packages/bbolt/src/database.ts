@@ -152,12 +152,18 @@ export class Database {
   }
 
   /**
-   * The marks of the oldest kept commit, of the last commit, and of the newest commit in the checksum file at the
-   * opening. That commit is newer than the last one if a crash has interrupted it, or if the disk has lost it.
+   * The marks of the oldest kept commit, of the last commit, and of two commits in the checksum file at the opening.
+   * `newestSaved` can be newer than the last commit after a crash. `newestCompleted` is newer only if the file has lost
+   * commits.
    */
-  get marks(): { readonly oldest: CommitMark; readonly last: CommitMark; readonly newestSaved: CommitMark } {
-    const { oldestMark = noMark, mark = noMark, newestSavedMark = noMark } = this.checked ?? {};
-    return { oldest: oldestMark, last: mark, newestSaved: newestSavedMark };
+  get marks(): Readonly<Record<'oldest' | 'last' | 'newestSaved' | 'newestCompleted', CommitMark>> {
+    const { checked } = this;
+    return {
+      oldest: checked?.oldestMark ?? noMark,
+      last: checked?.mark ?? noMark,
+      newestSaved: checked?.newestSavedMark ?? noMark,
+      newestCompleted: checked?.newestCompletedMark ?? noMark,
+    };
   }
 
   /**
@@ -449,6 +455,7 @@ export class Database {
     // Write and sync are separate calls: a combined one may run on the event loop and block it while the disk is busy.
     if (!this.isReplaced) writeMs += await timeIo(this.clock, file.write([bytes], which * pageSize));
     writeMs += await timeIo(this.clock, file.datasync());
+    await checked?.confirm();
     const { rebalanceMs } = spill;
     const spillMs = spilledMs - startMs - rebalanceMs;
     this.lastCommitTimes = { rebalanceMs, spillMs, writeMs };

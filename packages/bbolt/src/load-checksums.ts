@@ -28,6 +28,7 @@ export interface LoadedChecksums {
     readonly firstEnd: number;
     readonly end: number;
     readonly newestMark: CommitMark;
+    readonly completedMark: CommitMark;
   };
 }
 
@@ -51,7 +52,10 @@ export async function loadChecksums(
   if (checksums.digest !== own.meta.stamp.digest) return undefined;
   // The next commit rewrites a file without parities, when the start has read them from the pages.
   const end = lacksParities(first) ? 0 : own.end;
-  const saved = { databasePath, firstEnd: first.end, end, newestMark: newest.meta.stamp.mark };
+  // A commit begins only when the commit before it is complete.
+  const completed = newest === own || newest.isConfirmed ? newest : (records.at(-2) ?? own);
+  const [newestMark, completedMark] = [newest.meta.stamp.mark, completed.meta.stamp.mark];
+  const saved = { databasePath, firstEnd: first.end, end, newestMark, completedMark };
   return { checksums, meta: own.meta, kept, saved };
 }
 

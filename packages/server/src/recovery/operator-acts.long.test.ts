@@ -58,6 +58,26 @@ test('a member says that it applies its log to an older copy of its database', a
   assert.match(String(machine.warnings), /older than its last checkpoint/);
 });
 
+test('a power cut at any step of a checkpoint does not look like an older copy of the database', async () => {
+  const start = new Machine();
+  await start.run((client) => client.put([['key', 'value']]));
+  for (let step = 0, hasCrashed = true; hasCrashed; step++) {
+    const machine = await start.clone();
+    await machine
+      .run(async (client) => {
+        await client.put([['key', 'newer']]);
+        // The stop makes the checkpoint.
+        machine.operationsLeft = step;
+      })
+      .catch((error: unknown) => assert.ok(machine.disk.isStopped, String(error)));
+    hasCrashed = machine.operationsLeft < 0;
+    machine.operationsLeft = Number.POSITIVE_INFINITY;
+    machine.disk.crash(new SeededRandom(step), 'synced');
+    assert.deepEqual((await machine.read()).values, { key: 'newer' });
+    assert.doesNotMatch(String(machine.warnings), /older/, `step ${step}`);
+  }
+});
+
 test('restored files beside a newer checksum file get the advice that lets the member start', async () => {
   const machine = new Machine();
   await machine.run((client) => client.put([['key', 'value']]));

@@ -86,7 +86,8 @@ export class StartChecks implements NodeObserver {
     const isSaved = latin1FromBytes(checksums.stored).includes(latin1FromBytes(meta.subarray(16)));
     if (!isSaved || !equalBytes(checksums.stored, checksums.written)) return;
     const state = this.of(node);
-    const image = { database: database.written, checksums: checksums.written, timeMs: node.scheduler.nowMs };
+    // The next record overwrites the confirmation of the last one.
+    const image = { database: database.written, checksums: checksums.written.subarray(0, -4), timeMs: node.scheduler.nowMs };
     state.images = [...this.recentImages(node), image];
   }
 

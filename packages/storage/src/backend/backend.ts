@@ -237,10 +237,10 @@ export interface Protection {
    * The index of the entry from which the log can repeat all changes after the oldest kept commit; 0 if it is unknown.
    */
   readonly keptIndex: number;
-  /**
-   * The log had made this entry durable before the opening. The index is above that of a file that has lost commits.
-   */
+  /** The log had made this entry durable before the opening. A crash may have interrupted its commit to the file. */
   readonly durableIndex: number;
+  /** A complete commit had this entry before the opening. The index is above that of a file that has lost commits. */
+  readonly checkpointIndex: number;
   /** The last request that the file contains. */
   readonly mark: CommitMark;
   /** @see Database.scrub */

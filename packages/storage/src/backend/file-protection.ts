@@ -47,6 +47,10 @@ export class FileProtection implements Protection {
     return this.deps.database().marks.newestSaved.index;
   }
 
+  get checkpointIndex(): number {
+    return this.deps.database().marks.newestCompleted.index;
+  }
+
   start(keep: KeepOptions): void {
     this.keep = keep;
     this.fileChanged();

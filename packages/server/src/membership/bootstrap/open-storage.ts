@@ -218,10 +218,10 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
     if (shown.appliedIndex === 0) checkDatabase(layout.database, requiredIndex, 0, lastIndex);
     else checkNewerChecksums(layout.database, requiredIndex, lastIndex);
     if (backend.protection === undefined) return;
-    const { durableIndex, mark } = backend.protection;
+    const { checkpointIndex, mark } = backend.protection;
     const marked = entries.findLast(({ index }) => index === mark.index);
     checkMark(layout.database, mark, marked && crc32c(0, marked.data));
-    if (durableIndex > backend.consistentIndex) {
+    if (checkpointIndex > backend.consistentIndex) {
       deps.logger.warn('the database is older than its last checkpoint; applying the log to it', {
         advice: recoverAdvice.olderDatabase('FILE'),
       });
