@@ -13,3 +13,12 @@ export function intervalEnd(rangeEnd: Uint8Array): KeyEnd | undefined {
 
 /** No key is smaller. */
 export const firstKey: Uint8Array = emptyBytes;
+
+/**
+ * No key of a client is smaller. The index has the empty key only for the record that raises the revision in a restore
+ * or a recovery.
+ */
+export const smallestKey: Uint8Array = new Uint8Array(1);
+
+/** Returns the start of an interval that has only keys of clients. */
+export const clientKeysFrom = (start: Uint8Array): Uint8Array => (start.length === 0 ? smallestKey : start);

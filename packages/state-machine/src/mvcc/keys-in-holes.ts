@@ -1,6 +1,6 @@
 import { utf8FromBytes } from '@quorate/base';
 import type { RevisionHole } from '@quorate/storage';
-import { firstKey } from './interval.ts';
+import { smallestKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
 import type { StoreState } from './store-state.ts';
 
@@ -16,7 +16,7 @@ export async function findKeysInHoles(
 ): Promise<string[]> {
   const keys: string[] = [];
   const isInHole = (hole: RevisionHole) => hole.has(index.foundMain, index.foundSub);
-  let from: Uint8Array | undefined = firstKey;
+  let from: Uint8Array | undefined = smallestKey;
   await slices.finish((slice) => {
     do {
       from = index.scanBatch(from as Uint8Array, openEnd, keysPerClockCheck, (id) => {

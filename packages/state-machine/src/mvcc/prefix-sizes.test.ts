@@ -1,19 +1,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { finishSteps, latin1FromBytes, latin1ToBytes, nextBelow, SeededRandom, silentLogger } from '@quorate/base';
+import {
+  emptyBytes,
+  finishSteps,
+  latin1FromBytes,
+  latin1ToBytes,
+  nextBelow,
+  openEnd,
+  SeededRandom,
+  silentLogger,
+} from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createMemoryBackend } from '@quorate/storage';
 import { measurePrefix, type PrefixSizesOptions, revisionsPerSearch, type SizedEntry } from './prefix-sizes.ts';
+import { RangeSizes } from './range-sizes.ts';
 import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
 import { recordOverheadBytes } from './superseded-records.ts';
 
 const all: PrefixSizesOptions = { prefix: '', separator: '/', depth: 1, limit: 100 };
 
-function newStore() {
-  const clock = new NodeClock();
-  const deps = { backend: createMemoryBackend({ clock }), clock, logger: silentLogger };
+function newStore(clock = new NodeClock(), backend = createMemoryBackend({ clock })) {
+  const deps = { backend, clock, logger: silentLogger };
   return openStore({ ...deps, random: new SeededRandom(1) }, { compactionPauseMs: 0 });
 }
 
@@ -76,6 +85,19 @@ test('the sizes of prefixes equal the sums of the records in the database', asyn
       assert.deepEqual(finishSteps(measurePrefix(store, options)), naiveSizes(store, options), context);
     }
   }
+});
+
+test('the record that raises the revision in a recovery counts as no key', async () => {
+  const before = await newStore();
+  put(before, '\0', 1);
+  before.backend.putRevision(1_000_000_000, 0, false, emptyBytes);
+  const store = await newStore(undefined, before.backend);
+  const sizes = finishSteps(measurePrefix(before, all));
+  assert.deepEqual([store.currentRevision, store.keyCount, sizes.total.keys], [1_000_000_000, 1, 1]);
+  assert.deepEqual(finishSteps(measurePrefix(store, all)), sizes);
+  const [limited] = new RangeSizes(store).track([{ key: '', end: openEnd }]);
+  await store.slices.finish(() => limited?.keys !== 0);
+  assert.deepEqual([limited?.keys, limited?.bytes], [1, sizes.total.liveBytes]);
 });
 
 test('many keys, a long history of one key, and large old values each take many steps', async () => {

@@ -1,6 +1,6 @@
 import { prefixRangeEnd, type Sizes } from '@quorate/api';
 import { latin1ToBytes, type Steps } from '@quorate/base';
-import { intervalEnd } from './interval.ts';
+import { clientKeysFrom, intervalEnd } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
 import type { MvccStore } from './store.ts';
 import { recordOverheadBytes } from './superseded-records.ts';
@@ -44,8 +44,9 @@ export function* measurePrefix(store: MvccStore, options: PrefixSizesOptions): S
   const { index, superseded } = store;
   const tree = new SizeTree(options);
   const history = new HistoryReader(store);
-  let next: Uint8Array | undefined = latin1ToBytes(options.prefix);
-  const end = intervalEnd(prefixRangeEnd(next)) ?? openEnd;
+  const prefix = latin1ToBytes(options.prefix);
+  const end = intervalEnd(prefixRangeEnd(prefix)) ?? openEnd;
+  let next: Uint8Array | undefined = clientKeysFrom(prefix);
   while (next !== undefined) {
     const from: Uint8Array = next;
     const batch: { readonly key: string; readonly liveBytes: number; readonly hasHistory: boolean }[] = [];

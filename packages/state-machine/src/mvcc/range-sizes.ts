@@ -1,5 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { type Interval, IntervalTree, latin1FromBytes, latin1ToBytes, openEnd, type Steps } from '@quorate/base';
+import { clientKeysFrom } from './interval.ts';
 import { openEnd as openKeyEnd } from './key-index/index.ts';
 import { recordLengthOf } from './key-value.ts';
 import type { MvccStore } from './store.ts';
@@ -74,7 +75,7 @@ export class RangeSizes {
     const { index, superseded } = this.store;
     const end = range.end === openEnd ? openKeyEnd : latin1ToBytes(range.end);
     while (range.isTracked && range.countedEnd !== range.end) {
-      const next = index.scanBatch(latin1ToBytes(range.countedEnd), end, keysPerStep, (id) => {
+      const next = index.scanBatch(clientKeysFrom(latin1ToBytes(range.countedEnd)), end, keysPerStep, (id) => {
         if (!index.isLive(id)) return;
         range.keys++;
         range.bytes += superseded.liveBytes(id);

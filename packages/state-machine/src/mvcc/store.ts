@@ -26,7 +26,7 @@ import {
   type StoreEvent,
 } from './contract.ts';
 import { findFirstChange } from './first-change.ts';
-import { intervalEnd } from './interval.ts';
+import { firstKey, intervalEnd } from './interval.ts';
 import { KeyIndex } from './key-index/index.ts';
 import { isWorthSharing, KeyValueEncoder, KeyValueFields } from './key-value.ts';
 import { PageCounts } from './page-counts.ts';
@@ -198,7 +198,8 @@ export class MvccStore implements History, StoreState {
 
   /** Returns the number of keys that exist now. */
   get keyCount(): number {
-    return this.index.liveCount;
+    // The record that raises the revision in a restore has the empty key, which no client can read.
+    return this.index.liveCount - Number(this.liveId(firstKey, 0, 0) !== 0);
   }
 
   /** Estimates the memory of the index. A key with a lease is also a string in two tables. */

@@ -10,6 +10,7 @@ import {
 } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
 import type { History } from '../mvcc/contract.ts';
+import { clientKeysFrom } from '../mvcc/interval.ts';
 import { brokenPinError } from '../mvcc/pins.ts';
 import { type EventBatch, WatchFlags } from './event-batch.ts';
 import { type HeldBudget, type HeldResponse, HeldResponses } from './held-responses.ts';
@@ -99,9 +100,6 @@ interface KeyInterval {
   readonly end: string;
 }
 
-/** An empty key in a request stands for this one. */
-const smallestKey = new Uint8Array(1);
-
 /** Returns `undefined` when the interval is empty. A range end of `\0` means that there is no end. */
 function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval | undefined {
   const from = latin1FromBytes(key);
@@ -184,7 +182,7 @@ export class WatchStream {
   create(request: WatchCreate): boolean {
     const current = this.hub.history.currentRevision;
     if (request.startRevision < 0) return this.rejectCreate(watchCancelReason.compacted);
-    const key = request.key.length === 0 ? smallestKey : request.key;
+    const key = clientKeysFrom(request.key);
     const denial = this.options.authorize?.(key, request.rangeEnd);
     if (denial !== undefined) return this.rejectCreate(denial);
     const interval = intervalOf(key, request.rangeEnd);
