@@ -134,28 +134,51 @@ export const pageChecksum: PageChecksum = (bytes, start, size) => {
 
 /**
  * Flips the one bit with which a page has this checksum. The mixes are reversible, so the checksum determines each word
- * if all other words are right. Two bits never look like one. Other damage does in one of 260,000 pages of 4 KiB.
+ * if all other words are right. Other damage looks like one bit in one of 260,000 pages of 4 KiB.
+ *
+ * The parity excludes two flipped bits. Without it, one bit in six is ambiguous: two other bits of its column give
+ * the same checksum.
+ * @param onAmbiguous with this callback, an ambiguous bit is flipped too
  * @returns false if the parity shows no flipped bit, or if no bit or several bits fit
  */
-export function flipBack(page: Uint8Array, checksum: number, parity: number): boolean {
-  if (parity === Parity.unknown || parity === plainParity(page) || page.every((byte) => byte === 0)) return false;
+export function flipBack(page: Uint8Array, checksum: number, parity: number, onAmbiguous?: () => void): boolean {
+  if (parity === plainParity(page) || page.every((byte) => byte === 0)) return false;
   const wordsOf = (column: number) =>
     Array.from({ length: page.length / rowBytes }, (_, row) => readUint32LE(page, row * rowBytes + 4 * column));
   const table = Array.from({ length: columns }, (_, column) => wordsOf(column));
   const sums = table.map((words, column) => words.reduce(mixWord, column + 1));
-  const bits: number[] = [];
-  for (const [column, sum] of replacementsOf(sums, 0, checksum).entries()) {
-    const words = table[column] as number[];
-    for (const [row, word] of replacementsOf(words, column + 1, sum).entries()) {
-      const change = word ^ (words[row] as number);
-      if (change !== 0 && (change & (change - 1)) === 0)
-        bits.push(8 * (row * rowBytes + 4 * column) + 31 - Math.clz32(change));
-    }
+  const wanted = replacementsOf(sums, 0, checksum);
+  const [found, other] = table.flatMap((words, column) =>
+    fittingBits(words, column + 1, wanted[column] as number).map((bit) => ({ words, column, bit })),
+  );
+  if (found === undefined || other !== undefined) return false;
+  const { words, column, bit } = found;
+  if (parity === Parity.unknown && hasFittingPair(words, column + 1, wanted[column] as number)) {
+    if (onAmbiguous === undefined) return false;
+    onAmbiguous();
   }
-  const [bit] = bits;
-  if (bit === undefined || bits.length > 1) return false;
-  page[bit >>> 3] = (page[bit >>> 3] as number) ^ (1 << (bit & 7));
+  const at = (bit >>> 5) * rowBytes + 4 * column + ((bit & 31) >>> 3);
+  page[at] = (page[at] as number) ^ (1 << (bit & 7));
   return true;
+}
+
+/** Returns each bit whose flip makes the words mix from `first` to `last`, as 32 times its row plus its place. */
+function fittingBits(words: readonly number[], first: number, last: number): number[] {
+  const bits: number[] = [];
+  for (const [row, word] of replacementsOf(words, first, last).entries()) {
+    const change = word ^ (words[row] as number);
+    if (change !== 0 && (change & (change - 1)) === 0) bits.push(32 * row + 31 - Math.clz32(change));
+  }
+  return bits;
+}
+
+/** Tells whether the flips of any two bits make the words mix from `first` to `last`. */
+function hasFittingPair(words: readonly number[], first: number, last: number): boolean {
+  return words.some((word, row) => {
+    for (let place = 0; place < 32; place++)
+      if (fittingBits(words.with(row, word ^ (1 << place)), first, last).length > 0) return true;
+    return false;
+  });
 }
 
 /** Returns for each word the value that it alone would need, so that the words mix from `first` to `last`. */

@@ -147,10 +147,6 @@ function paritiesOf(runs: Uint8Array): Uint8Array {
   return runs.subarray(at);
 }
 
-/** Tells whether an earlier release has written the record. */
-export const lacksParities = ({ runs }: ChecksumRecord): boolean =>
-  readUint32LE(runs, 0) !== 0 && paritiesOf(runs).length === 0;
-
 export async function visitSlots({ runs }: ChecksumRecord, visitor: SlotVisitor, slice: Slice): Promise<void> {
   let at = 0;
   const read = () => {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c, type DiskFile, MemoryDisk, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { type DiskFile, MemoryDisk, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { withoutParities } from '@quorate/harness';
 import { Database } from './database.ts';
 import type { DatabaseOptions } from './database-options.ts';
 import { copyCommit, findCommits } from './intact-commits.ts';
@@ -152,39 +153,39 @@ test('an intact page that is old counts as damaged, with and without the checksu
   await assert.rejects(store.open(), corrupt);
 });
 
-test('a checksum file without parities stays valid, and gets them from the pages', async () => {
-  const store = await new Store().fill(1);
-  // Earlier releases end each record after its last removed run.
-  const records: Uint8Array[] = [];
-  const file = Buffer.from(await store.disk.readFile('/db.checksums'));
-  for (let start = 0; start + 4 < file.length; start += file.readUInt32LE(start + 4)) {
-    let record = file.subarray(start, start + file.readUInt32LE(start + 4));
-    let end = 128;
-    while (record.readUInt32LE(end) !== 0) end += 8 + 4 * record.readUInt32LE(end + 4);
-    for (end += 4; end < record.length && record.readUInt32LE(end + 4) !== 0; ) end += 8;
-    record = Buffer.from(record.subarray(0, end));
-    record.writeUInt32LE(end, 4);
-    record.writeUInt32LE(crc32c(0, record, 4), 0);
-    records.push(record);
-  }
-  await store.disk.remove('/db.checksums');
-  await store.overwrite(0, Buffer.concat(records), '/db.checksums');
-  const readRounds = async (change?: (database: Database) => Promise<void>) => {
+test('checksums without parities restore a bit, and get the parities from the pages', async () => {
+  // After a downgrade, only the later records have no parities.
+  for (const firstRecord of [0, 1]) {
+    const store = await new Store().fill(1);
+    const whole = await store.disk.readFile('/db');
+    const checksums = withoutParities(await store.disk.readFile('/db.checksums'), firstRecord);
+    await store.disk.remove('/db.checksums');
+    await store.overwrite(0, checksums, '/db.checksums');
+    const readRounds = async (options?: DatabaseOptions) => {
+      const database = await store.open(options);
+      return Promise.resolve(database)
+        .then(roundsIn)
+        .finally(() => database.close());
+    };
+    const word = ((await store.positionOf('value-90-1')) + 16) & ~3;
+    store.disk.rot('/db', word, 1);
+    assert.deepEqual(await readRounds(), [1]);
+    assert.ok(Buffer.from(whole).equals(await store.disk.readFile('/db')));
+
+    const flipAmbiguousBit = () => store.disk.rot('/db', word + 3, 0x80);
+    flipAmbiguousBit();
+    await assert.rejects(readRounds(), corrupt);
+    const pages = new Set<number>();
+    assert.deepEqual(await readRounds({ onAmbiguousBit: (id) => pages.add(id) }), [1]);
+    assert.deepEqual([...pages], [Math.floor(word / pageSize)]);
+
     const database = await store.open();
-    const rounds = roundsIn(database);
-    await change?.(database);
+    roundsIn(database);
+    await write(database, 1, 1);
     await database.close();
-    return rounds;
-  };
-  const position = await store.positionOf('value-90-1');
-  store.disk.rot('/db', position, 1);
-  const damaged = await store.open();
-  assert.throws(() => roundsIn(damaged), corrupt);
-  await damaged.close();
-  store.disk.rot('/db', position, 1);
-  assert.deepEqual(await readRounds((database) => write(database, 1, 1)), [1]);
-  store.disk.rot('/db', position, 1);
-  assert.deepEqual(await readRounds(), [1]);
+    flipAmbiguousBit();
+    assert.deepEqual(await readRounds(), [1]);
+  }
 });
 
 test('the checksum file tells a lost commit from an interrupted one', async () => {
@@ -207,7 +208,8 @@ test('the checksum file tells a lost commit from an interrupted one', async () =
   await store.overwrite(0, second);
   const interrupted = await store.open();
   let syncs = 0;
-  store.disk.onOperation = (kind, path) => (kind === 'datasync' && path === '/db' && ++syncs === 2 ? 'crash' : undefined);
+  store.disk.onOperation = (kind, path) =>
+    kind === 'datasync' && path === '/db' && ++syncs === 2 ? 'crash' : undefined;
   await assert.rejects(write(interrupted, 3));
   store.disk.onOperation = undefined;
   store.disk.crash(new SeededRandom(1), 'synced');

@@ -32,6 +32,11 @@ export interface DatabaseOptions extends FileOptions {
    * that asks for it then restores the bit.
    */
   readonly restoresBits?: boolean;
+  /**
+   * The checksums of an earlier release have no parities, so two other flipped bits can explain the same damage. The
+   * database restores such a bit only with this callback, which gets the page.
+   */
+  readonly onAmbiguousBit?: ((pageId: number) => void) | undefined;
   /** The database calls it with the error for a damaged page, before it throws that error. */
   readonly onDamage?: (error: Error) => void;
   /** The database calls it after it has written a damaged page again with its right content. */

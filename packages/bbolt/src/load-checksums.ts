@@ -1,13 +1,6 @@
-import type { Disk, DiskFile } from '@quorate/base';
+import { type Disk, type DiskFile, Parity } from '@quorate/base';
 import { checkPages } from './check.ts';
-import {
-  findRecord,
-  lacksParities,
-  readChecksumRecords,
-  type StampedMeta,
-  updaterOf,
-  visitSlots,
-} from './checksum-records.ts';
+import { findRecord, readChecksumRecords, type StampedMeta, updaterOf, visitSlots } from './checksum-records.ts';
 import { bboltError } from './errors.ts';
 import { readFreelist } from './freelist.ts';
 import type { KeptCommit } from './kept-commits.ts';
@@ -45,13 +38,19 @@ export async function loadChecksums(
   if (first === undefined || own === undefined || newest === undefined) return undefined;
   const checksums = new PageChecksums(meta.pageSize, meta.highWaterMark);
   const kept: KeptCommit[] = [];
+  const { added, removed } = updaterOf(checksums);
+  let lacksParities = false;
+  const addSlot: typeof added = (id, checksum, parity) => {
+    lacksParities ||= parity === Parity.unknown;
+    added(id, checksum, parity);
+  };
   for (const record of records.slice(0, position + 1)) {
-    await visitSlots(record, updaterOf(checksums), slice);
+    await visitSlots(record, { added: addSlot, removed }, slice);
     if (own.keptTxids.includes(record.meta.txid)) kept.push({ meta: record.meta, used: checksums.used.copy() });
   }
   if (checksums.digest !== own.meta.stamp.digest) return undefined;
-  // The next commit rewrites a file without parities, when the start has read them from the pages.
-  const end = lacksParities(first) ? 0 : own.end;
+  // The next commit rewrites a file that lacks any parity, when the start has read the parities from the pages.
+  const end = lacksParities ? 0 : own.end;
   // A commit begins only when the commit before it is complete.
   const completed = newest === own || newest.isConfirmed ? newest : (records.at(-2) ?? own);
   const [newestMark, completedMark] = [newest.meta.stamp.mark, completed.meta.stamp.mark];

@@ -34,6 +34,7 @@ export async function openPages(deps: DatabaseDeps, path: string, options: Datab
     const hasChecksums = options.checksums ?? meta.stamp !== undefined;
     const loaded = hasChecksums ? await findChecksums(deps, file, meta, slice, options.onProgress) : undefined;
     pager.checksums = loaded?.checksums;
+    if (loaded !== undefined) loaded.checksums.onAmbiguousBit = options.onAmbiguousBit;
     free.holdPagesOf(loaded?.kept.map(({ used }) => used) ?? []);
     const needsFreePages = options.readOnly !== true || meta.freelistId !== undefined;
     const freelistSlots = needsFreePages ? await findFreePages(pager, meta, free, slice, options.onProgress) : 0;

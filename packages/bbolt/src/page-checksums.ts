@@ -12,6 +12,8 @@ export class PageChecksums {
   readonly used: PageSet;
   /** The sum of a term for each used slot. The stamp of the commit has the same number. */
   digest = 0;
+  /** @see DatabaseOptions.onAmbiguousBit */
+  onAmbiguousBit: ((id: number) => void) | undefined;
   private sums: Uint32Array;
   private parities: Uint8Array;
   private found = new Uint32Array(0);
@@ -107,7 +109,8 @@ export class PageChecksums {
 
   /** Restores a flipped bit in `slot`. @returns false if the slot has other damage */
   flipBack(id: number, slot: Uint8Array): boolean {
-    return slot.length === this.pageSize && flipBack(slot, this.get(id), this.parity(id));
+    const onAmbiguous = this.onAmbiguousBit?.bind(undefined, id);
+    return slot.length === this.pageSize && flipBack(slot, this.get(id), this.parity(id), onAmbiguous);
   }
 
   /** Returns the error for the first slot in `bytes` that is damaged. */

@@ -11,3 +11,4 @@ export * from './programs.ts';
 export * from './server.ts';
 export { tampered } from './tampered.ts';
 export * from './volume.ts';
+export { withoutParities } from './without-parities.ts';

@@ -16,8 +16,15 @@ export interface Copy {
   readonly sizes: Space;
   /** The last change of the files, by the clock of their machine. It is shown, and decides nothing. */
   readonly modifiedMs?: number | undefined;
-  /** A start would heal this damage without a loss. `contents` describes the files after that. */
-  readonly healable?: (Damage & { readonly space: Space; readonly hasFlippedBits?: boolean }) | undefined;
+  /** A healing repairs this damage without a loss. `contents` describes the files after that. */
+  readonly healable?:
+    | (Damage & {
+        readonly space: Space;
+        readonly hasFlippedBits?: boolean;
+        /** Two other bits would explain the damage of these pages too, so a start does not restore their bits. */
+        readonly ambiguousPages?: readonly number[];
+      })
+    | undefined;
   /** Someone has copied a saved snapshot over the database. The text names the choices. */
   readonly placedSnapshot?: string | undefined;
 }

@@ -21,15 +21,25 @@ import { askForChoice, backupText, refused, startText, type Verdict } from './ve
 export function planRecovery(findings: Findings): Verdict {
   const verdict = chooseRecovery(findings);
   if (findings.own.healable === undefined) return verdict;
-  const { space } = findings.own.healable;
+  const { space, ambiguousPages = [] } = findings.own.healable;
+  const doubts = ambiguousPages.map(ambiguousBitText);
   if (verdict.kind === 'needless') {
-    const summary = 'heal the files from what is intact in them, as a start of Quorate does by itself';
+    const summary = `heal the files from what is intact in them${doubts.length > 0 ? '' : ', as a start of Quorate does by itself'}`;
     const work = { kind: 'continue', rebuilds: false, forces: false } as const;
-    return { kind: 'plan', summary, losses: [], next: startText, work, space, heals: true, leavesFiles: true };
+    return { kind: 'plan', summary, losses: doubts, next: startText, work, space, heals: true, leavesFiles: true };
   }
   if (verdict.kind !== 'plan' || verdict.work.kind !== 'continue' || verdict.work.source !== undefined) return verdict;
-  return { ...verdict, summary: `heal the files, ${verdict.summary}`, space, heals: true };
+  return {
+    ...verdict,
+    summary: `heal the files, ${verdict.summary}`,
+    losses: [...doubts, ...verdict.losses],
+    space,
+    heals: true,
+  };
 }
+
+const ambiguousBitText = (page: number): string =>
+  `The plan restores one flipped bit in page ${page}. The checksums of an earlier release cannot exclude that two other bits have flipped instead. That is unlikely, but the page would then have wrong data. To drop the page instead, add --salvage.`;
 
 function chooseRecovery(findings: Findings): Verdict {
   const { own, choice, others, ownUrls } = findings;

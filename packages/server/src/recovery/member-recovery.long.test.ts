@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyBytes, SeededRandom, utf8FromBytes } from '@quorate/base';
+import { withoutParities } from '@quorate/harness';
 import { copyFile, layoutOf } from '@quorate/storage';
 import { clusterFlag, copyTree, databasePath, Machine } from '../testing/machine.ts';
 import type { MemberRecoveryOptions } from './member-recovery.ts';
@@ -141,6 +142,29 @@ test('a single member whose log cannot heal a flipped bit keeps its history, as 
   assert.deepEqual(await machine.read(), before);
   await other.zero(databasePath, 'key');
   assert.doesNotMatch(await other.recover({ isDryRun: true }).catch(String), /heal the files/);
+});
+
+test('a restored directory without parities loses no key to a flipped bit, and only an operator accepts a doubt', async () => {
+  const start = new Machine();
+  await start.run((client) => client.put([['key', 'value'.padEnd(300, '.')]]));
+  await copyFile(start.disk, databasePath, '/saved.db');
+  await start.recover({ keep: { kind: 'snapshot', text: '/saved.db', path: '/saved.db' } });
+  const before = await start.read();
+  const checksums = `${databasePath}.checksums`;
+  await start.write(checksums, withoutParities(await start.disk.readFile(checksums)));
+  const flipped = async (byte: number, mask: number) => {
+    const machine = await start.clone();
+    const content = Buffer.from(await machine.disk.readFile(databasePath));
+    for (let at = content.indexOf('value'); at >= 0; at = content.indexOf('value', at + 1))
+      machine.disk.rot(databasePath, ((at + 200) & ~3) + byte, mask);
+    return machine;
+  };
+  assert.deepEqual(await (await flipped(0, 1)).read(), before);
+  // Two bits of the next row give the same checksum as the highest bit of a word.
+  const ambiguous = await flipped(3, 0x80);
+  await assert.rejects(ambiguous.open(), /quorate recover/);
+  assert.match(await ambiguous.recover(), /restores one flipped bit in page \d+.*two other bits/);
+  assert.deepEqual(await ambiguous.read(), before);
 });
 
 test('no member starts on a directory whose recovery is unfinished', async () => {

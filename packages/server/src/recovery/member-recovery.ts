@@ -240,8 +240,11 @@ export class MemberRecovery {
   /** @returns why the healing has failed */
   private async heal({ healable }: Copy): Promise<string | undefined> {
     const { deps, config, layout } = this;
-    if (healable?.hasFlippedBits === true)
-      return (await restoreFlippedBits(deps, layout.database)) ? undefined : 'the database has no flipped bit';
+    if (healable?.hasFlippedBits === true) {
+      // The plan has named the ambiguous bits.
+      const isRestored = await restoreFlippedBits(deps, layout.database, () => {});
+      return isRestored ? undefined : 'the database has no flipped bit';
+    }
     return healDirectory(deps, repairConfigOf(config), layout, healable?.place === 'log' ? 'log' : 'database');
   }
 
@@ -328,10 +331,14 @@ export class MemberRecovery {
     const mayHaveBits = contents.damage.place === 'database' && !found.hasOtherMembers;
     const first = { ...found, healing: undefined, bits: mayHaveBits ? ('untried' as const) : undefined };
     let restored: Copy | undefined;
+    const ambiguousPages: number[] = [];
     const restoreBits = async () => {
-      const copy = await withRestoredBits(deps, layout, await this.makeStaging()).catch((error: unknown) => {
-        if (!isUnreadable(error)) throw error;
-      });
+      const staged = await this.makeStaging();
+      const copy = await withRestoredBits(deps, layout, staged, (page) => ambiguousPages.push(page)).catch(
+        (error: unknown) => {
+          if (!isUnreadable(error)) throw error;
+        },
+      );
       restored = copy === undefined ? undefined : await this.read(copy);
       return restored !== undefined && restored.contents.damage === undefined;
     };
@@ -350,7 +357,7 @@ export class MemberRecovery {
       const { healing, bits } = findings;
       const healed = healing !== undefined && 'space' in healing ? healing.contents : restored?.contents;
       if (plan.kind !== 'heal' || healed === undefined) return own;
-      const healable = { ...contents.damage, space: plan.space, hasFlippedBits: bits === 'restored' };
+      const healable = { ...contents.damage, space: plan.space, hasFlippedBits: bits === 'restored', ambiguousPages };
       return { ...own, contents: healed, healable };
     } catch (error) {
       if (!isNoSpace(error)) throw error;

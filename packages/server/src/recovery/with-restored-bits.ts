@@ -11,6 +11,7 @@ export async function withRestoredBits(
   { disk, clock }: Pick<DatabaseDeps, 'disk' | 'clock'>,
   layout: DataDirectoryLayout,
   staged: DataDirectoryLayout,
+  onAmbiguousBit: (page: number) => void,
 ): Promise<DataDirectoryLayout | undefined> {
   const { database } = staged;
   const checksums = checksumPathOf(layout.database);
@@ -18,6 +19,7 @@ export async function withRestoredBits(
   await touchDirectory(disk, staged.snap);
   await copyFile(disk, layout.database, database);
   await copyFile(disk, checksums, checksumPathOf(database));
-  const isRestored = await restoreFlippedBits({ disk, clock, logger: silentLogger, metrics: noMetrics }, database);
+  const quiet = { disk, clock, logger: silentLogger, metrics: noMetrics };
+  const isRestored = await restoreFlippedBits(quiet, database, onAmbiguousBit);
   return isRestored ? { ...layout, database } : undefined;
 }

@@ -87,7 +87,11 @@ export class StartChecks implements NodeObserver {
     if (!isSaved || !equalBytes(checksums.stored, checksums.written)) return;
     const state = this.of(node);
     // The next record overwrites the confirmation of the last one.
-    const image = { database: database.written, checksums: checksums.written.subarray(0, -4), timeMs: node.scheduler.nowMs };
+    const image = {
+      database: database.written,
+      checksums: checksums.written.subarray(0, -4),
+      timeMs: node.scheduler.nowMs,
+    };
     state.images = [...this.recentImages(node), image];
   }
 

@@ -35,13 +35,19 @@ const reportMended = (deps: Pick<DatabaseDeps, 'logger' | 'metrics'>, path: stri
   deps.logger.warn('found a damaged page on the disk, and wrote it again with its right content', fields);
 };
 
-/** Restores the flipped bits of a database that is not open. @returns false if it has none */
+/**
+ * Restores the flipped bits of a database that is not open.
+ * @param onAmbiguousBit see `DatabaseOptions`. Only an operator may accept such a bit.
+ * @returns false if it has none
+ */
 export async function restoreFlippedBits(
   deps: Pick<DatabaseDeps, 'disk' | 'clock' | 'logger' | 'metrics'>,
   path: string,
+  onAmbiguousBit?: (page: number) => void,
 ): Promise<boolean> {
   if (!(await deps.disk.exists(path))) return false;
-  const options = { checksums: true, mustExist: true, lockTimeoutMs: 0, onMended: reportMended(deps, path) };
+  const onMended = reportMended(deps, path);
+  const options = { checksums: true, mustExist: true, lockTimeoutMs: 0, onMended, onAmbiguousBit };
   const database = await Database.open(deps, path, options).catch((error: unknown) => {
     if (damageShownBy(error) === undefined) throw error;
   });
