@@ -87,6 +87,23 @@ test('loadNewest() returns the newest snapshot that the log has recorded, and re
   assert.deepEqual(await store.purge(1), ['0000000000000001-000000000000000a.snap']);
 });
 
+test('a torn snapshot file counts as broken only if the log has recorded it', async () => {
+  const { disk, deps } = await start();
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const store = new SnapshotStore({ ...deps, logger }, directory);
+  const [older, newer] = [snapshotAt(5, 1), snapshotAt(9, 1)];
+  for (const isRecorded of [false, true]) {
+    for (const snapshot of [older, newer]) await store.save(snapshot);
+    const [kept, torn] = await store.names();
+    disk.cut(`${directory}/${torn}`, 0);
+    const loaded = await store.loadNewest(isRecorded ? [older.metadata, newer.metadata] : [older.metadata]);
+    assert.equal(loaded?.metadata.index, 5);
+    assert.deepEqual(await disk.list(directory), isRecorded ? [kept, `${torn}.broken`] : [kept]);
+    assert.equal(warnings.length > 0, isRecorded);
+  }
+});
+
 test('a file that cannot be removed does not stop the removal of the others', async () => {
   const { disk, store } = await start();
   for (const index of [1, 2, 3, 4]) await store.save(snapshotAt(index, 1));

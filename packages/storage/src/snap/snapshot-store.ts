@@ -99,11 +99,12 @@ export class SnapshotStore {
 
   /**
    * Returns the newest readable snapshot; with `recorded`, the newest of those that the log has recorded. A snapshot
-   * that cannot be read is renamed to `.broken`, and the previous one is tried.
+   * that cannot be read is renamed to `.broken`, and the previous one is tried. If it is newer than all recorded ones,
+   * a crash has interrupted its save, and it is removed instead.
    */
   async loadNewest(recorded?: readonly WalSnapshot[]): Promise<Snapshot | undefined> {
     for (const name of (await this.names()).reverse()) {
-      const snapshot = await this.read(name);
+      const snapshot = await this.read(name, recorded);
       if (snapshot === undefined) continue;
       const { index, term } = snapshot.metadata;
       if (recorded === undefined || recorded.some((record) => record.index === index && record.term === term))
@@ -120,12 +121,16 @@ export class SnapshotStore {
     return (await this.deps.disk.list(this.directory)).filter((name) => name.endsWith(suffix));
   }
 
-  private async read(name: string): Promise<Snapshot | undefined> {
+  private async read(name: string, recorded: readonly WalSnapshot[] | undefined): Promise<Snapshot | undefined> {
     const { disk, logger } = this.deps;
     const path = `${this.directory}/${name}`;
     try {
       return decodeSnapshotFile(await disk.readFile(path));
     } catch (error) {
+      if (recorded?.every(({ term, index }) => snapshotName(term, index) < name) === true) {
+        await removeFiles(this.deps, this.directory, [name], 'removed a leftover file');
+        return undefined;
+      }
       logger.warn('failed to read a snap file', {
         path,
         error: messageOf(error),
