@@ -66,6 +66,12 @@ need_etcd() {
   export QUORATE_NO_SKIPS=1
 }
 
+need_volumes() {
+  need_debian mkfs.ext4:e2fsprogs xfs_io:xfsprogs nsenter:util-linux
+  need_build
+  export QUORATE_NO_SKIPS=1
+}
+
 need_etcd_tests() { need_etcd e2e.test common.test robustness.test; }
 
 need_packages() {

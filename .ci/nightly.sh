@@ -2,9 +2,9 @@
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
 nightly_parts='longest_tests whole_promise random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations
-  platforms interfaces clients clusters agreement_old agreement_new disks mistakes autopilot backup autopilot_soak
-  leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production production_soak api_server
-  chart chart_changes kubeadm'
+  platforms interfaces clients clusters agreement_old agreement_new disks power_cuts mistakes autopilot backup
+  autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production
+  production_soak api_server chart chart_changes kubeadm'
 
 # Takes hours, so it goes on after a failure.
 stage_nightly() {
@@ -95,6 +95,11 @@ stage_agreement_old() {
 stage_agreement_new() {
   need_etcd etcd-3.5.21 etcd-3.6.0 etcd-3.6.18 etcd-3.7.0 etcd-3.7.5
   suite agreement --mix-with etcd-3.5.21,etcd35,etcd-3.6.0,etcd-3.6.18,etcd-3.7.0,etcd-3.7.5
+}
+
+stage_power_cuts() {
+  need_volumes
+  suite power-cuts --rounds 100
 }
 
 with_etcd() {

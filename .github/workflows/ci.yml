@@ -43,6 +43,7 @@ jobs:
           - agreement_old
           - agreement_new
           - disks
+          - power_cuts
           - mistakes
           - autopilot
           - backup

@@ -23,7 +23,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --dns-seconds n          lifetime of DNS records in the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the suites grpc and agreement (default 6000)
-  --rounds n               rounds of the suites kill, replica and full-disk, and damages of each group in the suite damage (default 20)
+  --rounds n               rounds of the suites kill, replica, full-disk and power-cuts, and damages of each group in the suite damage (default 20)
   --faults n               faults of the suite twin (default 200)
   --etcd-every n           the suite damage runs etcd and bbolt surgery on every nth damage (default 10; 0 for none)
 ${soakUsage}
@@ -35,7 +35,7 @@ ${soakUsage}
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --fault name             the suite robustness injects only this fault, such as MemberReplace, --rounds times
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, lease-times, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage, full-disk, guards and twin
+  --quick                  run only the CI tests of the suites grpc, auth, tls, mixed, lease-times, kill, upstream, robustness, mistakes, autopilot, backup, agreement, damage, full-disk, power-cuts, guards and twin
   --keep                   keep scratch directories
   --help`;
 

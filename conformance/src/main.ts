@@ -33,7 +33,11 @@ async function main(): Promise<number> {
   process.once('exit', () => cleanUp(keep));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   // These suites need no Go program or build their own. CI runs `replica` while it still builds the programs.
-  if (options.suites.some((name) => !['replica', 'autopilot-soak', 'guards', 'full-disk', 'monitoring'].includes(name)))
+  if (
+    options.suites.some(
+      (name) => !['replica', 'autopilot-soak', 'guards', 'full-disk', 'power-cuts', 'monitoring'].includes(name),
+    )
+  )
     buildMissingPrograms(report);
   await runSuites(options, report);
   return report.finish();

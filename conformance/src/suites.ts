@@ -29,6 +29,7 @@ import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
 import { runMonitoringSuite } from './monitoring/suite.ts';
 import type { Options } from './options.ts';
+import { runPowerCutsSuite } from './power-cuts/suite.ts';
 import { runProductionSoak } from './production/soak/suite.ts';
 import { runProductionSuite } from './production/suite.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
@@ -69,6 +70,7 @@ export const suites = {
   kill: slow(runKillSuite),
   damage: slow(runDamageSuite),
   'full-disk': slow(runFullDiskSuite),
+  'power-cuts': slow(runPowerCutsSuite),
   mistakes: slow(runMistakesSuite),
   autopilot: slow(runAutopilotSuite),
   'autopilot-soak': slow(runAutopilotSoak),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { run, serverProgram } from '@quorate/harness';
-import { eventually, type Host, type Site, succeeds } from './site.ts';
+import { eventually, type Host, type Site, succeeds } from '../support/volume-site.ts';
 
 /** Fills the volume of a member at a certain moment. The suite empties all volumes afterwards. */
 export interface Round {

@@ -1,10 +1,18 @@
 import { CleanupStack } from '@quorate/base';
-import type { FileSystem, SmallVolume } from '@quorate/harness';
+import { type FileSystem, SmallVolume } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
+import { type Host, type Load, Site } from '../support/volume-site.ts';
 import { type Round, rounds } from './rounds.ts';
-import { type Host, mountVolume, Site } from './site.ts';
+
+/** The database is larger than the reserve, so that a copy or a snapshot does not fit into that. */
+const ballastKeys = 5;
+const load: Load = { writersPerHost: 1, pauseMs: 20, valueFor: (key) => key.padEnd(200, '.') };
+
+/** The volume grows with the rounds, because the log of this load stays in one segment. */
+const mountVolume = (fileSystem: FileSystem, rounds: number): Promise<SmallVolume> =>
+  SmallVolume.mount(fileSystem, Math.min(76, 56 + rounds));
 
 /** Fills and empties real file systems under load. No member may exit, and no acknowledged write may be lost. */
 export async function runFullDiskSuite(options: Options, report: Report): Promise<void> {
@@ -37,8 +45,10 @@ async function runSite({ name, fileSystem, members, cleanup }: Setup, options: O
     report.skip(name, `cannot mount: ${errorText(error)}`);
     return;
   }
-  const site = cleanup.add(await Site.start(volumes));
-  await site.beginLoad();
+  const site = cleanup.add(await Site.start(volumes, load));
+  await site.whenRecovered();
+  for (let i = 0; i < ballastKeys; i++) await site.hosts[0]?.server.put(`ballast${i}`, 'b'.repeat(1_000_000));
+  site.beginLoad();
   for (let i = 0; i < count; i++) {
     const round = kinds[i % kinds.length] as Round;
     // Each kind of round hits the leader and a follower in turn.

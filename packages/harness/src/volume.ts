@@ -1,14 +1,28 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  closeSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { waitUntil } from '@quorate/testing/network';
 import { scratchDir } from './clean-up.ts';
 import type { Need } from './missing.ts';
-import { Child } from './process.ts';
+import { Child, run } from './process.ts';
 import { programOnPath } from './programs.ts';
 
-export type FileSystem = 'tmpfs' | 'ext4';
+export type FileSystem = 'tmpfs' | 'ext4' | 'xfs';
 
 const mebibyte = 1024 * 1024;
+const makers = { ext4: 'mkfs.ext4 -q -m0 -b4096', xfs: 'mkfs.xfs -q' };
+const unmountTimeoutMs = 30_000;
 
 /** Returns what a check needs to mount a volume with ext4 and to freeze it. */
 export function volumePrograms(): Need[] {
@@ -16,33 +30,41 @@ export function volumePrograms(): Need[] {
   return [root, ...['unshare', 'mkfs.ext4', 'fsfreeze'].map(programOnPath)];
 }
 
-/** A file system in a mount namespace of its own, which ends with the process that holds it. */
+/**
+ * A file system in a mount namespace of its own, which ends with the process that holds it. The kernel then unmounts it
+ * and frees its loop device.
+ */
 export class SmallVolume {
   readonly path: string;
   private readonly holder: Child;
+  private readonly directory: string;
   private fillers = 0;
 
-  private constructor(holder: Child, mountPoint: string) {
+  private constructor(holder: Child, directory: string) {
     this.holder = holder;
-    this.path = `/proc/${holder.pid}/root${mountPoint}`;
+    this.directory = directory;
+    this.path = `/proc/${holder.pid}/root${directory}/mount`;
   }
 
-  /** @throws if the machine does not allow the mount. ext4 needs root and a loop device. */
+  /**
+   * @throws if the machine does not allow the mount. ext4 and XFS need root and a loop device, and XFS needs 300 MiB.
+   */
   static async mount(fileSystem: FileSystem, mebibytes: number): Promise<SmallVolume> {
     const directory = scratchDir('volume');
     const [mountPoint, image] = [`${directory}/mount`, `${directory}/image`];
     mkdirSync(mountPoint);
     let mount = `mount -t tmpfs -o size=${mebibytes}m,mode=700 tmpfs "$0"`;
-    if (fileSystem === 'ext4') {
+    if (fileSystem !== 'tmpfs') {
       writeFileSync(image, '');
       truncateSync(image, mebibytes * mebibyte);
-      mount = 'mkfs.ext4 -q -m0 -b4096 "$1" && mount -o loop "$1" "$0"';
+      mount = `${makers[fileSystem]} "$1" && mount -o loop "$1" "$0"`;
     }
     const namespaces = process.getuid?.() === 0 ? '-m' : '-rm';
-    const script = `${mount} && echo mounted && exec sleep infinity`;
+    // The input of the holder ends with this process, even if that is killed.
+    const script = `${mount} && echo mounted && exec cat`;
     const holder = new Child('unshare', [namespaces, 'sh', '-c', script, mountPoint, image]);
     await holder.waitForLog(/^mounted$/m);
-    return new SmallVolume(holder, mountPoint);
+    return new SmallVolume(holder, directory);
   }
 
   get availableBytes(): number {
@@ -82,6 +104,33 @@ export class SmallVolume {
       shell.stdin.end();
       await exit;
     };
+  }
+
+  /**
+   * Shuts ext4 or XFS down without a flush of its journal, so that it loses all that it has not yet sent to its device.
+   * Each access then fails until {@link remount}.
+   */
+  cutPower(): void {
+    const root = openSync(this.path, 'r');
+    try {
+      // Without the mount, the call would shut down the file system of the temporary directory.
+      if (fstatSync(root).dev === statSync(this.directory).dev) throw new Error(`${this.path} is not mounted`);
+      const args = ['-x', '-c', 'shutdown', '/dev/fd/3'];
+      const { status, stderr, error } = spawnSync('xfs_io', args, { stdio: ['ignore', 'ignore', 'pipe', root] });
+      if (status !== 0) throw new Error(`cannot shut down ${this.path}: ${error ?? stderr}`);
+    } finally {
+      closeSync(root);
+    }
+  }
+
+  /** Mounts ext4 or XFS again at the same path, when all programs have closed their files there. */
+  async remount(): Promise<void> {
+    const [mountPoint, image] = [`${this.directory}/mount`, `${this.directory}/image`];
+    const inside = (...words: string[]) => run('nsenter', ['-m', '-t', `${this.holder.pid}`, ...words]);
+    const isUnmounted = async () => (await inside('umount', mountPoint)).exit === 0;
+    await waitUntil(`${this.path} to be unused`, unmountTimeoutMs, isUnmounted);
+    const { exit, stderr } = await inside('mount', '-o', 'loop', image, mountPoint);
+    if (exit !== 0) throw new Error(`cannot mount ${image}: ${stderr}`);
   }
 
   async close(): Promise<void> {

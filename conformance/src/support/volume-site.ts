@@ -1,18 +1,8 @@
 import assert from 'node:assert/strict';
-import {
-  type FileSystem,
-  prepareCluster,
-  type RunningServer,
-  SmallVolume,
-  sleep,
-  spawnServer,
-  waitUntil,
-} from '@quorate/harness';
+import { prepareCluster, type RunningServer, type SmallVolume, sleep, spawnServer, waitUntil } from '@quorate/harness';
 
 const timeoutMs = 60_000;
-/** The database is larger than the reserve, so that a copy or a snapshot does not fit into that. */
-const ballastKeys = 5;
-const extraArgs = [
+const fastArgs = [
   '--snapshot-count=50',
   '--snapshot-catchup-entries=50',
   '--election-timeout=500',
@@ -28,7 +18,12 @@ export const succeeds = (call: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-const valueFor = (key: string): string => key.padEnd(200, '.');
+/** The puts of a site. Each put has a new key, and the key decides its value. */
+export interface Load {
+  readonly writersPerHost: number;
+  readonly pauseMs: number;
+  readonly valueFor: (key: string) => string;
+}
 
 /** A member on a volume of its own. */
 export class Host {
@@ -69,45 +64,57 @@ export class Host {
     assert.doesNotMatch(this.server.child.log, /"level":"fatal"|healed the/);
   }
 
+  async kill(): Promise<void> {
+    this.isStopped = true;
+    await this.server.kill();
+  }
+
   start(): void {
     this.server = spawnServer(this.server.options);
     this.isStopped = false;
   }
 }
 
-/** A cluster on small volumes, with a writer at each member. */
+/** A cluster on small volumes, with writers at each member. */
 export class Site {
   readonly hosts: readonly Host[];
   readonly acknowledged: string[] = [];
+  readonly load: Load;
   private writers: Promise<void>[] = [];
-  private isClosed = false;
+  private isLoadEnded = false;
 
-  private constructor(hosts: readonly Host[]) {
+  private constructor(hosts: readonly Host[], load: Load) {
     this.hosts = hosts;
+    this.load = load;
   }
 
-  static async start(volumes: readonly SmallVolume[]): Promise<Site> {
+  static async start(volumes: readonly SmallVolume[], load: Load, flags: readonly string[] = []): Promise<Site> {
     const members = await prepareCluster(
       volumes.map(() => 'quorate'),
-      { extraArgs },
+      { extraArgs: [...fastArgs, ...flags] },
     );
     const hostOn = (volume: SmallVolume, i: number) =>
       new Host(volume, spawnServer({ ...(members[i] ?? assert.fail()), dataDir: `${volume.path}/data` }));
-    return new Site(volumes.map(hostOn));
+    return new Site(volumes.map(hostOn), load);
   }
 
-  async beginLoad(): Promise<void> {
-    await this.whenRecovered();
-    for (let i = 0; i < ballastKeys; i++) await this.hosts[0]?.server.put(`ballast${i}`, 'b'.repeat(1_000_000));
-    this.writers = this.hosts.map((host, i) => this.write(host, `key/${i}/`));
+  beginLoad(): void {
+    this.writers = this.hosts.flatMap((host, i) =>
+      Array.from({ length: this.load.writersPerHost }, (_, writer) => this.write(host, `key/${i}/${writer}/`)),
+    );
+  }
+
+  async endLoad(): Promise<void> {
+    this.isLoadEnded = true;
+    await Promise.all(this.writers);
   }
 
   private async write(host: Host, prefix: string): Promise<void> {
-    for (let count = 0; !this.isClosed; count++) {
+    for (let count = 0; !this.isLoadEnded; count++) {
       const key = `${prefix}${count}`;
-      const isAcknowledged = await succeeds(host.server.put(key, valueFor(key)));
+      const isAcknowledged = await succeeds(host.server.put(key, this.load.valueFor(key)));
       if (isAcknowledged) this.acknowledged.push(key);
-      await sleep(isAcknowledged ? 20 : 100);
+      await sleep(isAcknowledged ? this.load.pauseMs : 100);
     }
   }
 
@@ -146,19 +153,13 @@ export class Site {
     await eventually('a linearizable read', () => succeeds(read()));
     const values = new Map(kvs.map(({ key, value }) => [atob(key), atob(value)]));
     assert.deepEqual(
-      expected.filter((key) => values.get(key) !== valueFor(key)),
+      expected.filter((key) => values.get(key) !== this.load.valueFor(key)),
       [],
       'acknowledged writes are lost',
     );
   }
 
   async close(): Promise<void> {
-    this.isClosed = true;
-    for (const { server } of this.hosts) await server.kill();
-    await Promise.all(this.writers);
+    await Promise.all([this.endLoad(), ...this.hosts.map((host) => host.kill())]);
   }
 }
-
-/** The volume grows with the rounds, because the log of this load stays in one segment. */
-export const mountVolume = (fileSystem: FileSystem, rounds: number): Promise<SmallVolume> =>
-  SmallVolume.mount(fileSystem, Math.min(76, 56 + rounds));
