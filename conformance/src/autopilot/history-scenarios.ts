@@ -166,8 +166,11 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   await expectValue(machines, 'real', [first]);
 }
 
-/** The majority goes back to older copies of its directories, which have the instance id too. */
-async function outvotedByOldImages(site: Site): Promise<void> {
+/**
+ * The majority goes back to older copies of its directories, which have the instance id too.
+ * @param elections further elections give their entries other terms, so the newest member cannot append them
+ */
+async function outvotedByOldImages(site: Site, elections = 0): Promise<void> {
   const machines = await site.found();
   const [newest, ...others] = machines;
   await stopAll(machines);
@@ -178,6 +181,11 @@ async function outvotedByOldImages(site: Site): Promise<void> {
   for (const machine of others) {
     mount(machine);
     machine.start();
+  }
+  for (let i = 0; i < elections; i++) {
+    await machines[1].put('other', 'from the old images');
+    await killAll(others);
+    for (const machine of others) machine.start();
   }
   for (let i = 0; i < 30; i++) await machines[1].put('other', 'from the old images');
   newest.start();
@@ -239,7 +247,11 @@ export const historyScenarios: readonly Scenario[] = [
     needs: ['etcd37'],
     run: outvotedByEmptyEtcd,
   },
-  { name: 'a majority from old images does not replace newer writes', run: outvotedByOldImages },
+  { name: 'a majority from old images does not replace newer writes', run: (site) => outvotedByOldImages(site) },
+  {
+    name: 'a majority from old images with later terms does not replace newer writes',
+    run: (site) => outvotedByOldImages(site, 2),
+  },
   {
     name: 'a cluster that etcd has forced does not replace the writes that it lacks',
     needs: ['etcd37'],

@@ -119,6 +119,7 @@ class Fixture {
       compact: async () => undefined,
       alarmedIds: () => [],
       disarm: async () => undefined,
+      hasForked: async () => false,
       describeMembers: async () => '',
       isWorking: (id) => !this.failingIds.includes(id),
     };

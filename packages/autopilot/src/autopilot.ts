@@ -1,4 +1,4 @@
-import { delay, type LogFields, PeriodicTask } from '@quorate/base';
+import { CodedError, delay, type LogFields, PeriodicTask } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
 import type { Quota } from '@quorate/state-machine';
 import { isDamagedPage } from '@quorate/storage';
@@ -159,9 +159,20 @@ export class Autopilot {
    */
   private async compareIfStuck(): Promise<void> {
     const { clock, member } = this.deps;
-    if (this.comparesRegularly || !(await member.catchUp())) return;
+    if (this.comparesRegularly) return;
+    if (!(await member.catchUp())) return this.stopIfForked();
     await delay(clock, 2 * this.options.electionMs);
     if (!this.comparesRegularly && !this.isStopped) await this.comparison.check();
+  }
+
+  /** Raft never replaces committed entries, so a member whose leader has other entries cannot catch up and compare. */
+  private async stopIfForked(): Promise<void> {
+    const { member } = this.deps;
+    const urls = member.raft.isLeader ? undefined : member.cluster.member(member.raft.leader)?.peerUrls;
+    if (urls === undefined || this.isStopped || !(await member.hasForked(urls))) return;
+    throw new CodedError('member/inconsistent', 'this member has committed entries that the leader lacks', {
+      damage: { kind: 'ahead' },
+    });
   }
 
   private async warnWithoutLeader(): Promise<void> {

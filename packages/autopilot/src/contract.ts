@@ -57,6 +57,8 @@ export interface PilotedMember {
   /** Returns the ids of the members that have this alarm. */
   alarmedIds(name: 'NOSPACE' | 'CORRUPT'): readonly bigint[];
   disarm(name: 'NOSPACE' | 'CORRUPT', id: bigint): Promise<ErrorSymbol | undefined>;
+  /** Asks the members at these peer URLs whether this member has committed entries that they lack. */
+  hasForked(urls: readonly string[]): Promise<boolean>;
   /** Tells in sentences which members respond, and whose data is newer. */
   describeMembers(): Promise<string>;
   /** Tells whether a member responds, stores entries and may vote. Only the leader knows that of all members. */

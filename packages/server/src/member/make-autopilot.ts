@@ -21,13 +21,13 @@ interface AutopilotParts {
   readonly index: IndexMemory;
   readonly history: HistorySize | undefined;
   readonly appliedIndex: () => number;
-  readonly compare: IdentityParts['compare'];
+  readonly identity: IdentityParts;
 }
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
   { deps, config, storage, state, instance }: PartContext,
-  { replica, changes, quota, index, history, appliedIndex, compare }: AutopilotParts,
+  { replica, changes, quota, index, history, appliedIndex, identity }: AutopilotParts,
 ): Autopilot | undefined {
   if (config.autopilot === undefined) return undefined;
   const { memberId, clusterId, cluster } = storage;
@@ -44,7 +44,8 @@ export function makeAutopilot(
     changeAsLeader: (change, term) => changes.proposeOnce(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
     ...alarmCalls(state.alarms, replica),
-    describeMembers: async () => (await compare()).evidence,
+    hasForked: (urls) => identity.monitor.hasForked(urls),
+    describeMembers: async () => (await identity.compare()).evidence,
     isWorking: (id) => replica.isWorking(id),
   };
   const options = {

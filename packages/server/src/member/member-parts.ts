@@ -147,7 +147,7 @@ export function makeParts(context: PartContext): MemberParts {
     index: indexMemory,
     history,
     appliedIndex,
-    compare: instanceParts.compare,
+    identity: instanceParts,
   });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry, releases });
