@@ -44,6 +44,8 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   private readonly peerNetworks: PeerNetworks;
   private readonly processNumber: number;
   private readonly urls = new Map<bigint, readonly string[]>();
+  /** The members to which this one opens streams. The other ids in `urls` are remotes. */
+  private readonly peerIds = new Set<bigint>();
   private readonly inexact: InexactReports | undefined;
   private stopped = false;
 
@@ -74,14 +76,16 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   setPeer(id: bigint, urls: readonly string[]): void {
+    this.peerIds.add(id);
     if (id !== this.source.memberId) this.urls.set(id, urls);
   }
 
   addRemote(id: bigint, urls: readonly string[]): void {
-    if (!this.urls.has(id)) this.setPeer(id, urls);
+    if (!this.urls.has(id) && id !== this.source.memberId) this.urls.set(id, urls);
   }
 
   removePeer(id: bigint): void {
+    this.peerIds.delete(id);
     this.urls.delete(id);
   }
 
@@ -126,9 +130,9 @@ export class SimulatedPeerNetwork implements PeerNetwork {
 
   private hasStreamFrom(peer: SimulatedNode, id: bigint): boolean {
     const other = this.peerNetworks.get(peer);
-    if (other?.isAlive !== true || other.source.memberId !== id || !this.urls.has(id)) return false;
+    if (other?.isAlive !== true || other.source.memberId !== id || !this.peerIds.has(id)) return false;
     const { memberId } = this.source;
-    return other.urls.has(memberId) && (other.nodeOf(memberId) === this.node || this.nodeOf(id) === peer);
+    return other.peerIds.has(memberId) && (other.nodeOf(memberId) === this.node || this.nodeOf(id) === peer);
   }
 
   send(messages: readonly Message[]): void {
