@@ -1,6 +1,6 @@
-// A *section* is an inner object that the schema supplies as a default, outside of lists.
+// A *section* is an inner object or list that the schema supplies as a default, outside of lists.
 import { attempt } from '@quorate/base';
-import { type Fields, fingerprint, hasFields, partAt } from './fingerprint.ts';
+import { fingerprint, hasFields, isContainer, partAt } from './fingerprint.ts';
 import { isTracedObject, type Origin, type Origins } from './origins.ts';
 import { replaced } from './read-back.ts';
 
@@ -12,7 +12,7 @@ export function findEditedSections(origins: Origins, parent: Origin, result: unk
     // Another object has moved here.
     if ((origins.of(after) ?? part) !== part) return [];
     if (part.stored !== undefined) return findEditedSections(origins, part, after);
-    return hasFields(part.value) && hasFields(after) && fingerprint(after) !== part.print ? part : [];
+    return isContainer(part.value) && isContainer(after) && fingerprint(after) !== part.print ? part : [];
   });
 }
 
@@ -26,17 +26,28 @@ export function storedFormOf(
   stored: unknown,
   { path, print }: Origin,
   value: unknown,
-): Fields | undefined {
+): unknown {
   const reads = (form: unknown) =>
     attempt(() => fingerprint(partAt(parse(replaced(stored, [[path, form]])), path))) === print;
-  // A schema that computes the section ignores what is stored there.
-  if (reads([[]])) return undefined;
-  if (reads({})) return {};
-  if (!hasFields(value) || !reads(value)) return undefined;
-  let form: Fields = JSON.parse(JSON.stringify(value));
-  for (const name of Object.keys(form)) {
-    const { [name]: _, ...rest } = form;
-    if (reads(rest)) form = rest;
-  }
+  // A schema that computes the section ignores what is stored there. Some libraries take a list for an object.
+  if (reads([[]]) && reads(0)) return undefined;
+  if (hasFields(value) && reads({})) return {};
+  if (!reads(value)) return undefined;
+  const form: unknown = JSON.parse(JSON.stringify(value));
+  const dropFields = (part: unknown) => {
+    if (!isContainer(part)) return;
+    for (const [name, field] of Object.entries(part)) {
+      const isNeeded = Array.isArray(part) || !reads(JSON.parse(JSON.stringify(form, without(part, name))));
+      if (isNeeded) dropFields(field);
+      else Reflect.deleteProperty(part, name);
+    }
+  };
+  dropFields(form);
   return form;
 }
+
+/** Returns a replacer for `JSON.stringify` that leaves out one field of one object. */
+const without = (object: object, name: string) =>
+  function (this: unknown, key: string, value: unknown): unknown {
+    return this === object && key === name ? undefined : value;
+  };

@@ -7,7 +7,7 @@ import { another, type ReadBack, refusal, type Written } from './read-back.ts';
 import { indexesIn } from './stored-form.ts';
 
 export interface MergeOptions {
-  /** A new object leaves out the fields that {@link Owners.suppliedFieldAt} finds. */
+  /** A new object leaves out the fields that {@link Owners.suppliedFieldOf} finds. */
   readonly omitsSupplied: boolean;
   /** An object that moves to another kind of place takes its stored form along. */
   readonly movesForms: boolean;
@@ -99,8 +99,7 @@ export class Merge {
     ];
     for (const name of new Set(names)) {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
-      const like =
-        owner === undefined && this.options.omitsSupplied && this.owners.suppliedFieldAt([...path, name], value);
+      const like = owner === undefined && this.options.omitsSupplied && this.owners.suppliedFieldOf(wanted, path, name);
       this.hasAssumed ||= Boolean(like);
       // A field that the schema ignores in its input follows the other fields, also in a new object.
       const follows = like && like.stored === undefined && !this.readBack.isInput(like.path, like.value);

@@ -1,9 +1,18 @@
 import { groupBy } from '@quorate/base';
-import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
+import {
+  columnOf,
+  type Fields,
+  fieldOf,
+  fingerprint,
+  hasFields,
+  isContainer,
+  isSame,
+  type Path,
+} from './fingerprint.ts';
 import type { Call, Lineage } from './marks.ts';
 import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
 import { refusal } from './read-back.ts';
-import { SuppliedFields } from './supplied-fields.ts';
+import { isSupplied, SuppliedFields } from './supplied-fields.ts';
 
 /** An inner object of the result that the function has not got. */
 interface NewObject {
@@ -36,6 +45,7 @@ export class Owners {
   private readonly supplied: SuppliedFields;
   /** A call with all marks has run, and nothing shows that the function's copies lose their marks. */
   private keepsMarks = false;
+  private byStoredField: ReadonlyMap<string, readonly { readonly origin: Origin }[]> | undefined;
 
   constructor(call: Call) {
     this.call = call;
@@ -71,10 +81,28 @@ export class Owners {
   }
 
   /** Returns the supplied field that a field of an object without an owner continues, so that it is not stored. */
-  suppliedFieldAt(path: Path, value: unknown): Origin | undefined {
-    if (!this.keepsMarks) return this.supplied.nearby(path, value);
-    const former = this.call.origins.objects.get(idOf(path.slice(0, -1)));
-    return former && this.unclaimed.has(former) ? this.supplied.inPlace(path, value) : undefined;
+  suppliedFieldOf(object: Fields, path: Path, name: string): Origin | undefined {
+    const [fieldPath, value] = [[...path, name], fieldOf(object, name)];
+    if (!this.keepsMarks) return this.supplied.nearby(fieldPath, value);
+    const former = this.call.origins.objects.get(idOf(path));
+    const inPlace = former && this.unclaimed.has(former) ? this.supplied.inPlace(fieldPath, value) : undefined;
+    const alike = inPlace ?? this.findAlike(object, path)?.parts.get(name);
+    return alike !== undefined && isSupplied(alike) && alike.print === fingerprint(value) ? alike : undefined;
+  }
+
+  /** A copy through JSON has no marks. It still has a stored value that only one gone object had, such as an id. */
+  private findAlike(object: Fields, path: Path): Origin | undefined {
+    const keyOf = (at: Path, name: string, print: string) => `${columnOf(at)} ${name} ${print}`;
+    this.byStoredField ??= groupBy(
+      [...this.unclaimed].flatMap((origin) =>
+        [...origin.parts].flatMap(([name, { stored, print }]) =>
+          stored === undefined || commonPrints.has(print) ? [] : { origin, key: keyOf(origin.path, name, print) },
+        ),
+      ),
+      ({ key }) => key,
+    );
+    const groups = namesOf(object).map((name) => this.byStoredField?.get(keyOf(path, name, fingerprint(object[name]))));
+    return groups.find((group) => group?.length === 1)?.[0]?.origin;
   }
 
   /** Tells whether a new object may be a changed copy of a gone one, and the stored value depends on that. */

@@ -127,8 +127,7 @@ export class SchemaUpdate {
     ] as const) {
       const found = marked.length === 0 ? undefined : await this.callWithMarks(change, marked, survivesClones);
       if (found === undefined || found.changes !== describeChanges(first, found.lineage)) continue;
-      if (isSame(found.result, first.result)) return { call: first, lineage: found.lineage };
-      // A program may remember what its function has returned last, such as a random id.
+      // A program may remember values from the last call of its function, so that call has no marks.
       const call = await callWith(change, this.trace());
       if (found.changes !== guard(() => describeChanges(call, found.lineage))) throw differs();
       return { call, lineage: found.lineage };
@@ -151,7 +150,7 @@ export class SchemaUpdate {
     try {
       const call = await callWith(change, origins);
       const lineage = marks.find(call.result);
-      return { result: call.result, lineage, changes: describeChanges(call, lineage) };
+      return { lineage, changes: describeChanges(call, lineage) };
     } catch {
       return undefined;
     } finally {

@@ -2,7 +2,7 @@ import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fingerprint, isSame, type Path } from './fingerprint.ts';
 import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
 
-const isSupplied = (part: Origin): boolean =>
+export const isSupplied = (part: Origin): boolean =>
   !part.hidesData && !part.isUnstable && !hasPart(part, isTracedObject) && fingerprint(part.stored) !== part.print;
 const parentOf = (path: Path): Path => path.slice(0, -1);
 const keyOf = (fieldPath: Path, print: string): string => `${fieldPath.length} ${fieldPath.at(-1)} ${print}`;

@@ -546,6 +546,26 @@ export const edits: readonly Edit[] = [
       [{ host: 'b' }],
     ],
   ),
+  ...rows(
+    v.object({ db: v.optional(v.object({ host: v.optional(v.string(), 'a'), port: v.optional(v.number(), 1) }), {}) }),
+    {},
+    ['spread a default section of Valibot', setHost, { db: { host: 'b' } }],
+  ),
+  ...rows(z.object({ all: z.array(replicas).prefault([{ primary: 'a' }]) }), {}, [
+    'edit an item of a default list',
+    (one) => lodash.set(one, 'all.0.primary', 'b'),
+    { all: [{ primary: 'b' }] },
+  ]),
+  ...rows(
+    z.array(z.object({ id: z.string() }).and(replicas)),
+    ['a', 'b'].map((id) => ({ id, primary: id })),
+    [
+      'shorten a JSON copy, and edit the source of a computed field',
+      (list) => lodash.set(throughJson(list).slice(1), '0.primary', 'c'),
+      [{ id: 'b', primary: 'c' }],
+      rebuilt,
+    ],
+  ),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
 ];
