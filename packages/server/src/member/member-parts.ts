@@ -209,7 +209,7 @@ export function makeParts(context: PartContext): MemberParts {
     speed: () => speed.describe(),
     leaseTimes: (request) => handover.handle(request),
     load: (request) => load.cluster.handle(request),
-    deliver: (message) => guard.receive(message),
+    deliver: instanceParts.copyCheck.observe((message) => guard.receive(message)),
     onDivergence: (divergence, index) => reports.entryDiverged(divergence, index),
     onRemoved: () => peers.stopAfterRemoval(0),
   });

@@ -131,6 +131,20 @@ test('a moved member waits while no other member responds, and joins the first t
   await (await moved).client().put('a', '');
 });
 
+test('a member that was down while all members got new addresses rejoins', async (t) => {
+  const { urlAt, start, first, second, third } = await setUp(t, false);
+  const client = first.client();
+  await third.stop();
+  await client.cluster.update(third.memberId, [urlAt(5)]);
+  await client.cluster.update(second.memberId, [urlAt(4)]);
+  await second.stop();
+  const moved = await start(1, { at: 4 });
+  await moved.client().cluster.update(first.memberId, [urlAt(3)]);
+  await first.stop();
+  await start(0, { at: 3 });
+  await (await start(2, { at: 5 })).client().put('a', '');
+});
+
 test('a new address is reported while the old one works, and published when that ends', async (t) => {
   const { urlAt, start, third, listedUrl, whenListed, warning } = await setUp(t, true);
   await third.stop();

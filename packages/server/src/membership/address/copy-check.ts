@@ -1,5 +1,6 @@
 import { copyError } from '@quorate/autopilot';
 import { type Clock, delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
+import type { Message } from '@quorate/raft';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Cluster } from '@quorate/state-machine';
 import { areCompatible } from '@quorate/storage';
@@ -59,6 +60,18 @@ export class CopyCheck {
     return this.network;
   }
 
+  /**
+   * Returns the function that passes received messages to raft. A member without streams gets a message only at the
+   * URLs that the sender lists for it. So the list leads here, although this member's own list may be too old for that.
+   */
+  observe(deliver: (message: Message) => boolean): (message: Message) => boolean {
+    if (this.processId === undefined) return deliver;
+    return (message) => {
+      this.network?.release();
+      return deliver(message);
+    };
+  }
+
   start(): void {
     if (this.network !== undefined) void this.run(this.network);
   }
@@ -83,14 +96,14 @@ export class CopyCheck {
     const { clock, logger, onFatal } = this.deps;
     const { advertisedUrls, electionMs } = this.options;
     const warnings = new RateLimitedLogger(clock, logger);
-    while (this.isMoved) {
+    while (this.isMoved && network.isHeld) {
       const { listedUrls } = this;
       const answers = await this.survey(listedUrls);
       if (this.isStopped) return;
       const twin = answers.find(({ kind }) => kind === 'twin');
       if (twin !== undefined) return onFatal(copyError([twin.url]));
       const doubt = this.findDoubt(listedUrls, answers);
-      if (doubt === undefined || !this.isMoved) break;
+      if (doubt === undefined || !this.isMoved || !network.isHeld) break;
       warnings.warn('', 'this member sends no raft message until it knows that its directory is no copy', {
         'listed-peer-urls': listedUrls,
         'advertised-peer-urls': advertisedUrls,
@@ -122,10 +135,7 @@ export class CopyCheck {
 
   private findDoubt(listedUrls: readonly string[], answers: readonly Answer[]) {
     const isListed = ({ url }: Answer) => listedUrls.includes(url);
-    const isOtherUrl = ({ url }: Answer) => this.otherUrls.includes(url);
     if (answers.filter(isListed).every(({ kind }) => kind === 'this-process')) return undefined;
-    // The other members have a newer list, which leads here.
-    if (answers.some((one) => one.kind === 'this-process' && !isListed(one) && !isOtherUrl(one))) return undefined;
     const witness = answers.find((one) => one.kind === 'other' && one.connectedUrls !== undefined);
     if (witness !== undefined)
       return { reason: `the member at ${witness.url} is connected to a process with this id`, advice: stopOther };

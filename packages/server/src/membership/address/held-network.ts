@@ -11,8 +11,13 @@ export class HeldNetwork implements PeerNetwork {
     this.network = network;
   }
 
+  get isHeld(): boolean {
+    return this.held !== undefined;
+  }
+
   release(): void {
-    const { held = [] } = this;
+    const { held } = this;
+    if (held === undefined) return;
     this.held = undefined;
     for (const change of held) change();
   }
