@@ -191,7 +191,7 @@ const adviceScenarios: readonly Scenario[] = [
       await killAll(machines);
       const [inspect = '', again = ''] = stepOf(
         await whenFound(machines, 'cluster-unreachable'),
-        /^To compare/,
+        /let the doctor compare/,
       ).commands;
       await runPrinted(site, inspect.replace('DATA_DIR', third.dataDir).replace('NAME', third.name));
       await recover(findingIn(await examineAsPrinted(site, again), 'cluster-unreachable'), third, [first, second]);
@@ -400,7 +400,7 @@ const instanceScenarios: readonly Scenario[] = [
       const machines = await site.found();
       await mountFirstVolume(machines);
       await killAll(machines);
-      const { commands } = stepOf(await whenFound(machines, 'cluster-unreachable'), /^To compare/);
+      const { commands } = stepOf(await whenFound(machines, 'cluster-unreachable'), /let the doctor compare/);
       const [inspect = '', again = ''] = commands;
       for (const { dataDir, name } of machines)
         await runPrinted(site, inspect.replace('DATA_DIR', dataDir).replace('NAME', name));

@@ -32,12 +32,16 @@ export const holdersOf = <Member extends ListedMember>(
 export function movedMemberAdvice(id: bigint, urls: readonly string[], members: readonly ListedMember[]): string {
   if (urls.every(isLoopbackUrl) && !members.every(({ peerUrls }) => peerUrls.every(isLoopbackUrl)))
     return 'The advertised URLs work only on this machine. Set --initial-advertise-peer-urls to the address at which other machines reach this member.';
+  const command = (member: bigint, peerUrls: readonly string[]) =>
+    `\`quorate ctl ${memberUpdateWords(member, peerUrls)}\``;
   const holders = holdersOf(urls, id, members);
-  const updates = [...holders.map((other) => ({ id: other.id, urls: [placeholderUrl(other.id)] })), { id, urls }];
-  const commands = updates.map((update) => `\`quorate ctl ${memberUpdateWords(update.id, update.urls)}\``);
-  const swap =
-    holders.length === 0
-      ? ''
-      : ' The first command frees the URLs, which another member has in the list. That member then needs its own update.';
-  return `If the advertised URLs are right, run ${commands.join(', and then ')}.${swap}${movedCertificateAdvice(urls)}`;
+  const commands = [...holders.map((other) => command(other.id, [placeholderUrl(other.id)])), command(id, urls)];
+  const sentences = [`If the advertised URLs are right, run ${commands.join(', and then ')}.`];
+  const formerUrls = members.find((member) => member.id === id)?.peerUrls ?? [];
+  for (const other of holders) {
+    const swap = `If it has swapped its address with this member, finish with ${command(other.id, formerUrls)}.`;
+    sentences.push(`The member ${other.id.toString(16)} is listed with these URLs, and needs new ones.`);
+    if (!formerUrls.includes(placeholderUrl(id))) sentences.push(swap);
+  }
+  return `${sentences.join(' ')}${movedCertificateAdvice(urls)}`;
 }

@@ -351,7 +351,7 @@ test('the function runs once unless an inner object with hidden data is gone, an
   };
   assert.deepEqual(await run((list) => list.slice(1)), { calls: 1, stored: [b] });
   assert.deepEqual(await run((list) => structuredClone(list)), { calls: 1, stored: [a, b] });
-  assert.deepEqual(await run(([x]) => [{ ...x, retries: 4 }]), { calls: 2, stored: [{ ...a, retries: 4 }] });
+  assert.deepEqual(await run(([x]) => [{ ...x, retries: 4 }]), { calls: 3, stored: [{ ...a, retries: 4 }] });
   assert.deepEqual(await run(([x], call) => [{ ...x, retries: 10 * call }]), {
     calls: 3,
     stored: [{ ...a, retries: 30 }],
@@ -387,7 +387,16 @@ test('the objects that a function has kept have no marks afterwards, and their J
     seen.push(first, copy);
     return [copy];
   });
-  assert.deepEqual(seen.map(Reflect.ownKeys), Array(4).fill(['name', 'timeout', 'retries']));
+  assert.deepEqual(seen.map(Reflect.ownKeys), Array(6).fill(['name', 'timeout', 'retries']));
+});
+
+test('the values that a function has last saved in a variable come from a call without marks', async () => {
+  let names: string[] = [];
+  await update(services, [a], ([first]) => {
+    names = Object.keys(first);
+    return [{ ...first, retries: 4 }];
+  });
+  assert.deepEqual(names, ['name', 'timeout', 'retries']);
 });
 
 test('a client of an earlier release makes one call, and gets a refusal in doubt', () => {

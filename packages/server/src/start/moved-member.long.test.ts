@@ -176,13 +176,9 @@ test('without the autopilot, the advised commands complete a swap of addresses',
   const { start, client, second, third, whenListed, warning } = await setUp(t, false);
   await Promise.all([second.stop(), third.stop()]);
   const starts = Promise.all([start(1, { at: 2 }), start(2, { at: 1 })]);
-  const follow = async (matches: (fields: LogFields) => boolean) => {
-    const { advice } = await warning('other peer URLs', matches);
-    for (const [, id, url] of String(advice).matchAll(/member update (\w+) --peer-urls=([^`]+)/g))
-      await client.cluster.update(BigInt(`0x${id}`), [url as string]);
-  };
-  await follow(() => true);
-  await follow((fields) => String(fields['listed-peer-urls']).startsWith('unix'));
+  const { advice } = await warning('other peer URLs');
+  for (const [, id, url] of String(advice).matchAll(/member update (\w+) --peer-urls=([^`]+)/g))
+    await client.cluster.update(BigInt(`0x${id}`), [url as string]);
   await Promise.all([whenListed('m1', 2), whenListed('m2', 1), starts]);
 });
 
