@@ -9,6 +9,8 @@ import { indexesIn } from './stored-form.ts';
 export interface MergeOptions {
   /** A new object leaves out the fields that {@link Owners.suppliedFieldOf} finds. */
   readonly omitsSupplied: boolean;
+  /** It leaves out those that {@link Owners.suspectFieldAt} finds instead. */
+  readonly omitsSuspects?: boolean;
   /** An object that moves to another kind of place takes its stored form along. */
   readonly movesForms: boolean;
 }
@@ -99,7 +101,7 @@ export class Merge {
     ];
     for (const name of new Set(names)) {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
-      const like = owner === undefined && this.options.omitsSupplied && this.owners.suppliedFieldOf(wanted, path, name);
+      const like = owner === undefined && this.findSupplied(wanted, path, name);
       this.hasAssumed ||= Boolean(like);
       // A field that the schema ignores in its input follows the other fields, also in a new object.
       const follows = like && like.stored === undefined && !this.readBack.isInput(like.path, like.value);
@@ -124,6 +126,12 @@ export class Merge {
     }
     const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));
     return { kind: 'object', wanted, form, parts };
+  }
+
+  private findSupplied(object: Fields, path: Path, name: string): Origin | undefined {
+    const { omitsSupplied, omitsSuspects } = this.options;
+    if (omitsSuspects) return this.owners.suspectFieldAt([...path, name], fieldOf(object, name));
+    return omitsSupplied ? this.owners.suppliedFieldOf(object, path, name) : undefined;
   }
 
   private mergeItems(wanted: readonly unknown[], path: Path, list?: Origin): Written {

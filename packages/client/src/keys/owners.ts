@@ -45,6 +45,7 @@ export class Owners {
   private readonly supplied: SuppliedFields;
   /** A call with all marks has run, and nothing shows that the function's copies lose their marks. */
   private keepsMarks = false;
+  private suspects: SuppliedFields | undefined;
   private byStoredField: ReadonlyMap<string, readonly { readonly origin: Origin }[]> | undefined;
 
   constructor(call: Call) {
@@ -88,6 +89,12 @@ export class Owners {
     const inPlace = former && this.unclaimed.has(former) ? this.supplied.inPlace(fieldPath, value) : undefined;
     const alike = inPlace ?? this.findAlike(object, path)?.parts.get(name);
     return alike !== undefined && isSupplied(alike) && alike.print === fingerprint(value) ? alike : undefined;
+  }
+
+  /** Does the same for a field of any gone object without a copy. The object may be that one, rebuilt. */
+  suspectFieldAt(path: Path, value: unknown): Origin | undefined {
+    this.suspects ??= new SuppliedFields([...this.unclaimed]);
+    return this.suspects.nearby(path, value);
   }
 
   /** A copy through JSON has no marks. It still has a stored value that only one gone object had, such as an id. */

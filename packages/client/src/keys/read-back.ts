@@ -111,7 +111,11 @@ export class ReadBack {
   private checkPart(part: Written, read: unknown, paths: Paths, parent?: Written): void {
     const { kind, wanted, place } = part;
     const isSupplied = place !== undefined && place.stored === undefined && place.value !== undefined;
-    if (kind === 'kept') return;
+    if (kind === 'kept') {
+      // A change can end a conversion of its siblings, as when a fallback has replaced an invalid object.
+      if (part.form !== undefined && !isSame(wanted, read) && isSame(part.form, read)) throw misread(paths.stored);
+      return;
+    }
     if (kind === 'hidden') {
       // Hidden data must not appear, as it could in another place or another variant of a union.
       if (read !== undefined) throw refusal(paths.stored);

@@ -177,11 +177,24 @@ export class SchemaUpdate {
         }
       };
       const source = attempt(true, true);
+      if (lineage !== undefined) this.checkSuspects(call, owners);
       const { root } = call.origins;
       if (hasPart(root, isOpaque) && isSame(JSON.parse(source), this.stored))
         throw refusal([], 'a change of private fields does not show');
       return { value: call.result, source };
     });
+  }
+
+  /** Refuses a new object that would keep a value for good which the schema has computed for a gone object. */
+  private checkSuspects(call: Call, owners: Owners): void {
+    const readBack = new ReadBack(this.deps.parse, this.stored);
+    try {
+      const merge = new Merge(call, owners, readBack, { omitsSupplied: true, omitsSuspects: true, movesForms: true });
+      const written = merge.run();
+      if (merge.hasAssumed) readBack.check(written, this.deps.stringify(written.form));
+    } catch (error) {
+      if (readBack.hasWrongAssumption) throw error;
+    }
   }
 }
 

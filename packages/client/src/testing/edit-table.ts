@@ -566,6 +566,20 @@ export const edits: readonly Edit[] = [
       rebuilt,
     ],
   ),
+  ...rows(
+    z.array(replicas),
+    [{ primary: 'a' }, { primary: 'b' }],
+    [
+      'shorten a JSON copy, and edit the only stored field',
+      (list) => lodash.set(throughJson(list).slice(1), '0.primary', 'c'),
+      [{ primary: 'c' }],
+      rebuilt,
+    ],
+  ),
+  ...rows(z.object({ db: database.catch({ host: 'fallback', port: 1 }) }), { db: { host: 'a', port: 'auto' } }, [
+    'repair one field of an object that reads as its fallback',
+    (one) => ({ db: { ...one.db, port: 2 } }),
+  ]),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
 ];
