@@ -97,8 +97,8 @@ export const autopilotModel = [
   {
     name: 'a moved member sends at once',
     why: 'A copy of a directory acknowledges entries in the name of its original.',
-    detectedAt: 1,
-    edits: [edit('address/copy-check.js', 'this.processId === undefined', 'true')],
+    detectedAt: 4,
+    edits: [edit('address/copy-check.js', 'this.isMoved ? nextUint64', 'false ? nextUint64')],
   },
   {
     name: 'a moved member needs no witness',
