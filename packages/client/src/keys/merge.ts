@@ -103,9 +103,7 @@ export class Merge {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
       const like = owner === undefined && this.findSupplied(wanted, path, name);
       this.hasAssumed ||= Boolean(like);
-      // A field that the schema ignores in its input follows the other fields, also in a new object.
-      const follows = like && like.stored === undefined && !this.readBack.isInput(like.path, like.value);
-      if (like) parts.set(name, { kind: follows ? 'kept' : 'assumed', wanted: value, form: like.stored });
+      if (like) parts.set(name, { kind: this.isComputed(like) ? 'kept' : 'assumed', wanted: value, form: like.stored });
       else if (value === undefined && place === undefined)
         parts.set(name, { kind: 'hidden', wanted: value, form: old });
       // The schema knows this field, and has hidden its stored content.
@@ -126,6 +124,12 @@ export class Merge {
     }
     const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));
     return { kind: 'object', wanted, form, parts };
+  }
+
+  /** The schema ignores such a field in its input, so it follows its siblings. A renamed field follows hidden data. */
+  private isComputed({ path, stored, value }: Origin): boolean {
+    const parent = this.call.origins.objects.get(idOf(path.slice(0, -1)));
+    return stored === undefined && parent?.hidesData === false && !this.readBack.isInput(path, value);
   }
 
   private findSupplied(object: Fields, path: Path, name: string): Origin | undefined {

@@ -160,6 +160,10 @@ export class ReadBack {
         ? this.findPlaces(list, read, paths)
         : equals.map((index) => index ?? (rest.pop() as number));
     if (indexes.some((index, i) => index !== i)) {
+      // If the schema converts an item into the twin of another, nothing tells which of the two to check.
+      const twins = groupBy(readPrints, (print) => print);
+      const hasTwin = (index: number) => (twins.get(readPrints[index] as string)?.length ?? 0) > 1;
+      if (indexes.some((index, i) => equals[i] === undefined && hasTwin(index))) throw misread(paths.stored);
       // A second sort changes nothing, unlike a second reversal.
       const sorted: unknown[] = [];
       for (const [i, index] of indexes.entries()) sorted[index] = items[i]?.form;

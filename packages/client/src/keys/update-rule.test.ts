@@ -146,3 +146,7 @@ test('an update stores what the function has changed, with the unknown fields of
   const stored = counts['converting schema, clear edit: stored'] ?? 0;
   if (rounds >= 100) assert.ok(stored > rounds / 20, 'most updates with conversions are refused');
 });
+
+test('a copied renamed field, and a converted item that equals its neighbour, are refused or stored right', async () => {
+  for (const seed of [5_024_769, 5_051_859]) assert.match(await runCase(seed), /: (refused|stored)$/);
+});
