@@ -1,3 +1,4 @@
+export { areSameUrls, isLoopbackUrl } from './compare-urls.ts';
 export { durationProblem, formatDuration, parseDurationMs } from './duration.ts';
 export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
@@ -15,10 +16,8 @@ export { needsPerson, ProblemLog } from './problem-log.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
 export { shellWord } from './shell-word.ts';
 export {
-  areSameUrls,
   canonicalAddress,
   isBindable,
-  isLoopbackUrl,
   isSecure,
   type MemberUrl,
   parseMemberUrl,

@@ -1,5 +1,5 @@
+import { isLoopbackUrl } from './compare-urls.ts';
 import { shellWord } from './shell-word.ts';
-import { isLoopbackUrl } from './urls.ts';
 
 /** Returns the arguments of `quorate ctl` that change the peer URLs of a member, or a placeholder for unknown URLs. */
 export function memberUpdateWords(id: bigint, peerUrls: readonly string[] | undefined): string {

@@ -1,5 +1,5 @@
 import { isIP, SocketAddress } from 'node:net';
-import { attempt, CodedError, unmapped } from '@quorate/base';
+import { CodedError, unmapped } from '@quorate/base';
 
 /** An address in the form of etcd's flags. */
 export interface MemberUrl {
@@ -100,16 +100,6 @@ export function isBindable(url: MemberUrl): boolean {
   if (url.scheme === 'unix' || url.scheme === 'unixs') return true;
   return url.host === 'localhost' || (isIP(url.host) !== 0 && !url.host.includes('%'));
 }
-
-/** Tells whether a URL names the machine of whoever uses it, as `localhost` does. */
-export function isLoopbackUrl(url: string): boolean {
-  const host = attempt(() => parseMemberUrl(url).host) ?? '';
-  return /^(localhost\.?|127(\.\d+){3}|::1|0\.0\.0\.0|::)$/i.test(canonicalAddress(host));
-}
-
-/** Compares the texts of two lists of URLs, in any order. */
-export const areSameUrls = (one: readonly string[], other: readonly string[]): boolean =>
-  one.length === other.length && one.every((url) => other.includes(url));
 
 /**
  * Returns one spelling for each IP address: `::1` for `0:0:0:0:0:0:0:1`, and `127.0.0.1` for `::ffff:127.0.0.1`. Other
