@@ -36,4 +36,11 @@ export const exceptions = [
     name: 'a program continues when its member fails',
     wrongResult: 'A program without onFatal ran on with a dead member, while 928fac0a ends it.',
   },
+  {
+    release: '4616e076',
+    path: 'packages/bbolt/src/checksums.test.ts',
+    name: 'a checksum file without parities stays valid, and gets them from the pages',
+    wrongResult:
+      'A database refused a flipped bit that 928fac0a restores. The test also expects that the checksum file ends without the confirmation of its last record.',
+  },
 ];
