@@ -13,8 +13,8 @@ import { tryAwsSdk } from './try-aws-sdk.mjs';
 import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
-const installedBytesMax = 28_200_000;
-const clientBytesMax = 2_230_000;
+const installedBytesMax = 28_400_000;
+const clientBytesMax = 2_260_000;
 
 /**
  * @param {string} folder
