@@ -49,3 +49,6 @@ export function testFiles(root, path) {
   const isProgram = stats !== undefined && (isTest(source) || basename(dirname(source)) === 'testing');
   return (beside.length === 0 && isProgram ? [source] : beside).map((one) => builtOf(root, one));
 }
+
+/** A test or a test file that hangs fails after this time. */
+export const testTimeoutMs = 15 * 60_000;

@@ -41,3 +41,16 @@ test('a run ends with its failures, the reasons of skipped tests and the totals'
   assert.match(stdout, /Error: at the start/);
   assert.match(stdout, /\n2 skipped: no etcd\n1 passed, 2 failed, 2 skipped\n$/);
 });
+
+test('a run ends although a test has left a timer running', () => {
+  const folder = scratchDir('runner');
+  const leak = `import { test } from 'node:test'; test('leaks', () => void setInterval(() => {}, 1_000));`;
+  writeFileSync(join(folder, 'leak.long.test.mjs'), leak);
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, QUORATE_TEST_FILE_MS: '200' };
+  const { status, stdout } = spawnSync(process.execPath, [join(root, 'scripts', 'test.mjs'), folder], {
+    env,
+    encoding: 'utf8',
+  });
+  assert.equal(status, 1);
+  assert.match(stdout, /The file has not ended after 200 ms/);
+});

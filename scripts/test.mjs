@@ -10,12 +10,10 @@ import { availableParallelism } from 'node:os';
 import { join, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './checkout.mjs';
-import { isLongTest, testFiles, tierOf } from './test-files.mjs';
+import { isLongTest, testFiles, testTimeoutMs, tierOf } from './test-files.mjs';
 
 const batchFilesMax = 30;
 const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
-/** A test file that hangs fails after this time. */
-const timeoutMs = 15 * 60_000;
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
   /^(?:before|after)Each\(|^process\.env\.\w+ =|Reflect\.deleteProperty|setFlagsFromString|syncBuiltinESMExports|memoryUsage|getActiveResourcesInfo/m;
@@ -74,8 +72,8 @@ const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
 const hasReporter = options.some((option) => option.startsWith('--test-reporter='));
 const reporter = hasReporter ? [] : [`--test-reporter=${new URL('test-reporter.mjs', import.meta.url)}`];
 // Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
-const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${timeoutMs}`];
-const preloads = ['cache-code.mjs', 'overwrite-released.mjs'].map(
+const limits = [`--test-concurrency=${availableParallelism() + 1}`, `--test-timeout=${testTimeoutMs}`];
+const preloads = ['cache-code.mjs', 'limit-test-file.mjs', 'overwrite-released.mjs'].map(
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
 const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
