@@ -22,6 +22,7 @@ export type {
 } from './peer-http.ts';
 export {
   type AutopilotHandler,
+  type CopyGate,
   type InstanceSource,
   isMisdirected,
   type MemberPeerSource,

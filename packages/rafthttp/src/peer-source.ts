@@ -74,6 +74,7 @@ export interface MemberPeerSource {
   /** Handles autopilot requests. The value is undefined on a member without an autopilot. */
   readonly autopilot?: AutopilotHandler | undefined;
   readonly instance?: InstanceSource | undefined;
+  readonly copyGate?: CopyGate | undefined;
   /** Tells the next leader the remaining times of the leases. @throws CodedError for an invalid request */
   readonly leaseTimes?: ((request: string) => string) | undefined;
   /** Reports the load of this member. @throws CodedError for an invalid request */
@@ -84,6 +85,19 @@ export interface MemberPeerSource {
 export interface InstanceSource extends InstanceGate {
   /** Answers a request of another member about the instance. @throws CodedError for an invalid one */
   handle(request: string): Promise<string>;
+}
+
+/**
+ * Makes a starting member look for another process with its id at each URL at which a receiver knows that id
+ * (docs/spec/peer-protocol.md#copies).
+ */
+export interface CopyGate {
+  /** Returns the URLs at which this member has looked, or undefined once it needs no check. */
+  checkedUrls(): readonly string[] | undefined;
+  /** Returns the URLs at which the sender must look before this member accepts its raft messages. */
+  uncheckedUrls(senderId: bigint, checkedUrls: readonly string[]): readonly string[];
+  /** Another member has refused a request of this member until it has looked at these URLs. */
+  refused(uncheckedUrls: readonly string[]): void;
 }
 
 /** Answers a request of another member's autopilot. @throws CodedError for an invalid one */
@@ -116,6 +130,8 @@ export interface PeerTransport {
   addRemote(id: bigint, urls: readonly string[]): void;
   /** Returns the time (`Clock.nowMs`) since which the peer is connected, or undefined if the peer is not connected. */
   activeSince(id: bigint): number | undefined;
+  /** Returns the URLs that the peer has announced with its open stream. They can differ from its listed URLs. */
+  announcedUrls?(id: bigint): readonly string[] | undefined;
   /** Closes all streams and opens no new streams. The `PeerSource` gets no more reports. */
   stop(): Promise<void>;
 }

@@ -1,3 +1,5 @@
+import { attempt } from '@quorate/base';
+
 /**
  * The headers of requests and responses between members, in the spelling that Go sends
  * (docs/spec/peer-protocol.md#headers).
@@ -13,6 +15,8 @@ export const PeerHeader = {
   implementation: 'x-server-implementation',
   protocol: 'x-quorate-protocol',
   instance: 'x-replica-instance',
+  checkedUrls: 'x-quorate-checked-urls',
+  uncheckedUrls: 'x-quorate-unchecked-urls',
 } as const;
 
 /** With this value of its header, a member says that it applies entries by the rules of the cluster version. */
@@ -39,6 +43,7 @@ export interface LocalPeer {
   readonly clusterId: bigint;
   readonly serverVersion: string;
   readonly peerUrls: readonly string[];
+  readonly checkedUrls?: () => readonly string[] | undefined;
 }
 
 export function idText(id: bigint): string {
@@ -54,7 +59,9 @@ export function idFromText(text: string): bigint | undefined {
 
 /** Returns the headers of a request that carries raft messages. */
 export function raftRequestHeaders(local: LocalPeer): Record<string, string> {
+  const checkedUrls = local.checkedUrls?.();
   return {
+    ...(checkedUrls !== undefined && { [PeerHeader.checkedUrls]: encodeUrls(checkedUrls) }),
     [PeerHeader.from]: idText(local.memberId),
     [PeerHeader.serverVersion]: local.serverVersion,
     [PeerHeader.minClusterVersion]: minClusterVersion,
@@ -124,6 +131,13 @@ export function senderUrlsOf(header: ReadHeader): string[] | undefined {
   const urls = header('x-peerurls') ?? '';
   return urls === '' || urls.length > urlsLengthMax ? undefined : urls.split(',');
 }
+
+/** A listed URL can contain a comma, or characters that a header cannot carry. */
+export const encodeUrls = (urls: readonly string[]): string => urls.map(encodeURIComponent).join(',');
+
+/** Returns undefined if the header is missing or invalid. */
+export const decodeUrls = (text: string | undefined): string[] | undefined =>
+  text === undefined ? undefined : attempt(() => text.split(',').map(decodeURIComponent));
 
 /** Returns the header by which a response names the cluster. */
 export function clusterHeader({ clusterId }: LocalPeer): Record<string, string> {

@@ -7,6 +7,8 @@ import { probeJson } from '../protocol/documents.ts';
 import {
   checkSender,
   clusterHeader,
+  decodeUrls,
+  encodeUrls,
   idFromText,
   idText,
   PeerHeader,
@@ -55,8 +57,8 @@ export class RaftRoutes {
       });
       return plainError(410, 'removed member', headers);
     }
+    const urls = senderUrlsOf((name) => request.header(name));
     if (!this.registry.isPeer(from)) {
-      const urls = senderUrlsOf((name) => request.header(name));
       if (urls !== undefined) this.registry.addRemote(from, urls);
       warnings.warn(fromText, 'failed to find remote peer in cluster', {
         'local-member-id': local.memberId,
@@ -67,7 +69,7 @@ export class RaftRoutes {
       return plainError(404, 'error sender not found', headers);
     }
     if (request.header('x-raft-to') !== idText(local.memberId)) return plainError(412, 'to field mismatch', headers);
-    return { kind: 'stream', headers, attach: (sink) => this.registry.attach(from, kind, sink) };
+    return { kind: 'stream', headers, attach: (sink) => this.registry.attach(from, kind, sink, urls) };
   }
 
   /** POST /raft */
@@ -195,15 +197,28 @@ export class RaftRoutes {
     return undefined;
   }
 
-  /** Returns the error response if the sender belongs to another cluster or has an incompatible version. */
+  /**
+   * Returns the error response if the sender belongs to another cluster, has an incompatible version, or may be a copy.
+   */
   private rejectSender(request: IncomingPeerRequest, headers: Headers): HandlerResponse | undefined {
     const check = checkSender((name) => request.header(name), this.context.local);
-    if (check === 'ok') return undefined;
+    if (check === 'ok') return this.rejectPossibleCopy(request, headers);
     if (check === 'malformed') return { kind: 'abort' };
     const host = request.remote.replace(/:\d*$/, '');
     const fields = { remote: request.remote, path: request.path, error: check };
     this.context.warnings.warn(`${host} ${check}`, 'request was refused', fields);
     return plainError(412, check, headers);
+  }
+
+  private rejectPossibleCopy(request: IncomingPeerRequest, headers: Headers): HandlerResponse | undefined {
+    const header = (name: string) => request.header(name);
+    const checkedUrls = decodeUrls(header(PeerHeader.checkedUrls));
+    const sender = checkedUrls && senderOf(header);
+    if (checkedUrls === undefined || sender === undefined) return undefined;
+    const urls = this.context.copyGate?.uncheckedUrls(sender.id, checkedUrls) ?? [];
+    if (urls.length === 0) return undefined;
+    const unchecked = { [PeerHeader.uncheckedUrls]: encodeUrls(urls) };
+    return plainError(503, 'this member knows the sender at other URLs', { ...headers, ...unchecked });
   }
 
   private addSender(request: IncomingPeerRequest): void {

@@ -113,6 +113,7 @@ export class IncomingStream {
       return;
     }
     if (status !== 200) {
+      this.context.onRejected(header);
       this.state = { name: 'rejected', url, status, text: new Uint8Array(0) };
       return;
     }

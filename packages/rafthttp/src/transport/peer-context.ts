@@ -1,8 +1,8 @@
 import type { Clock, Logger, RateLimitedLogger } from '@quorate/base';
 import type { PeerDialer } from '../peer-http.ts';
 import type { PeerLimits } from '../peer-limits.ts';
-import type { RaftPeerSource } from '../peer-source.ts';
-import type { LocalPeer } from '../protocol/headers.ts';
+import type { CopyGate, RaftPeerSource } from '../peer-source.ts';
+import type { LocalPeer, ReadHeader } from '../protocol/headers.ts';
 import type { PeerMetrics } from './peer-metrics.ts';
 import type { Reports } from './reports.ts';
 import type { UrlMetrics } from './url-metrics.ts';
@@ -19,6 +19,9 @@ export interface PeerContext {
   readonly source: RaftPeerSource;
   readonly reports: Reports;
   readonly local: LocalPeer;
+  readonly copyGate: CopyGate | undefined;
+  /** Another member has rejected a request, with these response headers. */
+  readonly onRejected: (header: ReadHeader) => void;
   /** Another member has reported that this one was removed. */
   readonly onRemoved: () => void;
 }

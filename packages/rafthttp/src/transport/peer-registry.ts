@@ -6,7 +6,7 @@ import type { StreamKind } from './stream-kind.ts';
 export interface PeerRegistry {
   isPeer(id: bigint): boolean;
   /** Uses a stream that a peer has opened, and writes to it. */
-  attach(id: bigint, kind: StreamKind, sink: PeerSink): PeerSinkEvents;
+  attach(id: bigint, kind: StreamKind, sink: PeerSink, announcedUrls: readonly string[] | undefined): PeerSinkEvents;
   addRemote(id: bigint, urls: readonly string[]): void;
   /** Returns the reason to reject a message, or undefined if it is for this member. */
   rejectionReason(message: Message): string | undefined;

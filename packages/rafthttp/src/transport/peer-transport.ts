@@ -4,6 +4,7 @@ import { type Message, MessageType, messageTypeName } from '@quorate/raft';
 import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
 import { defaultPeerLimits, type PeerLimits } from '../peer-limits.ts';
 import { isMisdirected, type MemberPeerSource, type PeerTransport, type RaftPeerSource } from '../peer-source.ts';
+import { decodeUrls, PeerHeader, type ReadHeader } from '../protocol/headers.ts';
 import { makePeerRoutes } from '../routes/peer-routes.ts';
 import { Peer, Remote } from './peer.ts';
 import type { PeerContext } from './peer-context.ts';
@@ -70,6 +71,8 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     member: MemberPeerSource | undefined,
   ) {
     const { memberId, clusterId } = source;
+    const { serverVersion = etcdVersion, peerUrls } = options;
+    const copyGate = member?.copyGate;
     this.context = {
       clock: deps.clock,
       logger: deps.logger,
@@ -77,11 +80,13 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       dialer: deps.dialer,
       metrics: new PeerMetrics(deps.metrics, memberId),
       // These are for the doctor, which examines only members of etcd clusters.
-      urlMetrics: new UrlMetrics(member === undefined ? noMetrics : deps.metrics, options.peerUrls),
+      urlMetrics: new UrlMetrics(member === undefined ? noMetrics : deps.metrics, peerUrls),
       limits: { ...defaultPeerLimits, ...options.limits },
       source,
       reports: new Reports(deps.clock, source),
-      local: { memberId, clusterId, serverVersion: options.serverVersion ?? etcdVersion, peerUrls: options.peerUrls },
+      local: { memberId, clusterId, serverVersion, peerUrls, checkedUrls: () => copyGate?.checkedUrls() },
+      copyGate,
+      onRejected: (header) => this.onRejected(header),
       onRemoved: () => this.onRemoved(),
     };
     this.context.metrics.known(memberId).set(1);
@@ -160,6 +165,10 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     return this.peers.get(id)?.activity.sinceMs;
   }
 
+  announcedUrls(id: bigint): readonly string[] | undefined {
+    return this.peers.get(id)?.announcedUrls;
+  }
+
   stop(): Promise<void> {
     this.isStopped = true;
     this.context.reports.stop();
@@ -181,9 +190,9 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     return this.peers.has(id);
   }
 
-  attach(id: bigint, kind: StreamKind, sink: PeerSink): PeerSinkEvents {
+  attach(id: bigint, kind: StreamKind, sink: PeerSink, announcedUrls: readonly string[] | undefined): PeerSinkEvents {
     const peer = this.peers.get(id);
-    if (peer !== undefined) return peer.attach(kind, sink);
+    if (peer !== undefined) return peer.attach(kind, sink, announcedUrls);
     // The peer was removed after the check of its request.
     sink.close();
     return detached;
@@ -217,6 +226,15 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       'message-type': messageTypeName(message.type),
       from: message.from,
       to: message.to,
+    });
+  }
+
+  private onRejected(header: ReadHeader): void {
+    const urls = decodeUrls(header(PeerHeader.uncheckedUrls));
+    if (urls === undefined) return;
+    // The member closes its streams, among them the one that reports this response.
+    this.context.clock.defer(() => {
+      if (!this.isStopped) this.context.copyGate?.refused(urls);
     });
   }
 

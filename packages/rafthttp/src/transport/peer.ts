@@ -21,6 +21,7 @@ export class Peer {
   private readonly pipeline: Pipeline;
   private readonly snapshots: SnapshotSender;
   private probers: readonly Prober[];
+  private lastAnnouncedUrls: readonly string[] | undefined;
 
   constructor(context: PeerContext, id: bigint, urls: readonly string[], onMessage: (message: Message) => void) {
     this.context = context;
@@ -43,6 +44,10 @@ export class Peer {
     this.probers = newProbers(context, id, urls);
   }
 
+  get announcedUrls(): readonly string[] | undefined {
+    return this.outgoing.message.isAttached ? this.lastAnnouncedUrls : undefined;
+  }
+
   start(): void {
     for (const stream of this.incoming) stream.start();
     for (const prober of this.probers) prober.start();
@@ -61,7 +66,8 @@ export class Peer {
   }
 
   /** Uses a stream that the peer has opened. */
-  attach(kind: StreamKind, sink: PeerSink): PeerSinkEvents {
+  attach(kind: StreamKind, sink: PeerSink, announcedUrls: readonly string[] | undefined): PeerSinkEvents {
+    this.lastAnnouncedUrls = announcedUrls;
     for (const stream of this.incoming) stream.peerStarted();
     return this.outgoing[kind].attach(sink);
   }

@@ -128,6 +128,7 @@ export function failureOf(context: PeerContext, id: bigint, reply: PeerResponse)
       context.warnings.warn(`${id} ${text}`, 'request sent was ignored by peer', { 'remote-peer-id': id, error: text });
       return text;
     default:
+      context.onRejected((name) => reply.header(name));
       return `unexpected http status ${reply.status}: ${text}`;
   }
 }

@@ -30,6 +30,8 @@ export interface LostLogGuardDeps extends Pick<MemberListsDeps, 'memberId' | 'fe
     | 'linearizableRead'
     | 'whenLogDurable'
   > & { readonly candidacy: Pick<Candidacy, 'setObstacle'> };
+  /** Asks the other members for their data. A warning prints the result beside its advice. */
+  readonly describeMembers?: () => Promise<string>;
   /** The log has become complete. */
   readonly onComplete: () => void;
   readonly onFatal: (error: unknown) => void;
@@ -385,9 +387,15 @@ export class LostLogGuard {
   }
 
   private warn(text: string, ids: readonly bigint[], advice = this.options.advice): void {
-    const { clock, logger } = this.deps;
+    const { clock, logger, describeMembers, onFatal } = this.deps;
     if (clock.nowMs() - this.warnedMs < warningIntervalMs) return;
     this.warnedMs = clock.nowMs();
-    logger.warn(text, { 'remote-member-ids': ids.map((id) => id.toString(16)), advice });
+    const fields = { 'remote-member-ids': ids.map((id) => id.toString(16)) };
+    const { status } = this;
+    const log = (evidence: string) => {
+      if (this.status === status && !this.isStopped) logger.warn(text, { ...fields, evidence, advice });
+    };
+    if (describeMembers === undefined) logger.warn(text, { ...fields, advice });
+    else describeMembers().then(log, onFatal);
   }
 }

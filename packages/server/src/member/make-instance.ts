@@ -1,6 +1,7 @@
 import { readBarrier } from '@quorate/replica/core';
 import { fixedPeerUrls } from '../config/any-port.ts';
 import { CopyCheck } from '../membership/address/copy-check.ts';
+import { otherListedUrls } from '../membership/address/other-listed-urls.ts';
 import { type Comparison, compareMembers } from '../membership/instance/compare-members.ts';
 import { InstanceHandler } from '../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
@@ -63,11 +64,13 @@ export function makeInstanceParts(
   });
   const { electionMs } = config;
   const copyCheck = new CopyCheck(member, { electionMs, advertisedUrls: fixedPeerUrls(config) });
-  const otherUrls = () => cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+  void versions.published.then(() => copyCheck.served());
+  const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
   return {
     monitor,
-    handler: new InstanceHandler({ ...member, monitor, isConnected, processId: copyCheck.processId }, config),
+    handler: new InstanceHandler({ ...member, monitor, isConnected, copyCheck }, config),
     copyCheck,
-    compare: (urls = otherUrls()) => compareMembers(member, urls, electionMs),
+    compare: (urls = cluster.members.length > 0 ? otherListedUrls(member) : firstUrls) =>
+      compareMembers(member, urls, electionMs),
   };
 }

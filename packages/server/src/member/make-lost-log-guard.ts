@@ -12,6 +12,7 @@ const listed = (member: MemberInfo): ListedMember => ({ ...member, hasServed: ha
 export function makeLostLogGuard(
   { deps, config, storage, instance, notify }: PartContext,
   replica: MemberReplica,
+  describeMembers: () => Promise<string>,
 ): LostLogGuard {
   const { clock, logger, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, raftStorage, logStatus, logStatusFile } = storage;
@@ -44,6 +45,7 @@ export function makeLostLogGuard(
           ? response.members.map(listed)
           : undefined;
       },
+      describeMembers,
       onComplete: () => notify((part) => part.logCompleted?.(replica)),
     },
     {

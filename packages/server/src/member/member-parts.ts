@@ -130,7 +130,8 @@ export function makeParts(context: PartContext): MemberParts {
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
     options,
   );
-  const { peers, changes, guard, versions } = makeMembership(context, replicaParts);
+  const describeMembers = async (): Promise<string> => (await instanceParts.compare()).evidence;
+  const { peers, changes, guard, versions } = makeMembership(context, replicaParts, describeMembers);
   const reports = new DivergenceReports({
     logger,
     metrics: deps.metrics,
@@ -209,7 +210,8 @@ export function makeParts(context: PartContext): MemberParts {
     speed: () => speed.describe(),
     leaseTimes: (request) => handover.handle(request),
     load: (request) => load.cluster.handle(request),
-    deliver: instanceParts.copyCheck.observe((message) => guard.receive(message)),
+    copyGate: instanceParts.copyCheck,
+    deliver: (message) => instanceParts.copyCheck.admits() && guard.receive(message),
     onDivergence: (divergence, index) => reports.entryDiverged(divergence, index),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
@@ -323,7 +325,11 @@ export function makeParts(context: PartContext): MemberParts {
   };
 }
 
-function makeMembership(context: PartContext, { machine, snapshotter, replica }: ReplicaParts) {
+function makeMembership(
+  context: PartContext,
+  { machine, snapshotter, replica }: ReplicaParts,
+  describeMembers: () => Promise<string>,
+) {
   const { deps, config, storage, state, requestTimeoutMs } = context;
   const { clock, logger, metrics, sha1, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, firstPeers } = storage;
@@ -356,7 +362,7 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
     },
     options,
   );
-  const guard = makeLostLogGuard(context, replica);
+  const guard = makeLostLogGuard(context, replica, describeMembers);
   const versions = new ClusterVersions(
     {
       clock,

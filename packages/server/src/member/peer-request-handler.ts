@@ -4,6 +4,7 @@ import { CodedError, type Disk } from '@quorate/base';
 import type { Message, RawNode, Snapshot } from '@quorate/raft';
 import {
   type AutopilotHandler,
+  type CopyGate,
   type InstanceSource,
   type OutgoingSnapshot,
   type PeerHash,
@@ -53,6 +54,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly onRemoved: () => void;
   readonly autopilot: Pick<Autopilot, 'handle' | 'isDisputed'> | undefined;
   readonly instance: InstanceSource;
+  readonly copyGate: CopyGate;
   readonly speed: () => string;
   readonly leaseTimes: (request: string) => string;
   readonly load: (request: string) => string;
@@ -64,6 +66,7 @@ export class PeerRequestHandler implements PeerSource {
   readonly clusterId: bigint;
   readonly autopilot: AutopilotHandler | undefined;
   readonly instance: InstanceSource;
+  readonly copyGate: CopyGate;
   readonly speed: () => string;
   readonly leaseTimes: (request: string) => string;
   readonly load: (request: string) => string;
@@ -75,6 +78,7 @@ export class PeerRequestHandler implements PeerSource {
     this.clusterId = deps.clusterId;
     this.autopilot = deps.autopilot?.handle.bind(deps.autopilot);
     this.instance = deps.instance;
+    this.copyGate = deps.copyGate;
     this.speed = deps.speed;
     this.leaseTimes = deps.leaseTimes;
     this.load = deps.load;

@@ -42,14 +42,16 @@ async function setUp(t: TestContext, autopilot: boolean, flags: Record<string, n
   const warnings: (LogFields & { text: string })[] = [];
   const failures: unknown[] = [];
   const initialCluster = urls.slice(0, 3).map((url, i) => `m${i}=${url}`);
+  const ending = new AbortController();
+  t.after(() => ending.abort());
   const start = async (i: number, how: Start = {}) => {
-    const { at = i, directory = `m${i}`, advertised = urlAt(at), signal } = how;
+    const { at = i, directory = `m${i}`, advertised = urlAt(at), signal = ending.signal } = how;
     const member = await startQuorate({
       autopilot,
       dataDir: join(folder, directory),
       logger: { ...silentLogger, warn: (text, fields) => void warnings.push({ ...fields, text }) },
       onFatal: (error) => failures.push(error),
-      ...(signal && { signal }),
+      signal,
       flags: {
         name: `m${i}`,
         'listen-peer-urls': urlAt(at),
@@ -118,6 +120,49 @@ test('a copy stops although its original has moved since', async (t) => {
   await start(2, { at: 3 });
   await whenListed('m2', 3);
   await assert.rejects(start(2, { at: 4, directory: 'copy' }), /this directory is a copy/);
+});
+
+test('a copy stops although its original runs at an address that is not listed', async (t) => {
+  const { start, copy, third, failures } = await setUp(t, false);
+  await third.stop();
+  copy();
+  const original = await start(2, { at: 3 });
+  await assert.rejects(start(2, { at: 4, directory: 'copy' }), /this directory is a copy/);
+  await original.client().put('a', '');
+  assert.equal(failures.length, 1);
+});
+
+for (const isListed of [true, false])
+  test(`the old machine of a moved member stops, ${isListed ? 'after' : 'before'} the update of the list`, async (t) => {
+    const { start, copy, third, failures, whenListed } = await setUp(t, isListed);
+    await third.stop();
+    copy();
+    const moved = await start(2, { at: 3, directory: 'copy' });
+    if (isListed) await whenListed('m2', 3);
+    await assert.rejects(start(2), /this directory is a copy/);
+    await moved.client().put('a', '');
+    assert.equal(failures.length, 1);
+  });
+
+test('the old machine of a moved member forms no majority with a member that has missed a write', async (t) => {
+  const { start, copy, client, first, second, third, whenListed } = await setUp(t, true);
+  await third.stop();
+  copy();
+  await start(2, { at: 3, directory: 'copy' });
+  await whenListed('m2', 3);
+  await second.client().get('a');
+  await second.stop();
+  await client.put('a', 'new');
+  await first.stop();
+  const [, restarted] = await Promise.all([assert.rejects(start(2), /this directory is a copy/), start(1)]);
+  assert.equal((await restarted.client().get('a'))?.value, 'new');
+});
+
+test('a member starts with its old flags after an operator has listed another address', async (t) => {
+  const { urlAt, start, client, third } = await setUp(t, false);
+  await third.stop();
+  await client.cluster.update(third.memberId, [urlAt(3), 'unix://a,ü:0']);
+  await (await start(2)).client().put('a', '');
 });
 
 test('a moved member waits while no other member responds, and joins the first that does', async (t) => {
@@ -232,6 +277,20 @@ test('a member without a majority reports the members that do not respond', asyn
   const { evidence } = await warning('waits for a majority');
   assert.ok(String(evidence).includes(`No member responds at `), `${evidence}`);
   for (const i of [0, 1]) assert.ok(String(evidence).includes(urlAt(i)));
+  stop.abort();
+  await assert.rejects(waiting);
+});
+
+test('a member that has lost its log reports who responds, and whose log is newer', async (t) => {
+  const { urlAt, start, client, second, third, warning } = await setUp(t, false);
+  await client.put('a', '');
+  await Promise.all([second.stop(), third.stop()]);
+  const stop = new AbortController();
+  const flags = { 'initial-cluster-state': 'existing' };
+  const waiting = start(2, { directory: 'empty', flags, signal: stop.signal });
+  const evidence = String((await warning('waits until all other members run')).evidence);
+  assert.ok(evidence.includes(`${urlAt(0)} has revision 2, and its log is newer`), evidence);
+  assert.ok(evidence.includes(`No member responds at ${urlAt(1)}`), evidence);
   stop.abort();
   await assert.rejects(waiting);
 });

@@ -98,18 +98,24 @@ export const autopilotModel = [
     name: 'a moved member sends at once',
     why: 'A copy of a directory acknowledges entries in the name of its original.',
     detectedAt: 4,
-    edits: [edit('address/copy-check.js', 'this.isMoved ? nextUint64', 'false ? nextUint64')],
+    edits: [edit('address/copy-check.js', 'if (this.isMoved)', 'if (false)')],
   },
   {
     name: 'a moved member needs no witness',
     why: 'A copy whose network is late takes its original for dead.',
     detectedAt: 1,
-    edits: [edit('address/copy-check.js', 'isConnected ? undefined', 'true ? undefined')],
+    edits: [edit('address/find-twin.js', 'isConnected ? undefined', 'true ? undefined')],
   },
   {
     name: 'a moved member ignores the connections of others',
     why: 'A copy that does not reach its original takes the original for dead.',
     detectedAt: 1,
-    edits: [edit('address/copy-check.js', 'witness !== undefined', 'false')],
+    edits: [edit('address/find-twin.js', 'witness !== undefined', 'false')],
+  },
+  {
+    name: 'a member accepts a sender at any address',
+    why: 'The old machine of a moved member votes with its old log.',
+    detectedAt: 1,
+    edits: [edit('address/copy-check.js', 'this.knownUrls(senderId)', '[]')],
   },
 ].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

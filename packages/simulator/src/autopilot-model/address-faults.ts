@@ -1,6 +1,6 @@
 import { between, chance, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { memberDirectory, readImage, writeImage } from './disk-image.ts';
+import { type Image, memberDirectory, readImage, writeImage } from './disk-image.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';
 
 /** A copy that reaches its original stops within this time. */
@@ -15,24 +15,50 @@ export class AddressFaults {
     this.piloted = piloted;
   }
 
-  /** Starts a copy of a running member at another address. The copy's first requests are delayed or lost. */
+  /** Starts a copy of a running member at another address. */
   async copy(): Promise<void> {
     const { piloted } = this;
-    const { cluster, members, random } = piloted;
-    const { scheduler, network } = cluster;
-    const [original, copy] = [pick(random, members), cluster.nodes.at(-1) as SimulatedNode];
+    const original = pick(piloted.random, piloted.members);
     const image = await readImage(piloted.stop(original).disk, memberDirectory(original));
-    cluster.startNode(original);
+    piloted.cluster.startNode(original);
     await piloted.settle();
+    await this.runCopy(original, image, this.newUrl(), true);
+  }
+
+  /** Moves a member, and then starts its old directory at its old address. That directory has the old member list. */
+  async oldMachine(): Promise<void> {
+    const { piloted } = this;
+    const original = pick(piloted.random, piloted.members);
+    const { url } = original;
+    const image = await readImage(piloted.stop(original).disk, memberDirectory(original));
+    await this.restartAt(new Map([[original, this.newUrl()]]));
+    await this.runCopy(original, image, url, false);
+  }
+
+  /**
+   * The first requests of the copy are delayed or lost.
+   * @param knowsOfMove the list of the copy has another address than `url`
+   */
+  private async runCopy(original: SimulatedNode, image: Image, url: string, knowsOfMove: boolean): Promise<void> {
+    const { piloted } = this;
+    const { cluster, members, random } = piloted;
+    const { scheduler, network, onReceived } = cluster;
+    const copy = cluster.nodes.at(-1) as SimulatedNode;
     await writeImage(piloted.replaceVolume(copy, piloted.history).disk, memberDirectory(copy), image);
-    [copy.flags, copy.joinToken, copy.movedUrl] = [original.flags, original.joinToken, this.newUrl()];
+    [copy.flags, copy.joinToken, copy.movedUrl] = [original.flags, original.joinToken, url];
     const unreachable = pick(random, [[], [original], members]);
     const untilMs = scheduler.nowMs + between(random, 50, 5_000);
     network.cutBetween([copy], unreachable, pick(random, ['drop', 'clog'] as const), untilMs);
+    const checkSilence = (holds: boolean, verb: string) =>
+      piloted.check('copy is silent', holds, `a copy of ${original.name} ${verb} a message`);
     cluster.observer = {
-      sent: (node) => piloted.check('copy is silent', node !== copy, `a copy of ${original.name} sends a message`),
+      sent: (node) => checkSilence(node !== copy || !knowsOfMove, 'sends'),
       applied() {},
       opened() {},
+    };
+    cluster.onReceived = (from, to) => {
+      checkSilence(from !== copy.disk, 'delivers');
+      onReceived(from, to);
     };
     // The copy replays entries that its database already has.
     piloted.history.agreement.passed(copy.name, Number.MAX_SAFE_INTEGER);
@@ -42,7 +68,7 @@ export class AddressFaults {
     piloted.check('copy stops', copy.failureCode === 'config/start', `the copy has ended with ${copy.failureCode}`);
     cluster.stopNode(copy);
     cluster.leavingNodes.delete(copy);
-    cluster.observer = undefined;
+    [cluster.observer, cluster.onReceived] = [undefined, onReceived];
     await this.whenListed();
   }
 

@@ -40,7 +40,7 @@ class AutopilotModel {
     this.piloted = new PilotedCluster(seed, { ...deps, onTrace });
     this.piloted.cluster.onSent = ({ type, entries }) => {
       // A moved member proposes its own update.
-      if (/^(recover|move|swap)/.test(this.operation)) return;
+      if (/^(recover|move|oldMachine|swap)/.test(this.operation)) return;
       // Without an operator only leaders decide, so a forwarded change is that of a former one.
       if (type === MessageType.MsgProp && entries.some((entry) => entry.type !== EntryType.Normal))
         this.piloted.check('former leader', false, 'a former leader has forwarded a change of the members');
@@ -157,8 +157,8 @@ class AutopilotModel {
     const addresses = new AddressFaults(piloted);
     for (let i = 0; i < 2; i++) {
       const { length } = piloted.members;
-      const kinds = ['copy', 'move', 'swap'] as const;
-      const kind = pick(piloted.random, kinds.slice(length === 1 ? 1 : 0, length < 3 ? 2 : 3));
+      const kinds = ['copy', 'oldMachine', 'move', 'swap'] as const;
+      const kind = pick(piloted.random, kinds.slice(length === 1 ? 2 : 0, length < 3 ? 3 : 4));
       this.operation = kind;
       piloted.cluster.trace.add('operator', kind);
       await addresses[kind]();

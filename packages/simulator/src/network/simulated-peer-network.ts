@@ -27,6 +27,11 @@ export interface PeerObserver {
   received(from: SimulatedDisk, to: SimulatedDisk): void;
 }
 
+interface SenderHeaders {
+  readonly instance: string | undefined;
+  readonly checkedUrls: readonly string[] | undefined;
+}
+
 /** The time until a node detects that a peer is unreachable. */
 const unreachableMs = 50;
 /** The pause between two attempts of rafthttp to connect. */
@@ -105,6 +110,11 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     return 1_000 + sinceMs * this.node.skew.rate;
   }
 
+  announcedUrls(id: bigint): readonly string[] | undefined {
+    const peer = this.receiverOf(id);
+    return peer !== undefined && this.hasStreamFrom(peer, id) ? [peer.url] : undefined;
+  }
+
   async stop(): Promise<void> {
     this.stopped = true;
   }
@@ -132,7 +142,11 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     const other = this.peerNetworks.get(peer);
     if (other?.isAlive !== true || other.source.memberId !== id || !this.peerIds.has(id)) return false;
     const { memberId } = this.source;
-    return other.peerIds.has(memberId) && (other.nodeOf(memberId) === this.node || this.nodeOf(id) === peer);
+    if (!other.peerIds.has(memberId)) return false;
+    if (this.nodeOf(id) === peer) return true;
+    const checkedUrls = other.source.copyGate?.checkedUrls();
+    const isRefused = checkedUrls !== undefined && this.urls.get(id)?.some((url) => !checkedUrls.includes(url));
+    return other.nodeOf(memberId) === this.node && isRefused !== true;
   }
 
   send(messages: readonly Message[]): void {
@@ -151,7 +165,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     const { network, node, source } = this;
     const bytes = encodeMessage(message);
     const description = describe(message);
-    const instance = source.instance?.text();
+    const sender = { instance: source.instance?.text(), checkedUrls: source.copyGate?.checkedUrls() };
     // A duplicated proposal would be applied twice. Connections do not duplicate messages, and raft does not detect
     // duplicates.
     const mayDuplicate = message.type !== MessageType.MsgProp;
@@ -162,7 +176,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
       }
       peer.at(network.scheduler.nowMs, () => {
         network.trace.add(peer.name, `from ${node.name}: ${description}`);
-        this.arrive(peer, decodeMessage(bytes), source.memberId, instance);
+        this.arrive(peer, decodeMessage(bytes), sender);
       });
     });
     if (!isSent) this.lost(message.to);
@@ -175,7 +189,8 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   }
 
   /** Runs on the node of the receiver, as its peer handler does. */
-  private arrive(peer: SimulatedNode, message: Message, from: bigint, instance: string | undefined): void {
+  private arrive(peer: SimulatedNode, message: Message, { instance, checkedUrls }: SenderHeaders): void {
+    const from = this.source.memberId;
     const handler = peer.member?.peerRequestHandler;
     peer.waiting?.contacted([this.node.url]);
     if (
@@ -183,6 +198,13 @@ export class SimulatedPeerNetwork implements PeerNetwork {
       !admits(handler, this.source.clusterId, instance, { id: from, urls: [this.node.url] })
     ) {
       if (handler !== undefined) this.unreachable(message.to);
+      return;
+    }
+    const uncheckedUrls = checkedUrls === undefined ? [] : handler.copyGate.uncheckedUrls(from, checkedUrls);
+    if (uncheckedUrls.length > 0) {
+      this.network.sendSegment(peer.name, this.node.name, () =>
+        this.runInProcess(() => this.source.copyGate?.refused(uncheckedUrls)),
+      );
       return;
     }
     if (isMisdirected(message, handler.memberId)) return;

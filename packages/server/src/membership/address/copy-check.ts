@@ -1,21 +1,20 @@
 import { copyError } from '@quorate/autopilot';
 import { type Clock, delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
-import type { Message } from '@quorate/raft';
-import type { PeerClient } from '@quorate/rafthttp';
+import type { CopyGate } from '@quorate/rafthttp';
 import type { Cluster } from '@quorate/state-machine';
-import { areCompatible } from '@quorate/storage';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
-import { type AskingMember, askInstance, dialSlackMs } from '../instance/ask-instance.ts';
-import type { InstanceReport } from '../instance/instance-protocol.ts';
+import { dialSlackMs } from '../instance/ask-instance.ts';
+import { type Finding, findTwin, type TwinSearchDeps } from './find-twin.ts';
 import { HeldNetwork } from './held-network.ts';
 
-export interface CopyCheckDeps extends AskingMember {
+export interface CopyCheckDeps extends TwinSearchDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
-  readonly peerClient: Pick<PeerClient, 'instance' | 'members'>;
   readonly cluster: Pick<Cluster, 'members' | 'member'>;
+  readonly raft: { readonly leader: bigint };
+  readonly lastEntry: () => { readonly index: number; readonly term: number };
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -25,59 +24,89 @@ export interface CopyCheckOptions {
   readonly advertisedUrls: readonly string[];
 }
 
-/** The member of this cluster that responds at a URL. etcd does not tell its member id. */
-type Answer = { readonly url: string } & (
-  | { readonly kind: 'none' | 'etcd' | 'this-process' | 'twin' }
-  | { readonly kind: 'other'; readonly connectedUrls: InstanceReport['connectedUrls'] }
-);
-
-const stopOther = 'To move the member, stop its other process. To add a member, start it with an empty directory.';
-const startOthers =
-  'Start the other members. If all members have new addresses, they need the steps for a lost majority.';
-
 /**
- * Holds back the raft messages of a member at a new address while its id may be in use elsewhere. A copy of a directory
- * would acknowledge entries and vote in the name of the original (docs/spec/start.md#a-new-address).
+ * Holds back the raft messages of a starting member while its id may be in use elsewhere. A copy of a directory would
+ * acknowledge entries and vote in the name of the original (docs/spec/start.md#a-new-address).
+ *
+ * The check runs if the member's own list has another address, and if another member knows it at another address.
  */
-export class CopyCheck {
-  /** Lets this process recognize its own responses. It is undefined if the member starts at its listed URLs. */
-  readonly processId: bigint | undefined;
+export class CopyCheck implements CopyGate {
+  /** The first check draws this number, by which the process recognizes its own responses. */
+  processId: bigint | undefined;
   private readonly deps: CopyCheckDeps;
   private readonly options: CopyCheckOptions;
   private network: HeldNetwork | undefined;
-  private isStopped = false;
+  /** It is undefined once the member serves or stops, and if the member has no fixed address. */
+  private checked: ReadonlySet<string> | undefined;
+  /** The running check. It has URLs if another member has demanded it. */
+  private running: { readonly demandedUrls?: readonly string[] } | undefined;
 
   constructor(deps: CopyCheckDeps, options: CopyCheckOptions) {
     this.deps = deps;
     this.options = options;
-    this.processId = this.isMoved ? nextUint64(deps.random) : undefined;
+    if (options.advertisedUrls.length > 0) this.checked = new Set([...options.advertisedUrls, ...this.listedUrls]);
+    if (this.isMoved) this.running = {};
   }
 
   /** Returns the network that the member must use. */
   guard(network: PeerNetwork): PeerNetwork {
-    if (this.processId === undefined) return network;
     this.network = new HeldNetwork(network);
+    if (this.running !== undefined) this.network.hold();
     return this.network;
   }
 
   /**
-   * Returns the function that passes received messages to raft. A member without streams gets a message only at the
-   * URLs that the sender lists for it. So the list leads here, although this member's own list may be too old for that.
+   * Tells whether raft gets a message that has arrived. A member without streams gets a message only at the URLs that
+   * the sender lists for it. So the list leads here, although this member's own list may be too old for that. Beside a
+   * member that knows other URLs, such a message proves nothing.
    */
-  observe(deliver: (message: Message) => boolean): (message: Message) => boolean {
-    if (this.processId === undefined) return deliver;
-    return (message) => {
-      this.network?.release();
-      return deliver(message);
-    };
+  admits(): boolean {
+    if (this.running === undefined) return true;
+    if (this.running.demandedUrls !== undefined) return false;
+    this.release();
+    return true;
   }
 
   start(): void {
-    if (this.network !== undefined) void this.run(this.network);
+    void this.run();
+  }
+
+  /** A majority has accepted this process, so it is the member from now on. */
+  served(): void {
+    this.checked = undefined;
+    this.release();
   }
 
   stop(): void {
-    this.isStopped = true;
+    this.checked = undefined;
+    this.running = undefined;
+  }
+
+  checkedUrls(): readonly string[] | undefined {
+    const { raft, memberId } = this.deps;
+    return this.checked === undefined || raft.leader === memberId ? undefined : [...this.checked];
+  }
+
+  /** Returns the URLs at which this member knows another member: the listed ones, and those of its open stream. */
+  knownUrls(id: bigint): readonly string[] {
+    const listedUrls = this.deps.cluster.member(id)?.peerUrls ?? [];
+    return [...new Set([...listedUrls, ...(this.network?.announcedUrls(id) ?? [])])];
+  }
+
+  uncheckedUrls(senderId: bigint, checkedUrls: readonly string[]): readonly string[] {
+    return this.knownUrls(senderId).filter((url) => !checkedUrls.includes(url));
+  }
+
+  refused(uncheckedUrls: readonly string[]): void {
+    const checkedUrls = this.checkedUrls();
+    if (this.running !== undefined || checkedUrls === undefined) return;
+    // The refused request may be older than the last check.
+    const demandedUrls = uncheckedUrls.filter((url) => !checkedUrls.includes(url));
+    if (demandedUrls.length === 0) return;
+    this.deps.logger.info('another member knows this member at other peer URLs', { 'known-peer-urls': demandedUrls });
+    this.running = { demandedUrls };
+    this.network?.hold();
+    void this.run();
   }
 
   private get listedUrls(): readonly string[] {
@@ -92,83 +121,45 @@ export class CopyCheck {
     return differs && this.deps.cluster.members.length > 1;
   }
 
-  private async run(network: HeldNetwork): Promise<void> {
-    const { clock, logger, onFatal } = this.deps;
+  private release(): void {
+    this.running = undefined;
+    this.network?.release();
+  }
+
+  private async run(): Promise<void> {
+    const { deps, running } = this;
+    if (running === undefined) return;
     const { advertisedUrls, electionMs } = this.options;
-    const warnings = new RateLimitedLogger(clock, logger);
-    while (this.isMoved && network.isHeld) {
-      const { listedUrls } = this;
-      const answers = await this.survey(listedUrls);
-      if (this.isStopped) return;
-      const twin = answers.find(({ kind }) => kind === 'twin');
-      if (twin !== undefined) return onFatal(copyError([twin.url]));
-      const doubt = this.findDoubt(listedUrls, answers);
-      if (doubt === undefined || !this.isMoved || !network.isHeld) break;
+    this.processId ??= nextUint64(deps.random);
+    const isDemanded = running.demandedUrls !== undefined;
+    const search = { isDemanded, advertisedUrls, processId: this.processId, timeoutMs: electionMs + dialSlackMs };
+    const warnings = new RateLimitedLogger(deps.clock, deps.logger);
+    while (isDemanded || this.isMoved) {
+      const urls = running.demandedUrls ?? this.listedUrls;
+      const finding = await findTwin(deps, { ...search, urls });
+      if (this.checked === undefined) return;
+      if (finding.kind === 'twin' && this.yieldsTo(finding, isDemanded)) return deps.onFatal(copyError([finding.url]));
+      if (this.running !== running) return;
+      if (finding.kind !== 'doubt') {
+        this.checked = new Set([...this.checked, ...finding.askedUrls]);
+        break;
+      }
+      const fields = { 'listed-peer-urls': urls, 'advertised-peer-urls': advertisedUrls };
+      const { reason, advice } = finding;
       warnings.warn('', 'this member sends no raft message until it knows that its directory is no copy', {
-        'listed-peer-urls': listedUrls,
-        'advertised-peer-urls': advertisedUrls,
-        ...doubt,
+        ...fields,
+        reason,
+        advice,
       });
-      await delay(clock, electionMs / 4);
-      if (this.isStopped) return;
+      await delay(deps.clock, electionMs / 4);
+      if (this.running !== running) return;
     }
-    network.release();
+    this.release();
   }
 
-  private get otherUrls(): string[] {
-    const { cluster, memberId } = this.deps;
-    return cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
-  }
-
-  /** Asks at the listed URLs, and asks the other members, which may reach a process that this machine does not. */
-  private async survey(listedUrls: readonly string[]): Promise<Answer[]> {
-    const askAll = (urls: readonly string[]) => Promise.all(urls.map((url) => this.ask(url)));
-    const asking = askAll(this.otherUrls);
-    const own = await askAll(listedUrls);
-    // A silent member does not delay these results.
-    if (own.some(({ kind }) => kind === 'twin') || own.every(({ kind }) => kind === 'this-process')) return own;
-    const answers = [...own, ...(await asking)];
-    // The member may have moved since this directory was copied.
-    const laterUrls = answers.flatMap((one) => (one.kind === 'other' ? (one.connectedUrls ?? []) : []));
-    return [...answers, ...(await askAll([...new Set(laterUrls)].filter((url) => !listedUrls.includes(url))))];
-  }
-
-  private findDoubt(listedUrls: readonly string[], answers: readonly Answer[]) {
-    const isListed = ({ url }: Answer) => listedUrls.includes(url);
-    if (answers.filter(isListed).every(({ kind }) => kind === 'this-process')) return undefined;
-    const witness = answers.find((one) => one.kind === 'other' && one.connectedUrls !== undefined);
-    if (witness !== undefined)
-      return { reason: `the member at ${witness.url} is connected to a process with this id`, advice: stopOther };
-    // After a swap of addresses, etcd at the listed URLs is the member whose address this process has.
-    const maySwap = this.otherUrls.some((url) => this.options.advertisedUrls.includes(url));
-    const etcd = answers.find((one) => one.kind === 'etcd' && isListed(one));
-    if (etcd !== undefined && !maySwap)
-      return { reason: `etcd runs a member of this cluster at ${etcd.url}`, advice: stopOther };
-    // A machine whose network is not up yet reaches no original either.
-    const isConnected = answers.some(({ kind }) => kind === 'other' || kind === 'etcd');
-    return isConnected ? undefined : { reason: 'no other member responds', advice: startOthers };
-  }
-
-  private async ask(url: string): Promise<Answer> {
-    const { peerClient, clusterId } = this.deps;
-    const timeoutMs = this.options.electionMs + dialSlackMs;
-    try {
-      const report = await askInstance(this.deps, url, timeoutMs);
-      if (report !== undefined) return this.answerOf(url, report);
-      return { url, kind: (await peerClient.members(url, timeoutMs)).clusterId === clusterId ? 'etcd' : 'none' };
-    } catch {
-      return { url, kind: 'none' };
-    }
-  }
-
-  private answerOf(url: string, report: InstanceReport): Answer {
-    const { clusterId, memberId, instance } = this.deps;
-    const own = instance.current;
-    // A member without an instance id adopts the id of the others, unless it was restored.
-    const mayAdopt = own.id === undefined && own.origin !== 'restored';
-    if (report.clusterId !== clusterId || !(mayAdopt || areCompatible(own, report.instance)))
-      return { url, kind: 'none' };
-    if (report.memberId !== memberId) return { url, kind: 'other', connectedUrls: report.connectedUrls };
-    return { url, kind: report.processId === this.processId ? 'this-process' : 'twin' };
+  /** A member with an old list may have accepted the old machine of this member, whose log is then older. */
+  private yieldsTo({ last }: Finding & { kind: 'twin' }, isDemanded: boolean): boolean {
+    const own = this.deps.lastEntry();
+    return !isDemanded || last === undefined || (last.term - own.term || last.index - own.index) >= 0;
   }
 }

@@ -1,53 +1,59 @@
 import type { Message } from '@quorate/raft';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 
-/** A network that sends no message and has no streams until {@link release}. Raft repeats what is dropped. */
+/** A network that sends no message and has no streams while it is held. Raft repeats what is dropped. */
 export class HeldNetwork implements PeerNetwork {
   private readonly network: PeerNetwork;
-  /** The changes of the peers that wait for the release. */
-  private held: (() => void)[] | undefined = [];
+  private readonly peers = new Map<bigint, readonly string[]>();
+  private held = false;
 
   constructor(network: PeerNetwork) {
     this.network = network;
   }
 
   get isHeld(): boolean {
-    return this.held !== undefined;
+    return this.held;
+  }
+
+  hold(): void {
+    this.held = true;
+    for (const id of this.peers.keys()) this.network.removePeer(id);
   }
 
   release(): void {
-    const { held } = this;
-    if (held === undefined) return;
-    this.held = undefined;
-    for (const change of held) change();
+    if (!this.held) return;
+    this.held = false;
+    for (const [id, urls] of this.peers) this.network.setPeer(id, urls);
   }
 
   send(messages: readonly Message[]): void {
-    if (this.held === undefined) this.network.send(messages);
+    if (!this.held) this.network.send(messages);
   }
 
   setPeer(id: bigint, urls: readonly string[]): void {
-    this.change(() => this.network.setPeer(id, urls));
+    this.peers.set(id, urls);
+    if (!this.held) this.network.setPeer(id, urls);
   }
 
   removePeer(id: bigint): void {
-    this.change(() => this.network.removePeer(id));
+    this.peers.delete(id);
+    this.network.removePeer(id);
   }
 
+  /** A remote has no streams. */
   addRemote(id: bigint, urls: readonly string[]): void {
-    this.change(() => this.network.addRemote(id, urls));
+    this.network.addRemote(id, urls);
   }
 
   activeSince(id: bigint): number | undefined {
     return this.network.activeSince(id);
   }
 
-  stop(): Promise<void> {
-    return this.network.stop();
+  announcedUrls(id: bigint): readonly string[] | undefined {
+    return this.network.announcedUrls?.(id);
   }
 
-  private change(action: () => void): void {
-    if (this.held === undefined) action();
-    else this.held.push(action);
+  stop(): Promise<void> {
+    return this.network.stop();
   }
 }

@@ -2,13 +2,14 @@ import { withTimeout } from '@quorate/base';
 import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
+import type { CopyCheck } from '../address/copy-check.ts';
 import { compareEntries } from './entry-samples.ts';
 import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
 import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
-  readonly processId?: bigint | undefined;
+  readonly copyCheck?: Pick<CopyCheck, 'processId' | 'knownUrls'>;
   readonly isConnected: (id: bigint) => boolean;
   readonly raft: InstanceDeps['raft'] & { matchOf(id: bigint): number | undefined };
 }
@@ -64,7 +65,8 @@ export class InstanceHandler implements InstanceSource {
       last: this.deps.lastEntry(),
       isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
       acknowledgedIndex: this.deps.raft.matchOf(request.memberId),
-      processId: this.deps.processId,
+      processId: this.deps.copyCheck?.processId,
+      knownUrls: this.deps.copyCheck?.knownUrls(request.memberId),
       connectedUrls: isConnected(request.memberId) ? cluster.member(request.memberId)?.peerUrls : undefined,
     });
   }

@@ -42,7 +42,9 @@ export interface InstanceReport extends Introduction {
   readonly acknowledgedIndex?: number | undefined;
   /** The receiver has a raft connection to the sender's member id, which it lists with these URLs. */
   readonly connectedUrls?: readonly string[] | undefined;
-  /** A random number that the receiver has drawn if it has started at another address than its listed one. */
+  /** The listed URLs of the sender's member id, and those that a stream with this id has announced. */
+  readonly knownUrls?: readonly string[] | undefined;
+  /** A random number that the receiver has drawn if it has checked that it is no copy. */
   readonly processId?: bigint | undefined;
 }
 
@@ -75,7 +77,8 @@ export function decodeInstanceRequest(text: string): InstanceRequest {
 export function decodeInstanceReport(text: string): InstanceReport {
   const [introduction, fields] = decode(text);
   const { index, term } = { ...(fields.last as { index?: unknown; term?: unknown }) };
-  const { connectedUrls, processId } = fields;
+  const { connectedUrls, knownUrls, processId } = fields;
+  const urlsOf = (urls: readonly unknown[]) => urls.flatMap((url) => checkPeerUrls([String(url)]) ?? []);
   return {
     ...introduction,
     standing: standings.find((each) => each === fields.standing) ?? invalid('standing'),
@@ -87,7 +90,8 @@ export function decodeInstanceReport(text: string): InstanceReport {
     ...(typeof index === 'number' && typeof term === 'number' && { last: { index, term } }),
     ...(fields.isSuccessor === true && { isSuccessor: true }),
     ...(typeof fields.acknowledgedIndex === 'number' && { acknowledgedIndex: fields.acknowledgedIndex }),
-    ...(Array.isArray(connectedUrls) && { connectedUrls: checkPeerUrls(connectedUrls.map(String)) ?? [] }),
+    ...(Array.isArray(connectedUrls) && { connectedUrls: urlsOf(connectedUrls) }),
+    ...(Array.isArray(knownUrls) && { knownUrls: urlsOf(knownUrls) }),
     ...(typeof processId === 'string' && { processId: memberIdFromText(processId) }),
   };
 }

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { SeededRandom, silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import { createMessage, MessageType } from '@quorate/raft';
+import type { MemberInfo } from '@quorate/state-machine';
+import { encodeInstanceMessage, type InstanceReport } from '../instance/instance-protocol.ts';
+import { CopyCheck } from './copy-check.ts';
+
+const instance = { origin: 'founded', id: '00000000000000a1' } as const;
+const [listed, other, elsewhere] = ['http://listed:1', 'http://other:1', 'http://elsewhere:1'];
+const electionMs = 100;
+
+type Process = Partial<InstanceReport> | 'etcd' | 'this-process';
+const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3 } });
+
+/** Starts member 1, whose log ends with entry 10 of term 3. Its list has member 2 at `other`. */
+async function start(advertised: string, processes: Record<string, Process>) {
+  const clock = new ManualClock();
+  const members = [listed, other].map((url, i) => ({ id: BigInt(i + 1), peerUrls: [url] }) as unknown as MemberInfo);
+  const [failures, streams, raft] = [[] as unknown[], new Set<bigint>(), { leader: 0n }];
+  const instanceAt = async (url: string) => {
+    const process = processes[url];
+    if (process === undefined) throw new Error('refused');
+    if (process === 'etcd') return undefined;
+    return encodeInstanceMessage({
+      ...{ clusterId: 7n, memberId: 2n, instance, standing: 'served', log: 'unknown', objects: false },
+      ...{ hasCaughtUp: false, appliedIndex: 9, revision: 5 },
+      ...(process === 'this-process' ? { memberId: 1n, processId: check.processId } : process),
+    });
+  };
+  const check: CopyCheck = new CopyCheck(
+    {
+      ...{ clock, raft, logger: silentLogger, random: new SeededRandom(1), memberId: 1n, clusterId: 7n },
+      instance: { current: instance },
+      cluster: { members, member: (id) => members.find((member) => member.id === id) },
+      peerClient: { instance: instanceAt, members: async () => ({ clusterId: 7n, members: [] }) },
+      lastEntry: () => ({ index: 10, term: 3 }),
+      onFatal: (error) => failures.push(error),
+    },
+    { electionMs, advertisedUrls: [advertised] },
+  );
+  let sentCount = 0;
+  const network = check.guard({
+    send: () => void sentCount++,
+    setPeer: (id) => void streams.add(id),
+    removePeer: (id) => void streams.delete(id),
+    addRemote() {},
+    activeSince: () => undefined,
+    announcedUrls: () => [elsewhere],
+    stop: async () => {},
+  });
+  network.setPeer(2n, [other]);
+  check.start();
+  /** Lets the check repeat, and returns its result. */
+  const outcome = async () => {
+    await nextTurn();
+    clock.advance(electionMs);
+    await nextTurn();
+    sentCount = 0;
+    network.send([createMessage({ type: MessageType.MsgPreVote, to: 2n })]);
+    assert.equal(streams.size, sentCount);
+    return failures.length > 0 && sentCount === 0 ? 'stops' : sentCount === 0 ? 'waits' : 'continues';
+  };
+  return { check, raft, outcome };
+}
+
+test('a member at an address that its list lacks continues only if its id is free', async () => {
+  const witness = { connectedUrls: [listed] };
+  for (const [processes, expected] of [
+    [{ [other]: {} }, 'continues'],
+    [{ [other]: 'etcd' }, 'continues'],
+    [{ [listed]: 'this-process' }, 'continues'],
+    [{ [other]: {}, [listed]: { ...(twin(10) as object), clusterId: 8n } }, 'continues'],
+    [{}, 'waits'],
+    [{ [other]: witness }, 'waits'],
+    [{ [other]: {}, [listed]: 'etcd' }, 'waits'],
+    [{ [listed]: twin(1) }, 'stops'],
+    [{ [other]: { knownUrls: [elsewhere] }, [elsewhere]: twin(10) }, 'stops'],
+  ] as const) {
+    const { outcome } = await start('http://new:1', processes);
+    assert.equal(await outcome(), expected, Object.keys(processes).join());
+  }
+});
+
+test('a raft message ends the wait of a member whose list is too old', async () => {
+  const { check, outcome } = await start('http://new:1', { [other]: {}, [listed]: 'etcd' });
+  assert.deepEqual([await outcome(), check.admits(), await outcome()], ['waits', true, 'continues']);
+});
+
+test('a refused member looks at the other address, and yields to a process whose log is not older', async () => {
+  const witness = { connectedUrls: [elsewhere], knownUrls: [elsewhere] };
+  for (const [processes, expected] of [
+    [{}, 'continues'],
+    [{ [elsewhere]: twin(9) }, 'continues'],
+    [{ [other]: { connectedUrls: [listed], knownUrls: [listed] }, [listed]: 'this-process' }, 'continues'],
+    [{ [other]: witness }, 'waits'],
+    [{ [elsewhere]: twin(10) }, 'stops'],
+  ] as const) {
+    const { check, outcome } = await start(listed, processes);
+    assert.deepEqual([await outcome(), check.checkedUrls()], ['continues', [listed]]);
+    check.refused([elsewhere]);
+    assert.equal(await outcome(), expected, Object.keys(processes).join());
+    const continues = expected === 'continues';
+    assert.deepEqual([check.admits(), check.checkedUrls()?.includes(elsewhere)], [continues, continues]);
+  }
+});
+
+test('a member that leads or has served names no checked URLs, and ignores a refusal', async () => {
+  for (const leads of [true, false]) {
+    const { check, raft, outcome } = await start(listed, { [elsewhere]: twin(11) });
+    if (leads) raft.leader = 1n;
+    else check.served();
+    check.refused([elsewhere]);
+    assert.deepEqual([check.checkedUrls(), await outcome()], [undefined, 'continues']);
+  }
+});
+
+test('a receiver demands a look at the listed URLs and at those of an open stream', async () => {
+  const { check } = await start(listed, {});
+  assert.deepEqual(check.uncheckedUrls(2n, ['http://new:1']), [other, elsewhere]);
+  assert.deepEqual(check.uncheckedUrls(2n, [elsewhere, other]), []);
+});
