@@ -63,7 +63,8 @@ export function makeInstanceParts(
     );
   });
   const { electionMs } = config;
-  const copyCheck = new CopyCheck(member, { electionMs, advertisedUrls: fixedPeerUrls(config) });
+  const clientUrls = config.advertiseClientUrls.map(({ href }) => href);
+  const copyCheck = new CopyCheck(member, { electionMs, advertisedUrls: fixedPeerUrls(config), clientUrls });
   void versions.published.then(() => copyCheck.served());
   const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
   return {

@@ -158,6 +158,20 @@ test('the old machine of a moved member forms no majority with a member that has
   assert.equal((await restarted.client().get('a'))?.value, 'new');
 });
 
+test('the old machine of a moved member waits while the new machine is down', async (t) => {
+  const { urlAt, start, copy, third, whenListed, warning } = await setUp(t, true);
+  await third.stop();
+  copy();
+  const flags = { 'listen-client-urls': urlAt(5), 'advertise-client-urls': urlAt(5) };
+  const moved = await start(2, { at: 3, directory: 'copy', flags });
+  await whenListed('m2', 3);
+  await moved.stop();
+  const old = assert.rejects(start(2), /this directory is a copy/);
+  await warning('sends no raft message', ({ reason }) => String(reason).includes(`has served at ${urlAt(5)}`));
+  await (await start(2, { at: 3, directory: 'copy', flags })).client().put('a', '');
+  await old;
+});
+
 test('a member starts with its old flags after an operator has listed another address', async (t) => {
   const { urlAt, start, client, third } = await setUp(t, false);
   await third.stop();

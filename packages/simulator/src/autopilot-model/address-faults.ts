@@ -1,7 +1,7 @@
 import { between, chance, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { type Image, memberDirectory, readImage, writeImage } from './disk-image.ts';
-import type { PilotedCluster } from './piloted-cluster.ts';
+import { disturbanceMsMax, type PilotedCluster } from './piloted-cluster.ts';
 
 /** A copy that reaches its original stops within this time. */
 const detectionMs = 10_000;
@@ -44,6 +44,10 @@ export class AddressFaults {
     const { cluster, members, random } = piloted;
     const { scheduler, network, onReceived } = cluster;
     const copy = cluster.nodes.at(-1) as SimulatedNode;
+    // No check finds an original that has crashed or is cut off, so the earlier faults must have ended.
+    for (const { disk } of members) disk.plannedFaults.length = 0;
+    await scheduler.delay(disturbanceMsMax);
+    await piloted.settle();
     await writeImage(piloted.replaceVolume(copy, piloted.history).disk, memberDirectory(copy), image);
     [copy.flags, copy.joinToken, copy.movedUrl] = [original.flags, original.joinToken, url];
     const unreachable = pick(random, [[], [original], members]);

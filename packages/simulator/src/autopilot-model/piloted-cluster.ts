@@ -5,6 +5,7 @@ import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { defaultScenario } from '../scenario-file.ts';
 import { History } from './history.ts';
 
+export const disturbanceMsMax = 3_000;
 export const electionMs = 500;
 export const quotaBytes = 512 * 1024;
 /** The last node is never a member. */
@@ -145,7 +146,7 @@ export class PilotedCluster {
     for (let count = pick(random, [0, 1, 3, 6]); count > 0 && !this.isCalm; count--) {
       await scheduler.delay(between(random, 0, 1_500));
       const node = (chance(random, 0.4) ? cluster.leader() : undefined) ?? pick(random, this.members);
-      const untilMs = scheduler.nowMs + between(random, 100, 3_000);
+      const untilMs = scheduler.nowMs + between(random, 100, disturbanceMsMax);
       const kind = pick(random, ['isolate', 'isolate', 'link', 'pause', 'crash', 'crash at the disk'] as const);
       cluster.trace.add('nemesis', `${kind} ${node.name}`);
       const others = cluster.nodes.filter((other) => other !== node);

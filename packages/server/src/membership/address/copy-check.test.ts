@@ -39,7 +39,7 @@ async function start(advertised: string, processes: Record<string, Process>) {
       lastEntry: () => ({ index: 10, term: 3 }),
       onFatal: (error) => failures.push(error),
     },
-    { electionMs, advertisedUrls: [advertised] },
+    { electionMs, advertisedUrls: [advertised], clientUrls: ['http://own:2'] },
   );
   let sentCount = 0;
   const network = check.guard({
@@ -96,6 +96,9 @@ test('a refused member looks at the other address, and yields to a process whose
     [{ [elsewhere]: twin(9) }, 'continues'],
     [{ [other]: { connectedUrls: [listed], knownUrls: [listed] }, [listed]: 'this-process' }, 'continues'],
     [{ [other]: witness }, 'waits'],
+    [{ [other]: { appliedIndex: 11, clientUrls: ['http://elsewhere:2'] } }, 'waits'],
+    [{ [other]: { appliedIndex: 10, clientUrls: ['http://elsewhere:2'] } }, 'continues'],
+    [{ [other]: { appliedIndex: 11, clientUrls: ['http://own:2'] } }, 'continues'],
     [{ [elsewhere]: twin(10) }, 'stops'],
   ] as const) {
     const { check, outcome } = await start(listed, processes);

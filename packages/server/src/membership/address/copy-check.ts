@@ -1,7 +1,6 @@
 import { copyError } from '@quorate/autopilot';
 import { type Clock, delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
 import type { CopyGate } from '@quorate/rafthttp';
-import type { Cluster } from '@quorate/state-machine';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { dialSlackMs } from '../instance/ask-instance.ts';
@@ -12,9 +11,7 @@ export interface CopyCheckDeps extends TwinSearchDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
-  readonly cluster: Pick<Cluster, 'members' | 'member'>;
   readonly raft: { readonly leader: bigint };
-  readonly lastEntry: () => { readonly index: number; readonly term: number };
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -22,6 +19,7 @@ export interface CopyCheckOptions {
   readonly electionMs: number;
   /** It is empty if the member has no fixed peer port. */
   readonly advertisedUrls: readonly string[];
+  readonly clientUrls: readonly string[];
 }
 
 /**
@@ -129,10 +127,16 @@ export class CopyCheck implements CopyGate {
   private async run(): Promise<void> {
     const { deps, running } = this;
     if (running === undefined) return;
-    const { advertisedUrls, electionMs } = this.options;
+    const { advertisedUrls, clientUrls, electionMs } = this.options;
     this.processId ??= nextUint64(deps.random);
     const isDemanded = running.demandedUrls !== undefined;
-    const search = { isDemanded, advertisedUrls, processId: this.processId, timeoutMs: electionMs + dialSlackMs };
+    const search = {
+      isDemanded,
+      advertisedUrls,
+      clientUrls,
+      processId: this.processId,
+      timeoutMs: electionMs + dialSlackMs,
+    };
     const warnings = new RateLimitedLogger(deps.clock, deps.logger);
     while (isDemanded || this.isMoved) {
       const urls = running.demandedUrls ?? this.listedUrls;

@@ -7,13 +7,15 @@ import { otherListedUrls } from './other-listed-urls.ts';
 
 export interface TwinSearchDeps extends AskingMember {
   readonly peerClient: Pick<PeerClient, 'instance' | 'members'>;
-  readonly cluster: Pick<Cluster, 'members'>;
+  readonly cluster: Pick<Cluster, 'members' | 'member'>;
+  readonly lastEntry: () => { readonly index: number; readonly term: number };
 }
 
 export interface TwinSearch {
   /** The URLs at which the id of this member is known. */
   readonly urls: readonly string[];
   readonly advertisedUrls: readonly string[];
+  readonly clientUrls: readonly string[];
   /** Lets this process recognize its own responses. */
   readonly processId: bigint;
   readonly timeoutMs: number;
@@ -35,6 +37,8 @@ export type Finding = { readonly askedUrls: readonly string[] } & (
 );
 
 const stopOther = 'To move the member, stop its other process. To add a member, start it with an empty directory.';
+const useOther =
+  'Start the member with its newer directory. If that is lost, remove the member, and add it again with an empty directory.';
 const startOthers =
   'Start the other members. If all members have new addresses, they need the steps for a lost majority.';
 
@@ -60,12 +64,16 @@ async function survey(deps: TwinSearchDeps, search: TwinSearch): Promise<Answer[
   return [...answers, ...(await askAll([...laterUrls].filter((url) => !search.urls.includes(url))))];
 }
 
-function findDoubt(deps: TwinSearchDeps, { urls, advertisedUrls, isDemanded }: TwinSearch, answers: readonly Answer[]) {
+function findDoubt(deps: TwinSearchDeps, search: TwinSearch, answers: readonly Answer[]) {
+  const { urls, advertisedUrls, isDemanded } = search;
   const leadsHere = (url: string) => answers.some((one) => one.url === url && one.kind === 'this-process');
   if (urls.every(leadsHere)) return undefined;
   const witness = answers.find((one) => one.kind === 'other' && one.report.connectedUrls?.some(leadsHere) === false);
   if (witness !== undefined)
     return { reason: `the member at ${witness.url} is connected to a process with this id`, advice: stopOther };
+  const servedUrls = isDemanded ? findLaterClientUrls(deps, search, answers) : undefined;
+  if (servedUrls !== undefined)
+    return { reason: `this member has served at ${servedUrls} after this directory was last used`, advice: useOther };
   // After a swap of addresses, etcd at the known URLs is the member whose address this process has.
   const maySwap = otherListedUrls(deps).some((url) => advertisedUrls.includes(url));
   const etcd = answers.find(({ kind, url }) => kind === 'etcd' && urls.includes(url));
@@ -74,6 +82,14 @@ function findDoubt(deps: TwinSearchDeps, { urls, advertisedUrls, isDemanded }: T
   // A machine whose network is not up yet reaches no original either.
   const isConnected = isDemanded || answers.some(({ kind }) => kind === 'other' || kind === 'etcd');
   return isConnected ? undefined : { reason: 'no other member responds', advice: startOthers };
+}
+
+/** A process publishes its client URLs when it starts. So other client URLs show that this id has run elsewhere. */
+function findLaterClientUrls(deps: TwinSearchDeps, search: TwinSearch, answers: readonly Answer[]) {
+  const own = [...search.clientUrls, ...(deps.cluster.member(deps.memberId)?.clientUrls ?? [])];
+  const reports = answers.flatMap((one) => (one.kind === 'other' ? one.report : []));
+  const later = reports.filter(({ appliedIndex }) => appliedIndex > deps.lastEntry().index);
+  return later.find(({ clientUrls }) => clientUrls?.some((url) => !own.includes(url)))?.clientUrls;
 }
 
 async function ask(deps: TwinSearchDeps, { processId, timeoutMs }: TwinSearch, url: string): Promise<Answer> {

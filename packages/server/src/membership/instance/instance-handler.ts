@@ -66,6 +66,7 @@ export class InstanceHandler implements InstanceSource {
       isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
       acknowledgedIndex: this.deps.raft.matchOf(request.memberId),
       processId: this.deps.copyCheck?.processId,
+      clientUrls: cluster.member(request.memberId)?.clientUrls,
       knownUrls: this.deps.copyCheck?.knownUrls(request.memberId),
       connectedUrls: isConnected(request.memberId) ? cluster.member(request.memberId)?.peerUrls : undefined,
     });

@@ -44,6 +44,8 @@ export interface InstanceReport extends Introduction {
   readonly connectedUrls?: readonly string[] | undefined;
   /** The listed URLs of the sender's member id, and those that a stream with this id has announced. */
   readonly knownUrls?: readonly string[] | undefined;
+  /** The client URLs that the sender's member id has published last. */
+  readonly clientUrls?: readonly string[] | undefined;
   /** A random number that the receiver has drawn if it has checked that it is no copy. */
   readonly processId?: bigint | undefined;
 }
@@ -77,7 +79,7 @@ export function decodeInstanceRequest(text: string): InstanceRequest {
 export function decodeInstanceReport(text: string): InstanceReport {
   const [introduction, fields] = decode(text);
   const { index, term } = { ...(fields.last as { index?: unknown; term?: unknown }) };
-  const { connectedUrls, knownUrls, processId } = fields;
+  const { connectedUrls, knownUrls, clientUrls, processId } = fields;
   const urlsOf = (urls: readonly unknown[]) => urls.flatMap((url) => checkPeerUrls([String(url)]) ?? []);
   return {
     ...introduction,
@@ -91,6 +93,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
     ...(fields.isSuccessor === true && { isSuccessor: true }),
     ...(typeof fields.acknowledgedIndex === 'number' && { acknowledgedIndex: fields.acknowledgedIndex }),
     ...(Array.isArray(connectedUrls) && { connectedUrls: urlsOf(connectedUrls) }),
+    ...(Array.isArray(clientUrls) && { clientUrls: clientUrls.map(String) }),
     ...(Array.isArray(knownUrls) && { knownUrls: urlsOf(knownUrls) }),
     ...(typeof processId === 'string' && { processId: memberIdFromText(processId) }),
   };
