@@ -10,8 +10,6 @@ export interface Call {
 /** What a call with marks has shown. All texts are the ids of paths. */
 export interface Lineage {
   readonly marked: ReadonlySet<string>;
-  /** The marks have also been fields, which `structuredClone` keeps. */
-  readonly survivesClones: boolean;
   /** For a place in the result, the places of the objects that the function has copied into it. */
   readonly sources: ReadonlyMap<string, readonly string[]>;
 }
@@ -39,8 +37,7 @@ export class Marks {
       for (const name of namesOf(value)) visit(value[name], [...path, name]);
     };
     visit(result, []);
-    const survivesClones = [...this.ids.keys()].some((key) => typeof key === 'string');
-    return { marked: new Set(this.ids.values()), survivesClones, sources };
+    return { marked: new Set(this.ids.values()), sources };
   }
 
   /** The program may keep the objects. */

@@ -6,32 +6,25 @@ import type { Owners } from './owners.ts';
 import { another, type ReadBack, refusal, type Written } from './read-back.ts';
 import { indexesIn } from './stored-form.ts';
 
-export interface MergeOptions {
-  /** A new object leaves out the fields that {@link Owners.suppliedFieldOf} finds. */
-  readonly omitsSupplied: boolean;
-  /** It leaves out those that {@link Owners.suspectFieldAt} finds instead. */
-  readonly omitsSuspects?: boolean;
-  /** An object that moves to another kind of place takes its stored form along. */
-  readonly movesForms: boolean;
-}
-
 /** Applies the changes of a call to the stored forms of their owners. */
 export class Merge {
   /**
    * An object has moved to another kind of place, where it could be stored as the function has returned it.
    */
   hasMoves = false;
-  hasAssumed = false;
+  /** The columns of the supplied fields that new objects leave out. */
+  readonly omitted = new Set<string>();
   private readonly call: Call;
   private readonly owners: Owners;
   private readonly readBack: ReadBack;
-  private readonly options: MergeOptions;
+  private readonly movesForms: boolean;
 
-  constructor(call: Call, owners: Owners, readBack: ReadBack, options: MergeOptions) {
+  /** @param movesForms an object that moves to another kind of place takes its stored form along */
+  constructor(call: Call, owners: Owners, readBack: ReadBack, movesForms: boolean) {
     this.call = call;
     this.owners = owners;
     this.readBack = readBack;
-    this.options = options;
+    this.movesForms = movesForms;
   }
 
   run(): Written {
@@ -59,7 +52,7 @@ export class Merge {
       const isUnchanged = traced.print === fingerprint(wanted);
       const mayBeNew = isUnchanged ? this.mayDropForm(traced) : !hasPart(traced, ({ hidesData }) => hidesData);
       this.hasMoves ||= mayBeNew;
-      if (mayBeNew && !this.options.movesForms) {
+      if (mayBeNew && !this.movesForms) {
         if (isUnchanged) return { kind: 'changed', wanted, form: wanted, place };
         traced = undefined;
       }
@@ -101,9 +94,8 @@ export class Merge {
     ];
     for (const name of new Set(names)) {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
-      const like = owner === undefined && this.findSupplied(wanted, path, name);
-      this.hasAssumed ||= Boolean(like);
-      if (like) parts.set(name, { kind: this.isComputed(like) ? 'kept' : 'assumed', wanted: value, form: like.stored });
+      const repeated = owner === undefined ? this.omit(wanted, path, name) : undefined;
+      if (repeated !== undefined) parts.set(name, repeated);
       else if (value === undefined && place === undefined)
         parts.set(name, { kind: 'hidden', wanted: value, form: old });
       // The schema knows this field, and has hidden its stored content.
@@ -126,16 +118,13 @@ export class Merge {
     return { kind: 'object', wanted, form, parts };
   }
 
-  /** The schema ignores such a field in its input, so it follows its siblings. A renamed field follows hidden data. */
-  private isComputed({ path, stored, value }: Origin): boolean {
-    const parent = this.call.origins.objects.get(idOf(path.slice(0, -1)));
-    return stored === undefined && parent?.hidesData === false && !this.readBack.isInput(path, value);
-  }
-
-  private findSupplied(object: Fields, path: Path, name: string): Origin | undefined {
-    const { omitsSupplied, omitsSuspects } = this.options;
-    if (omitsSuspects) return this.owners.suspectFieldAt([...path, name], fieldOf(object, name));
-    return omitsSupplied ? this.owners.suppliedFieldOf(object, path, name) : undefined;
+  private omit(object: Fields, path: Path, name: string): Written | undefined {
+    const repeated = this.owners.repeatedField(object, name);
+    if (repeated === undefined) return undefined;
+    const column = columnOf([...path, name]);
+    if (this.readBack.needed.has(column)) return undefined;
+    this.omitted.add(column);
+    return { kind: 'omitted', wanted: object[name], form: repeated.field.stored, repeated };
   }
 
   private mergeItems(wanted: readonly unknown[], path: Path, list?: Origin): Written {

@@ -1,26 +1,9 @@
 import { groupBy } from '@quorate/base';
-import {
-  columnOf,
-  type Fields,
-  fieldOf,
-  fingerprint,
-  hasFields,
-  isContainer,
-  isSame,
-  type Path,
-} from './fingerprint.ts';
+import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call, Lineage } from './marks.ts';
 import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
 import { refusal } from './read-back.ts';
-import { isSupplied, SuppliedFields } from './supplied-fields.ts';
-
-/** An inner object of the result that the function has not got. */
-interface NewObject {
-  readonly value: Fields;
-  readonly path: Path;
-  readonly slot: string;
-  readonly print: string;
-}
+import { type NewObject, type Repeated, SuppliedFields } from './supplied-fields.ts';
 
 /** Equal values of these kinds do not make two objects alike. */
 const commonPrints = new Set([true, false, null, 0, '', [], {}].map(fingerprint));
@@ -39,21 +22,19 @@ export class Owners {
   private readonly displaced: readonly Origin[];
   private readonly call: Call;
   private readonly added: NewObject[] = [];
+  /** The objects that are still in their slots, themselves or as a copy. */
+  private readonly staying = new Set<Origin>();
   private readonly copies = new Map<unknown, Origin>();
   /** The gone objects that have no copy. */
   private readonly unclaimed: Set<Origin>;
-  private readonly supplied: SuppliedFields;
-  /** A call with all marks has run, and nothing shows that the function's copies lose their marks. */
-  private keepsMarks = false;
-  private suspects: SuppliedFields | undefined;
-  private byStoredField: ReadonlyMap<string, readonly { readonly origin: Origin }[]> | undefined;
+  private readonly repeated = new Map<unknown, ReadonlyMap<string, Repeated>>();
 
   constructor(call: Call) {
     this.call = call;
     const { origins, result } = call;
     this.unclaimed = new Set(origins.objects.values());
     const seen = new Set<unknown>();
-    const staying = new Set<Origin>();
+    const { staying } = this;
     const visit = (value: unknown, path: Path, slot: string) => {
       const origin = origins.of(value);
       if (origin?.slot === slot) staying.add(origin);
@@ -72,7 +53,6 @@ export class Owners {
         !(one.hidesData && isItem(one)) && addedSlots.has(one.slot) && !staying.has(one) && !this.unclaimed.has(one),
     );
     this.displaced = this.moved.filter(({ hidesData }) => hidesData);
-    this.supplied = new SuppliedFields([...this.gone, ...this.moved]);
   }
 
   of(value: unknown, path: Path): Origin | undefined {
@@ -81,43 +61,15 @@ export class Owners {
     return origins.of(value) ?? (isRoot ? origins.root : this.copies.get(value));
   }
 
-  /** Returns the supplied field that a field of an object without an owner continues, so that it is not stored. */
-  suppliedFieldOf(object: Fields, path: Path, name: string): Origin | undefined {
-    const [fieldPath, value] = [[...path, name], fieldOf(object, name)];
-    if (!this.keepsMarks) return this.supplied.nearby(fieldPath, value);
-    const former = this.call.origins.objects.get(idOf(path));
-    const inPlace = former && this.unclaimed.has(former) ? this.supplied.inPlace(fieldPath, value) : undefined;
-    const alike = inPlace ?? this.findAlike(object, path)?.parts.get(name);
-    return alike !== undefined && isSupplied(alike) && alike.print === fingerprint(value) ? alike : undefined;
+  /** Returns the supplied field that a field of an object without an owner repeats. */
+  repeatedField(object: Fields, name: string): Repeated | undefined {
+    return this.repeated.get(object)?.get(name);
   }
 
-  /** Does the same for a field of any gone object without a copy. The object may be that one, rebuilt. */
-  suspectFieldAt(path: Path, value: unknown): Origin | undefined {
-    this.suspects ??= new SuppliedFields([...this.unclaimed]);
-    return this.suspects.nearby(path, value);
-  }
-
-  /** A copy through JSON has no marks. It still has a stored value that only one gone object had, such as an id. */
-  private findAlike(object: Fields, path: Path): Origin | undefined {
-    const keyOf = (at: Path, name: string, print: string) => `${columnOf(at)} ${name} ${print}`;
-    this.byStoredField ??= groupBy(
-      [...this.unclaimed].flatMap((origin) =>
-        [...origin.parts].flatMap(([name, { stored, print }]) =>
-          stored === undefined || commonPrints.has(print) ? [] : { origin, key: keyOf(origin.path, name, print) },
-        ),
-      ),
-      ({ key }) => key,
-    );
-    const groups = namesOf(object).map((name) => this.byStoredField?.get(keyOf(path, name, fingerprint(object[name]))));
-    return groups.find((group) => group?.length === 1)?.[0]?.origin;
-  }
-
-  /** Tells whether a new object may be a changed copy of a gone one, and the stored value depends on that. */
+  /** Tells whether a new object may be a changed copy of an object with hidden data. */
   get isInDoubt(): boolean {
     if (this.displaced.length > 0) return true;
     const twins = groupBy(this.gone, ({ print }) => print);
-    if (this.added.some(({ value, path, print }) => !twins.has(print) && this.supplied.isInDoubt(value, path)))
-      return true;
     const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
     const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
     const left = this.gone.filter((one) => !isInPlace(one));
@@ -145,13 +97,17 @@ export class Owners {
     const marked = lineage?.marked ?? new Set();
     const equalCopies = this.assignEqual();
     const losesMarks = equalCopies.some(({ path }) => marked.has(idOf(path)));
-    this.keepsMarks = lineage?.survivesClones === true && !losesMarks;
-    this.checkUnclaimed(losesMarks ? new Set() : marked);
+    const reliable = losesMarks ? new Set<string>() : marked;
+    this.checkUnclaimed(reliable);
     const unmarked = this.displaced.find(({ path }) => !marked.has(idOf(path)));
     if (unmarked !== undefined) throw wouldLose(unmarked);
+    const formers = [...this.gone, ...this.moved].filter((one) => !this.staying.has(one));
+    const supplied = new SuppliedFields(formers, new Set([...this.staying].map(({ slot }) => slot)), reliable);
+    for (const one of this.unowned) this.repeated.set(one.value, supplied.repeatedBy(one));
   }
 
-  private claim({ value }: NewObject, origin: Origin): void {
+  private claim({ value, slot }: NewObject, origin: Origin): void {
+    if (slot === origin.slot) this.staying.add(origin);
     this.copies.set(value, origin);
     this.unclaimed.delete(origin);
   }

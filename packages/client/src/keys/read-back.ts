@@ -13,22 +13,24 @@ import {
 } from './fingerprint.ts';
 import type { Origin } from './origins.ts';
 import { indexesIn, normalize, storedItemsOf } from './stored-form.ts';
+import type { Repeated } from './supplied-fields.ts';
 
 /** A part of a function's result, and the form in which the update stores it. */
 export interface Written {
   /**
    * - `kept`: the function has left the part alone, so it is not read back.
    * - `same`: the part keeps its stored form in another place, where it must read as before.
-   * - `assumed`: the same for a field of a new object that looks like a field of a gone object.
+   * - `omitted`: the part is a field of a new object, and repeats a field that the schema has supplied.
    * - `hidden`: the part is a field that the schema does not know.
    * - `changed`: the part is stored as the function has returned it, or is removed.
    * - `object`, `list`: the part has parts.
    */
-  readonly kind: 'kept' | 'same' | 'assumed' | 'hidden' | 'changed' | 'object' | 'list';
+  readonly kind: 'kept' | 'same' | 'omitted' | 'hidden' | 'changed' | 'object' | 'list';
   readonly wanted: unknown;
   readonly form: unknown;
   /** The part that was in this place. */
   readonly place?: Origin | undefined;
+  readonly repeated?: Repeated;
   readonly parts?: ReadonlyMap<string, Written>;
 }
 
@@ -76,11 +78,12 @@ export function replaced(root: unknown, changes: readonly (readonly [Path, unkno
 
 /** Asks the schema how it reads the changes of an update. A schema cannot be inverted, so this is the only way. */
 export class ReadBack {
-  /** A field that the merge has only assumed to be unchanged reads as another value. */
-  hasWrongAssumption = false;
+  /** The columns in which new objects must store a supplied value, because the schema does not supply it there. */
+  readonly needed = new Set<string>();
   private readonly parse: (source: string) => unknown;
   private readonly stored: unknown;
   private readonly inputs = new Map<string, boolean>();
+  private readonly ignored = new Set<string>();
   private root: Written | undefined;
   private conversions: Conversion[] = [];
   private probes: unknown[] | undefined;
@@ -123,14 +126,38 @@ export class ReadBack {
     }
     if (isSupplied && (wanted === undefined || isContainer(wanted))) this.checkIndependent(paths, parent);
     if (wanted === undefined || isSame(wanted, read)) return;
-    this.hasWrongAssumption ||= kind === 'assumed';
-    if (kind === 'same' || kind === 'assumed') throw misread(paths.stored);
-    if (kind === 'object' && hasFields(read)) this.checkFields(part, read, paths);
+    if (kind === 'same') throw misread(paths.stored);
+    if (kind === 'omitted') this.checkOmitted(part, read, paths, parent as Written);
+    else if (kind === 'object' && hasFields(read)) this.checkFields(part, read, paths);
     else if (kind === 'list' && Array.isArray(read) && read.length === part.parts?.size)
       this.checkItems(part, read, paths);
     else if (!isSame(part.form, wanted)) throw misread(paths.stored);
     else if (isSupplied && isIgnored(place, wanted, read)) throw misread(paths.stored);
     else this.conversions.push({ ...paths, part, output: read });
+  }
+
+  /** Finds out why a field that a new object leaves out reads as another value. */
+  private checkOmitted(part: Written, read: unknown, paths: Paths, object: Written): void {
+    const { former, isSuccessor } = part.repeated as Repeated;
+    // The field follows the schema, as it does after an edit of the former object.
+    if (isSuccessor && read !== undefined) return;
+    const column = columnOf(paths.stored);
+    if (this.needed.has(column) || this.ignored.has(column)) return;
+    const [{ path, stored, parts, hidesData }, name] = [former, paths.stored.at(-1) as string];
+    const reads = (root: unknown, at: Path, form: unknown, readAt: Path, value: unknown) =>
+      attempt(() => isSame(partAt(this.parse(replaced(root, [[at, form]])), readAt), value));
+    const changes = Object.entries(object.form as Fields).filter(([one]) => parts.has(one));
+    const inFormerPlace = { ...(stored as Fields), ...Object.fromEntries(changes) };
+    const isSameColumn = column === columnOf([...path, name]);
+    // The schema computes the field whatever is stored. A renamed field only seems so, and follows hidden data.
+    if (!hidesData && reads(this.root?.form, paths.stored, part.wanted, paths.read, read)) this.ignored.add(column);
+    // The cause is the schema of the new place, and not a changed field.
+    else if (
+      (read === undefined && !isSameColumn) ||
+      reads(this.stored, path, inFormerPlace, [...path, name], part.wanted)
+    )
+      this.needed.add(column);
+    else throw refusal(paths.stored, 'it cannot tell whether the function has set this computed value or copied it');
   }
 
   private checkFields(object: Written, read: Fields, paths: Paths): void {
@@ -139,10 +166,8 @@ export class ReadBack {
       const isUnknown = part.place === undefined && !Object.hasOwn(read, name) && isSame(part.form, part.wanted);
       if (isUnknown) continue;
       const field = fieldOf(read, name);
-      if (field === undefined && part.wanted !== undefined && part.kind !== 'kept') {
-        this.hasWrongAssumption ||= part.kind === 'assumed';
+      if (field === undefined && part.wanted !== undefined && !['kept', 'omitted'].includes(part.kind))
         throw misread([...paths.stored, name]);
-      }
       this.checkPart(part, field, below(paths, name), object);
     }
   }

@@ -405,3 +405,64 @@ test('a client of an earlier release makes one call, and gets a refusal in doubt
   assert.deepEqual(first.encode(first.given.slice(1)), utf8ToBytes(JSON.stringify([b])));
   assert.throws(() => second.encode(second.given.map(setting({ retries: 4 }))), refused('0'));
 });
+
+const peer = ({ host, port = 1 }: Any) => ({ host, port });
+const replica = ({ primary, reader = primary }: Any) => ({ primary, reader });
+
+for (const [kind, convert, name] of [
+  ['a default', peer, 'host'],
+  ['a computed field', replica, 'primary'],
+] as const) {
+  const parse = ({ one, list }: Any) => ({ one: convert(one), list: list.map(convert) });
+  const [x, y, next] = ['x', 'y', 'next'].map((text) => ({ [name]: text }));
+  const edits: [string, (value: Any, take: () => Any) => object, object][] = [
+    ['spreads an inner object', ({ one }, take) => ({ one: { ...one, ...take() } }), { one: next }],
+    [
+      'spreads the items of a list',
+      ({ list }, take) => ({ list: list.slice(1).map(setting(take())) }),
+      { list: [next] },
+    ],
+    ['spreads one item', ({ list }, take) => ({ list: list.with(1, { ...list[1], ...take() }) }), { list: [x, next] }],
+    ['appends an item', ({ list }, take) => ({ list: [...list, take()] }), { list: [x, y, next] }],
+    ['removes and appends an item', ({ list }, take) => ({ list: [list[1], take()] }), { list: [y, next] }],
+    [
+      'keeps the former version',
+      ({ one }, take) => ({ one: { ...one, ...take() }, list: [one] }),
+      { one: next, list: [x] },
+    ],
+  ];
+  for (const [action, edit, changes] of edits)
+    test(`a function that empties a queue and ${action} with ${kind} runs once`, async () => {
+      const [stored, queue] = [{ one: x, list: [x, y], unknown: 1 }, [next]];
+      let calls = 0;
+      const result = await update(parse, stored, (value) => {
+        calls++;
+        return { ...value, ...edit(value, () => queue.shift()) };
+      });
+      assert.deepEqual({ calls, result }, { calls: 1, result: { ...stored, ...changes } });
+    });
+}
+
+test('an update refuses after one call if a new item may have set or copied a computed value', async () => {
+  let calls = 0;
+  const rotate = ([first, ...others]: Any[]) => [...others, { ...first, primary: `new ${++calls}` }];
+  await assert.rejects(
+    update((list) => list.map(replica), [{ primary: 'x' }, { primary: 'y' }], rotate),
+    refused('1.reader'),
+  );
+  assert.equal(calls, 1);
+});
+
+test('a copy in a place with another schema stores the default that differs there, and no computed field', async () => {
+  for (const portOf of [(port = 2) => port, (port?: number) => port]) {
+    const convert = ({ open, done }: Any) => ({
+      open: open.map((one: Any) => ({ ...peer(one), ...replica(one) })),
+      done: done.map((one: Any) => ({ host: one.host, port: portOf(one.port), ...replica(one) })),
+    });
+    const finish = ({ open }: Any) => ({ open: [], done: [{ ...open[0], host: 'b' }] });
+    assert.deepEqual(await update(convert, { open: [{ host: 'a', primary: 'x' }], done: [] }, finish), {
+      open: [],
+      done: [{ host: 'b', port: 1, primary: 'x' }],
+    });
+  }
+});

@@ -1,3 +1,4 @@
+import { attempt } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { findEditedSections, storedFormOf } from './default-sections.ts';
 import { hasFields, isSame, partAt } from './fingerprint.ts';
@@ -42,7 +43,7 @@ const isOpaque = ({ value, parts }: Origin): boolean => hasFields(value) && !isP
  *
  * A call on plain values is the truth. {@link Owners} finds the stored form of each object of its result, {@link Merge}
  * applies the changed fields to these forms, and {@link ReadBack} checks how the schema reads them. Calls on marked
- * values only tell which new object is the copy of which old one.
+ * values happen only if hidden data is in doubt, and tell which new object is the copy of which old one.
  */
 export class SchemaUpdate {
   private readonly deps: SchemaUpdateDeps;
@@ -65,7 +66,7 @@ export class SchemaUpdate {
 
   /** Returns the text to store for the result of a single call with {@link given}. It refuses in doubt. */
   apply(result: unknown): string {
-    return this.write({ origins: this.origins, result }, undefined, new ReadBack(this.deps.parse, this.stored)).source;
+    return this.write({ origins: this.origins, result }).source;
   }
 
   /** @throws InvalidValueError, and the errors of the function */
@@ -81,16 +82,9 @@ export class SchemaUpdate {
     const first = await callWith(change, origins);
     guard(() => this.storeEditedSections(first));
     const owners = guard(() => new Owners(first));
-    if (!owners.isInDoubt) {
-      const readBack = new ReadBack(this.deps.parse, this.stored);
-      try {
-        return this.write(first, undefined, readBack);
-      } catch (error) {
-        if (!readBack.hasWrongAssumption) throw error;
-      }
-    }
+    if (!owners.isInDoubt) return this.write(first);
     const { call, lineage } = await this.learnOwners(change, first, [...owners.gone, ...owners.moved]);
-    return this.write(call, lineage, new ReadBack(this.deps.parse, this.stored));
+    return this.write(call, lineage);
   }
 
   private storeEditedSections(call: Call, parent = call.origins.root): void {
@@ -158,26 +152,11 @@ export class SchemaUpdate {
     }
   }
 
-  private write(call: Call, lineage: Lineage | undefined, readBack: ReadBack): Result {
+  private write(call: Call, lineage?: Lineage): Result {
     return guard(() => {
       const owners = new Owners(call);
       owners.assign(lineage);
-      const attempt = (omitsSupplied: boolean, movesForms: boolean): string => {
-        const merge = new Merge(call, owners, readBack, { omitsSupplied, movesForms });
-        const written = merge.run();
-        const source = this.deps.stringify(written.form);
-        try {
-          readBack.check(written, source);
-          return source;
-        } catch (error) {
-          // The new place of an object may have another schema.
-          if (movesForms && merge.hasMoves) return attempt(omitsSupplied, false);
-          if (merge.hasAssumed && isInvalid(error)) return attempt(false, movesForms);
-          throw error;
-        }
-      };
-      const source = attempt(true, true);
-      if (lineage !== undefined) this.checkSuspects(call, owners);
+      const source = this.merge(call, owners, true);
       const { root } = call.origins;
       if (hasPart(root, isOpaque) && isSame(JSON.parse(source), this.stored))
         throw refusal([], 'a change of private fields does not show');
@@ -185,15 +164,37 @@ export class SchemaUpdate {
     });
   }
 
-  /** Refuses a new object that would keep a value for good which the schema has computed for a gone object. */
-  private checkSuspects(call: Call, owners: Owners): void {
+  /** Repeats the merge until the new objects store all fields that the schema needs. */
+  private merge(call: Call, owners: Owners, movesForms: boolean): string {
     const readBack = new ReadBack(this.deps.parse, this.stored);
-    try {
-      const merge = new Merge(call, owners, readBack, { omitsSupplied: true, omitsSuspects: true, movesForms: true });
+    const createMerge = () => new Merge(call, owners, readBack, movesForms);
+    for (;;) {
+      const merge = createMerge();
       const written = merge.run();
-      if (merge.hasAssumed) readBack.check(written, this.deps.stringify(written.form));
-    } catch (error) {
-      if (readBack.hasWrongAssumption) throw error;
+      const source = this.deps.stringify(written.form);
+      const { size } = readBack.needed;
+      try {
+        readBack.check(written, source);
+        if (readBack.needed.size === size) return source;
+      } catch (error) {
+        if (isInvalid(error)) this.findRequired([...merge.omitted], readBack.needed, createMerge);
+        if (readBack.needed.size > size) continue;
+        // The new place of an object may have another schema.
+        if (movesForms && merge.hasMoves) return this.merge(call, owners, false);
+        throw error;
+      }
+    }
+  }
+
+  /** Adds the omitted columns without which the value is invalid. The issues of a union would not name them. */
+  private findRequired(omitted: readonly string[], needed: Set<string>, createMerge: () => Merge): void {
+    const { parse, stringify } = this.deps;
+    const isValid = () => attempt(() => ({ root: parse(stringify(createMerge().run().form)) })) !== undefined;
+    for (const column of omitted) needed.add(column);
+    const areTheCause = omitted.length > 0 && isValid();
+    for (const column of omitted) {
+      needed.delete(column);
+      if (areTheCause && !isValid()) needed.add(column);
     }
   }
 }
@@ -201,8 +202,7 @@ export class SchemaUpdate {
 const differs = (): Error => refusal([], 'the function changes other fields in each call');
 
 /** The cause of such an error is the list of the schema's issues. */
-const isInvalid = (error: unknown): error is InvalidValueError =>
-  error instanceof InvalidValueError && Array.isArray(error.cause);
+const isInvalid = (error: unknown): boolean => error instanceof InvalidValueError && Array.isArray(error.cause);
 
 /** Gives the errors of a step a message that helps. */
 function guard<Result>(step: () => Result): Result {

@@ -1,66 +1,97 @@
 import { groupBy } from '@quorate/base';
-import { columnOf, type Fields, fingerprint, isSame, type Path } from './fingerprint.ts';
+import { type Fields, fingerprint, type Path } from './fingerprint.ts';
 import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
 
-export const isSupplied = (part: Origin): boolean =>
-  !part.hidesData && !part.isUnstable && !hasPart(part, isTracedObject) && fingerprint(part.stored) !== part.print;
-const parentOf = (path: Path): Path => path.slice(0, -1);
-const keyOf = (fieldPath: Path, print: string): string => `${fieldPath.length} ${fieldPath.at(-1)} ${print}`;
-const kindOf = (fieldPath: Path): string => columnOf(fieldPath.slice(0, -2));
-
-/** The fields of gone objects that have the same depth, name and value. */
-interface EqualFields {
-  /** The key is the id of the object's path. */
-  readonly byObject: ReadonlyMap<string, Origin>;
-  /** One of the fields that the schema has supplied, for each kind of place. */
-  readonly supplied: ReadonlyMap<string, Origin>;
-  readonly haveSameForm: boolean;
+/** An inner object of the result that the function has not got. */
+export interface NewObject {
+  readonly value: Fields;
+  readonly path: Path;
+  readonly slot: string;
+  readonly print: string;
 }
 
+/** The supplied field that a field of a new object repeats. */
+export interface Repeated {
+  readonly former: Origin;
+  readonly field: Origin;
+  /** The new object is evidently the next version of the former one. */
+  readonly isSuccessor: boolean;
+}
+
+/** The former objects that have the same value in the same field. */
+interface Group {
+  /** The schema has supplied the field to these objects. The key is the id of their path. */
+  readonly supplied: ReadonlyMap<string, Origin>;
+  /** These are all fields of those objects, and all fields of the objects that store the value. */
+  readonly suppliedKeys: ReadonlySet<string>;
+  readonly storedKeys: ReadonlySet<string>;
+}
+
+const isSupplied = (part: Origin): boolean =>
+  !part.hidesData && !part.isUnstable && !hasPart(part, isTracedObject) && fingerprint(part.stored) !== part.print;
+const keyOf = (name: string, print: string): string => `${name} ${print}`;
+const keysOf = ({ parts }: Origin): string[] => [...parts].map(([name, { print }]) => keyOf(name, print));
+
 /**
- * Knows the *supplied* fields of the objects that have left their places: defaults, computed fields, and texts that the
- * schema has only normalized. A copy of such an object must not store them, but a new object must.
+ * Knows the *supplied* fields of the objects that have left their slots: defaults, computed fields, and texts that the
+ * schema has only normalized. A new object that repeats such a field may have it from a spread, and does not store it.
  */
 export class SuppliedFields {
-  private readonly fields = new Map<string, EqualFields>();
+  private readonly groups = new Map<string, Group>();
+  private readonly keptSlots: ReadonlySet<string>;
+  private readonly marked: ReadonlySet<string>;
 
-  constructor(gone: readonly Origin[]) {
-    const parts = gone.flatMap((one) => [...one.parts.values()]);
-    if (!parts.some(isSupplied)) return;
-    for (const [key, equal] of groupBy(parts, ({ path, print }) => keyOf(path, print)))
-      this.fields.set(key, {
-        byObject: new Map(equal.map((part) => [idOf(parentOf(part.path)), part])),
-        supplied: new Map(equal.filter(isSupplied).map((part) => [kindOf(part.path), part])),
-        haveSameForm: equal.every(({ stored }) => isSame(stored, equal[0]?.stored)),
-      });
+  /**
+   * @param keptSlots the slots that still have one of their objects
+   * @param marked the ids of the objects whose spreads the marks would have shown
+   */
+  constructor(formers: readonly Origin[], keptSlots: ReadonlySet<string>, marked: ReadonlySet<string>) {
+    this.marked = marked;
+    this.keptSlots = keptSlots;
+    const fields = formers.flatMap((former) => [...former.parts].map(([name, field]) => ({ former, name, field })));
+    for (const [key, equal] of groupBy(fields, ({ name, field }) => keyOf(name, field.print))) {
+      const sides = groupBy(equal, ({ field }) => isSupplied(field));
+      const [supplied = [], stored = []] = [true, false].map((side) => sides.get(side)?.map(({ former }) => former));
+      if (supplied.length > 0)
+        this.groups.set(key, {
+          supplied: new Map(supplied.map((former) => [idOf(former.path), former])),
+          suppliedKeys: new Set(stored.length > 0 ? supplied.flatMap(keysOf) : []),
+          storedKeys: new Set(stored.flatMap(keysOf)),
+        });
+    }
   }
 
-  /** Tells whether a new object has a supplied value that may come from an object in another place. */
-  isInDoubt(value: Fields, path: Path): boolean {
-    if (this.fields.size === 0) return false;
-    const here = idOf(path);
-    const known = namesOf(value).flatMap((name) => this.find([...path, name], value[name]) ?? []);
-    const unique = known.filter(({ byObject }) => byObject.size === 1);
-    const mayHaveMoved = unique.some(({ byObject }) => !byObject.has(here));
-    return known.some(
-      ({ byObject, supplied, haveSameForm }) =>
-        supplied.size > 0 && (mayHaveMoved || !byObject.has(here) || (!haveSameForm && unique.length === 0)),
-    );
+  /** Returns the fields of a new object that it does not store, by their names. */
+  repeatedBy(object: NewObject): Map<string, Repeated> {
+    const repeated = new Map<string, Repeated>();
+    if (this.groups.size === 0) return repeated;
+    const keys = new Map(namesOf(object.value).map((name) => [keyOf(name, fingerprint(object.value[name])), name]));
+    const hasOnly = (these: ReadonlySet<string>, others: ReadonlySet<string>) =>
+      [...keys.keys()].some((key) => these.has(key) && !others.has(key));
+    for (const [key, name] of keys) {
+      const group = this.groups.get(key);
+      if (group === undefined) continue;
+      const { supplied, suppliedKeys, storedKeys } = group;
+      // If other objects have stored the same value, only the remaining fields tell which kind the new one continues.
+      const mayBeStored = hasOnly(storedKeys, suppliedKeys);
+      const mayBeSupplied = storedKeys.size === 0 || hasOnly(suppliedKeys, storedKeys);
+      if (mayBeStored && !mayBeSupplied) continue;
+      const former = supplied.get(idOf(object.path)) ?? (supplied.values().next().value as Origin);
+      const isSuccessor = mayBeSupplied && !mayBeStored && this.isSuccessor(object, keys, former);
+      repeated.set(name, { former, field: former.parts.get(name) as Origin, isSuccessor });
+    }
+    return repeated;
   }
 
-  /** Returns the supplied field that had this path and this value. */
-  inPlace(path: Path, value: unknown): Origin | undefined {
-    const part = this.find(path, value)?.byObject.get(idOf(parentOf(path)));
-    return part && isSupplied(part) ? part : undefined;
-  }
-
-  /** Does the same, but also accepts a field of another item or entry. */
-  nearby(path: Path, value: unknown): Origin | undefined {
-    const equal = this.find(path, value);
-    return equal?.byObject.has(idOf(parentOf(path))) ? this.inPlace(path, value) : equal?.supplied.get(kindOf(path));
-  }
-
-  private find(path: Path, value: unknown): EqualFields | undefined {
-    return this.fields.size === 0 ? undefined : this.fields.get(keyOf(path, fingerprint(value)));
+  /** Outside of lists, a successor has the path of the former object. In a list, it must also be like that object. */
+  private isSuccessor({ path, slot }: NewObject, keys: ReadonlyMap<string, string>, former: Origin): boolean {
+    if (slot !== former.slot || former.hidesData || this.marked.has(idOf(former.path))) return false;
+    if (!slot.includes('[]')) return true;
+    const stored = [...former.parts].filter(([, part]) => part.stored !== undefined);
+    const changes = stored.filter(([name, { print }]) => !keys.has(keyOf(name, print))).length;
+    const keepsField = changes < stored.length;
+    if (idOf(path) === idOf(former.path)) return keepsField || changes <= 1;
+    // An item that keeps no stored field may as well be a new one beside the items that the list has kept.
+    return changes <= 1 && (keepsField || !this.keptSlots.has(slot));
   }
 }

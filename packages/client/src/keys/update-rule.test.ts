@@ -21,14 +21,15 @@ import { fingerprint } from './fingerprint.ts';
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 150);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 
-/** @param lists the number of lists and records around the object */
-type Visitor = (object: Any, stored: Any, lists: number) => void;
+/** @param lists for each list and record around the object, the fingerprint of its output and its stored form */
+type Visitor = (object: Any, stored: Any, lists: readonly string[]) => void;
 
 /** Calls `visit` for each object of an output, with its stored form. */
-function visitObjects(shape: Shape, output: Any, stored: Any, visit: Visitor, lists = 0): void {
+function visitObjects(shape: Shape, output: Any, stored: Any, visit: Visitor, lists: readonly string[] = []): void {
   if ('item' in shape) {
     const [items, kept] = shape.kind === 'sorted' ? [sortById(output), sortById(stored)] : [output, stored];
-    for (const name of Object.keys(items)) visitObjects(shape.item, items[name], kept[name], visit, lists + 1);
+    const around = [...lists, fingerprint([output, stored])];
+    for (const name of Object.keys(items)) visitObjects(shape.item, items[name], kept[name], visit, around);
   } else if (shape.kind === 'object') {
     visit(output, stored, lists);
     for (const [name, field] of Object.entries(shape.fields))
@@ -53,6 +54,8 @@ interface Call {
   readonly ancestors: ReadonlyMap<Any, Ancestor | undefined>;
   /** The secrets of the objects that the function has got, by their fingerprints. */
   readonly equals: ReadonlyMap<string, readonly (number | undefined)[]>;
+  /** The objects that the function has got, and the fingerprints of their lists. */
+  readonly got: ReadonlySet<unknown>;
   readonly hasMarks: boolean;
 }
 
@@ -60,7 +63,7 @@ interface Call {
  * Checks that each object has the secret of its ancestor, and that no computed field is stored.
  * @param compares the function compares objects, so that no marks may have helped
  */
-function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: Any, compares: boolean): void {
+function checkOwners(shape: Shape, { result, ancestors, equals, got }: Call, stored: Any, compares: boolean): void {
   const prints: [Any, string][] = [];
   const forms = new Map<Any, Any[]>();
   visitObjects(shape, result, stored, (object, form) => {
@@ -71,9 +74,12 @@ function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: 
     assert.deepEqual(Object.getOwnPropertySymbols(object), []);
     const ancestor = ancestors.get(object);
     const isUnmarked = ancestor === undefined || ancestor.isRebuilt === true;
+    // Nothing has changed in a list of copies that equals the old list, even if equal copies have changed places.
+    const isInEqualList = !got.has(object) && lists.some((list) => got.has(list));
     // Hidden data stays with an equal copy, and a rebuilt item that has moved and changed is a new item.
-    const allowed = [ancestor?.secret, ...(isUnmarked || compares ? (equals.get(fingerprint(object)) ?? []) : [])];
-    const keepsId = object.id === ancestor?.id && object.id !== 0 && lists === 1;
+    const twins = isUnmarked || compares || isInEqualList ? equals.get(fingerprint(object)) : [];
+    const allowed = [ancestor?.secret, ...(twins ?? [])];
+    const keepsId = object.id === ancestor?.id && object.id !== 0 && lists.length === 1;
     const hasEqualRival =
       ancestor !== undefined &&
       prints.some(
@@ -82,7 +88,7 @@ function checkOwners(shape: Shape, { result, ancestors, equals }: Call, stored: 
       );
     // If the result has one object in two places, one of them may count as a new object.
     const isKeptAnywhere = forms.get(object)?.some((form) => form.secret === ancestor?.secret && form.c === undefined);
-    if ((isUnmarked && lists > 0 && !keepsId) || hasEqualRival || isKeptAnywhere) allowed.push(undefined);
+    if ((isUnmarked && lists.length > 0 && !keepsId) || hasEqualRival || isKeptAnywhere) allowed.push(undefined);
     assert.ok(allowed.includes(secret), `${JSON.stringify(object)} has the secret ${secret}, and not ${allowed}`);
     if (!isUnmarked && !isKeptAnywhere) assert.equal(c, undefined);
   });
@@ -103,18 +109,21 @@ async function runCase(seed: number): Promise<string> {
     const draws = new SeededRandom(editSeed);
     const create = (item: ObjectShape) =>
       schemaOf(item, () => nowMs)['~standard'].validate(drawStored(draws, item, () => undefined)).value;
-    const [editor, equals] = [new RandomEditor(draws, create, styles), new Map()];
+    const [editor, equals, got] = [new RandomEditor(draws, create, styles), new Map(), new Set()];
     let hasMarks = false;
-    visitObjects(shape, given, JSON.parse(source), (object, { secret }) => {
+    visitObjects(shape, given, JSON.parse(source), (object, { secret }, lists) => {
+      for (const one of [object, ...lists]) got.add(one);
       editor.ancestors.set(object, { secret, id: object.id, print: fingerprint(object) });
       equals.set(fingerprint(object), [...(equals.get(fingerprint(object)) ?? []), secret]);
       hasMarks ||= Object.getOwnPropertySymbols(object).length > 0;
     });
     const result = editor.edit(shape, given);
-    calls.push({ result, ancestors: editor.ancestors, equals, hasMarks });
+    calls.push({ result, ancestors: editor.ancestors, equals, got, hasMarks });
     return result;
   };
   const outcome = await runWithSchema(schema, JSON.parse(source), change, () => nowMs++).catch((error: Error) => error);
+  // Only hidden data allows further calls.
+  if (!converts && !source.includes('secret')) assert.equal(calls.length, 1);
   const kind = `${converts ? 'converting' : 'plain'} schema, ${isDoubtful ? 'doubtful' : 'clear'} edit`;
   if (outcome instanceof Error) {
     assert.ok(outcome instanceof InvalidValueError, outcome);
@@ -149,4 +158,12 @@ test('an update stores what the function has changed, with the unknown fields of
 
 test('a copied renamed field, and a converted item that equals its neighbour, are refused or stored right', async () => {
   for (const seed of [5_024_769, 5_051_859]) assert.match(await runCase(seed), /: (refused|stored)$/);
+});
+
+test('an update stores a reversed copy of equal items as it was', async () => {
+  assert.match(await runCase(6_060_127), /: stored$/);
+});
+
+test('a new object that repeats a supplied value of another changes no third object, and loses no renamed field', async () => {
+  for (const seed of [6_020_480, 9_115_364, 9_174_484]) assert.match(await runCase(seed), /: (refused|stored)$/);
 });
