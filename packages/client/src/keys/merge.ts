@@ -8,11 +8,9 @@ import { indexesIn } from './stored-form.ts';
 
 /** Applies the changes of a call to the stored forms of their owners. */
 export class Merge {
-  /**
-   * An object has moved to another kind of place, where it could be stored as the function has returned it.
-   */
+  /** An object has moved to another kind of place, and could be stored there as the function has returned it. */
   hasMoves = false;
-  /** The columns of the supplied fields that new objects leave out. */
+  /** The columns in which new objects leave out a field. */
   readonly omitted = new Set<string>();
   private readonly call: Call;
   private readonly owners: Owners;
@@ -94,9 +92,12 @@ export class Merge {
     ];
     for (const name of new Set(names)) {
       const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
-      const repeated = owner === undefined ? this.omit(wanted, path, name) : undefined;
-      if (repeated !== undefined) parts.set(name, repeated);
-      else if (value === undefined && place === undefined)
+      const repeated = this.owners.repeated.get(wanted)?.get(name);
+      const column = repeated && columnOf([...path, name]);
+      if (column && !this.readBack.needed.has(column)) {
+        this.omitted.add(column);
+        parts.set(name, { kind: 'omitted', wanted: value, form: repeated.former.parts.get(name)?.stored, repeated });
+      } else if (value === undefined && place === undefined)
         parts.set(name, { kind: 'hidden', wanted: value, form: old });
       // The schema knows this field, and has hidden its stored content.
       else if (owner && !place && isContainer(old) && this.readBack.isInput([...owner.path, name], value))
@@ -116,15 +117,6 @@ export class Merge {
     }
     const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));
     return { kind: 'object', wanted, form, parts };
-  }
-
-  private omit(object: Fields, path: Path, name: string): Written | undefined {
-    const repeated = this.owners.repeatedField(object, name);
-    if (repeated === undefined) return undefined;
-    const column = columnOf([...path, name]);
-    if (this.readBack.needed.has(column)) return undefined;
-    this.omitted.add(column);
-    return { kind: 'omitted', wanted: object[name], form: repeated.field.stored, repeated };
   }
 
   private mergeItems(wanted: readonly unknown[], path: Path, list?: Origin): Written {

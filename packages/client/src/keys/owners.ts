@@ -3,7 +3,7 @@ import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, typ
 import type { Call, Lineage } from './marks.ts';
 import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
 import { refusal } from './read-back.ts';
-import { type NewObject, type Repeated, SuppliedFields } from './supplied-fields.ts';
+import { findRepeated, type NewObject, type Repeated } from './supplied-fields.ts';
 
 /** Equal values of these kinds do not make two objects alike. */
 const commonPrints = new Set([true, false, null, 0, '', [], {}].map(fingerprint));
@@ -27,7 +27,8 @@ export class Owners {
   private readonly copies = new Map<unknown, Origin>();
   /** The gone objects that have no copy. */
   private readonly unclaimed: Set<Origin>;
-  private readonly repeated = new Map<unknown, ReadonlyMap<string, Repeated>>();
+  /** The supplied fields that each object without an owner repeats. */
+  readonly repeated = new Map<unknown, ReadonlyMap<string, Repeated>>();
 
   constructor(call: Call) {
     this.call = call;
@@ -59,11 +60,6 @@ export class Owners {
     const { origins } = this.call;
     const isRoot = path.length === 0 && hasFields(value) && isTracedObject(origins.root);
     return origins.of(value) ?? (isRoot ? origins.root : this.copies.get(value));
-  }
-
-  /** Returns the supplied field that a field of an object without an owner repeats. */
-  repeatedField(object: Fields, name: string): Repeated | undefined {
-    return this.repeated.get(object)?.get(name);
   }
 
   /** Tells whether a new object may be a changed copy of an object with hidden data. */
@@ -102,8 +98,13 @@ export class Owners {
     const unmarked = this.displaced.find(({ path }) => !marked.has(idOf(path)));
     if (unmarked !== undefined) throw wouldLose(unmarked);
     const formers = [...this.gone, ...this.moved].filter((one) => !this.staying.has(one));
-    const supplied = new SuppliedFields(formers, new Set([...this.staying].map(({ slot }) => slot)), reliable);
-    for (const one of this.unowned) this.repeated.set(one.value, supplied.repeatedBy(one));
+    const repeatedBy = findRepeated(formers, this.staying, reliable);
+    const equals = new Map([...this.staying].filter((one) => !one.hidesData).map((one) => [one.print, one]));
+    for (const one of this.unowned) {
+      const [fields, equal] = [repeatedBy(one), equals.get(one.print)];
+      if (fields.size === 0 && equal !== undefined) this.claim(one, equal);
+      else this.repeated.set(one.value, fields);
+    }
   }
 
   private claim({ value, slot }: NewObject, origin: Origin): void {

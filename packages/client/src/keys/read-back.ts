@@ -78,7 +78,7 @@ export function replaced(root: unknown, changes: readonly (readonly [Path, unkno
 
 /** Asks the schema how it reads the changes of an update. A schema cannot be inverted, so this is the only way. */
 export class ReadBack {
-  /** The columns in which new objects must store a supplied value, because the schema does not supply it there. */
+  /** The columns in which new objects must store a repeated value. */
   readonly needed = new Set<string>();
   private readonly parse: (source: string) => unknown;
   private readonly stored: unknown;
@@ -136,28 +136,25 @@ export class ReadBack {
     else this.conversions.push({ ...paths, part, output: read });
   }
 
-  /** Finds out why a field that a new object leaves out reads as another value. */
   private checkOmitted(part: Written, read: unknown, paths: Paths, object: Written): void {
     const { former, isSuccessor } = part.repeated as Repeated;
-    // The field follows the schema, as it does after an edit of the former object.
+    // The field follows the schema.
     if (isSuccessor && read !== undefined) return;
     const column = columnOf(paths.stored);
     if (this.needed.has(column) || this.ignored.has(column)) return;
-    const [{ path, stored, parts, hidesData }, name] = [former, paths.stored.at(-1) as string];
-    const reads = (root: unknown, at: Path, form: unknown, readAt: Path, value: unknown) =>
-      attempt(() => isSame(partAt(this.parse(replaced(root, [[at, form]])), readAt), value));
-    const changes = Object.entries(object.form as Fields).filter(([one]) => parts.has(one));
-    const inFormerPlace = { ...(stored as Fields), ...Object.fromEntries(changes) };
-    const isSameColumn = column === columnOf([...path, name]);
-    // The schema computes the field whatever is stored. A renamed field only seems so, and follows hidden data.
-    if (!hidesData && reads(this.root?.form, paths.stored, part.wanted, paths.read, read)) this.ignored.add(column);
+    const oldPath = [...former.path, ...paths.stored.slice(-1)];
+    const reads = (source: () => string, path: Path, value: unknown) =>
+      attempt(() => isSame(partAt(this.parse(source()), path), value));
+    const changes = Object.entries(object.form as Fields).filter(([name]) => former.parts.has(name));
+    const inOldPlace = () =>
+      replaced(this.stored, [[former.path, { ...(former.stored as Fields), ...Object.fromEntries(changes) }]]);
+    // The schema ignores what is stored here. A renamed field follows hidden data instead.
+    if (!former.hidesData && reads(() => replaced(this.root?.form, [[paths.stored, part.wanted]]), paths.read, read))
+      this.ignored.add(column);
     // The cause is the schema of the new place, and not a changed field.
-    else if (
-      (read === undefined && !isSameColumn) ||
-      reads(this.stored, path, inFormerPlace, [...path, name], part.wanted)
-    )
+    else if (column !== columnOf(oldPath) && (read === undefined || reads(inOldPlace, oldPath, part.wanted)))
       this.needed.add(column);
-    else throw refusal(paths.stored, 'it cannot tell whether the function has set this computed value or copied it');
+    else throw refusal(paths.stored, 'the function may have set this computed value, or copied it');
   }
 
   private checkFields(object: Written, read: Fields, paths: Paths): void {

@@ -466,3 +466,9 @@ test('a copy in a place with another schema stores the default that differs ther
     });
   }
 });
+
+test('an equal copy beside its original stores no computed field', async () => {
+  const copy = ([first]: Any[]) => [first, { ...first }];
+  const item = { primary: 'x' };
+  assert.deepEqual(await update((list) => list.map(replica), [item], copy), [item, item]);
+});

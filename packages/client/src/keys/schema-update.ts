@@ -164,45 +164,35 @@ export class SchemaUpdate {
     });
   }
 
-  /** Repeats the merge until the new objects store all fields that the schema needs. */
   private merge(call: Call, owners: Owners, movesForms: boolean): string {
-    const readBack = new ReadBack(this.deps.parse, this.stored);
-    const createMerge = () => new Merge(call, owners, readBack, movesForms);
+    const { parse, stringify } = this.deps;
+    const readBack = new ReadBack(parse, this.stored);
+    const { needed } = readBack;
+    const create = () => new Merge(call, owners, readBack, movesForms);
+    const isValid = () => attempt(() => [parse(stringify(create().run().form))]);
     for (;;) {
-      const merge = createMerge();
+      const merge = create();
       const written = merge.run();
-      const source = this.deps.stringify(written.form);
-      const { size } = readBack.needed;
+      const [source, { size }] = [stringify(written.form), needed];
       try {
         readBack.check(written, source);
-        if (readBack.needed.size === size) return source;
+        if (needed.size === size) return source;
       } catch (error) {
-        if (isInvalid(error)) this.findRequired([...merge.omitted], readBack.needed, createMerge);
-        if (readBack.needed.size > size) continue;
+        // The schema may require some of the omitted fields.
+        const suspects = isValid() ? [] : [...merge.omitted];
+        for (const column of suspects) needed.add(column);
+        const helps = isValid();
+        for (const column of suspects) if (needed.delete(column) && helps && !isValid()) needed.add(column);
+        if (needed.size > size) continue;
         // The new place of an object may have another schema.
         if (movesForms && merge.hasMoves) return this.merge(call, owners, false);
         throw error;
       }
     }
   }
-
-  /** Adds the omitted columns without which the value is invalid. The issues of a union would not name them. */
-  private findRequired(omitted: readonly string[], needed: Set<string>, createMerge: () => Merge): void {
-    const { parse, stringify } = this.deps;
-    const isValid = () => attempt(() => ({ root: parse(stringify(createMerge().run().form)) })) !== undefined;
-    for (const column of omitted) needed.add(column);
-    const areTheCause = omitted.length > 0 && isValid();
-    for (const column of omitted) {
-      needed.delete(column);
-      if (areTheCause && !isValid()) needed.add(column);
-    }
-  }
 }
 
 const differs = (): Error => refusal([], 'the function changes other fields in each call');
-
-/** The cause of such an error is the list of the schema's issues. */
-const isInvalid = (error: unknown): boolean => error instanceof InvalidValueError && Array.isArray(error.cause);
 
 /** Gives the errors of a step a message that helps. */
 function guard<Result>(step: () => Result): Result {
