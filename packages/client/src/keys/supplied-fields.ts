@@ -1,66 +1,65 @@
+// The schema *supplies* defaults, computed fields, and the texts that it only normalizes.
 import { groupBy } from '@quorate/base';
-import { columnOf, type Fields, fingerprint, isSame, type Path } from './fingerprint.ts';
+import { type Fields, fingerprint, type Path } from './fingerprint.ts';
 import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
 
-export const isSupplied = (part: Origin): boolean =>
-  !part.hidesData && !part.isUnstable && !hasPart(part, isTracedObject) && fingerprint(part.stored) !== part.print;
-const parentOf = (path: Path): Path => path.slice(0, -1);
-const keyOf = (fieldPath: Path, print: string): string => `${fieldPath.length} ${fieldPath.at(-1)} ${print}`;
-const kindOf = (fieldPath: Path): string => columnOf(fieldPath.slice(0, -2));
-
-/** The fields of gone objects that have the same depth, name and value. */
-interface EqualFields {
-  /** The key is the id of the object's path. */
-  readonly byObject: ReadonlyMap<string, Origin>;
-  /** One of the fields that the schema has supplied, for each kind of place. */
-  readonly supplied: ReadonlyMap<string, Origin>;
-  readonly haveSameForm: boolean;
+/** An inner object of the result that the function has not got. */
+export interface NewObject {
+  readonly value: Fields;
+  readonly path: Path;
+  readonly slot: string;
+  readonly print: string;
 }
 
-/**
- * Knows the *supplied* fields of the objects that have left their places: defaults, computed fields, and texts that the
- * schema has only normalized. A copy of such an object must not store them, but a new object must.
- */
-export class SuppliedFields {
-  private readonly fields = new Map<string, EqualFields>();
+/** The object whose supplied field a new object repeats. */
+export interface Repeated {
+  readonly former: Origin;
+  readonly isSuccessor: boolean;
+}
 
-  constructor(gone: readonly Origin[]) {
-    const parts = gone.flatMap((one) => [...one.parts.values()]);
-    if (!parts.some(isSupplied)) return;
-    for (const [key, equal] of groupBy(parts, ({ path, print }) => keyOf(path, print)))
-      this.fields.set(key, {
-        byObject: new Map(equal.map((part) => [idOf(parentOf(part.path)), part])),
-        supplied: new Map(equal.filter(isSupplied).map((part) => [kindOf(part.path), part])),
-        haveSameForm: equal.every(({ stored }) => isSame(stored, equal[0]?.stored)),
-      });
-  }
+const isSupplied = (part: Origin): boolean =>
+  !part.hidesData && !part.isUnstable && !hasPart(part, isTracedObject) && fingerprint(part.stored) !== part.print;
+const keysOf = ({ parts }: Origin): string[] => [...parts].map(([name, { print }]) => `${name} ${print}`);
 
-  /** Tells whether a new object has a supplied value that may come from an object in another place. */
-  isInDoubt(value: Fields, path: Path): boolean {
-    if (this.fields.size === 0) return false;
-    const here = idOf(path);
-    const known = namesOf(value).flatMap((name) => this.find([...path, name], value[name]) ?? []);
-    const unique = known.filter(({ byObject }) => byObject.size === 1);
-    const mayHaveMoved = unique.some(({ byObject }) => !byObject.has(here));
-    return known.some(
-      ({ byObject, supplied, haveSameForm }) =>
-        supplied.size > 0 && (mayHaveMoved || !byObject.has(here) || (!haveSameForm && unique.length === 0)),
-    );
-  }
-
-  /** Returns the supplied field that had this path and this value. */
-  inPlace(path: Path, value: unknown): Origin | undefined {
-    const part = this.find(path, value)?.byObject.get(idOf(parentOf(path)));
-    return part && isSupplied(part) ? part : undefined;
-  }
-
-  /** Does the same, but also accepts a field of another item or entry. */
-  nearby(path: Path, value: unknown): Origin | undefined {
-    const equal = this.find(path, value);
-    return equal?.byObject.has(idOf(parentOf(path))) ? this.inPlace(path, value) : equal?.supplied.get(kindOf(path));
-  }
-
-  private find(path: Path, value: unknown): EqualFields | undefined {
-    return this.fields.size === 0 ? undefined : this.fields.get(keyOf(path, fingerprint(value)));
-  }
+/** Returns a function that finds the fields which a new object may have from a spread of a former object. */
+export function findRepeated(formers: readonly Origin[], staying: ReadonlySet<Origin>, marked: ReadonlySet<string>) {
+  const keptSlots = new Set([...staying].map(({ slot }) => slot));
+  const fields = formers.flatMap((former) => [...former.parts].map(([name, part]) => ({ former, name, part })));
+  const groups = new Map(
+    [...groupBy(fields, ({ name, part }) => `${name} ${part.print}`)].flatMap(([key, equal]) => {
+      const side = (is: boolean) => equal.flatMap(({ former, part }) => (isSupplied(part) === is ? former : []));
+      const supplied = side(true);
+      if (supplied.length === 0) return [];
+      const byPath = new Map(supplied.map((one) => [idOf(one.path), one]));
+      const rivals = side(false);
+      const sides = rivals.length === 0 ? [] : [supplied, rivals].map((all) => new Set(all.flatMap(keysOf)));
+      return [[key, { first: supplied[0] as Origin, byPath, sides }] as const];
+    }),
+  );
+  return ({ value, path, slot }: NewObject): Map<string, Repeated> => {
+    const repeated = new Map<string, Repeated>();
+    const keys = new Map(namesOf(value).map((name) => [`${name} ${fingerprint(value[name])}`, name]));
+    const succeeds = (former: Origin) => {
+      // A spread would have had the marks.
+      if (slot !== former.slot || former.hidesData || marked.has(idOf(former.path))) return false;
+      const stored = [...former.parts].filter(([, part]) => part.stored !== undefined);
+      const changes = stored.filter(([name, { print }]) => !keys.has(`${name} ${print}`)).length;
+      const keepsField = changes < stored.length;
+      // In a list, the position alone is no evidence.
+      if (idOf(path) === idOf(former.path)) return !slot.includes('[]') || keepsField || changes <= 1;
+      return changes <= 1 && (keepsField || !keptSlots.has(slot));
+    };
+    for (const [key, name] of keys) {
+      const group = groups.get(key);
+      if (group === undefined) continue;
+      // If other objects store the same value, the remaining fields tell which side the new object is like.
+      const [likeSupplied = true, likeStored = false] = group.sides.map((side, i, all) =>
+        [...keys.keys()].some((one) => side.has(one) && !all[1 - i]?.has(one)),
+      );
+      const former = group.byPath.get(idOf(path)) ?? group.first;
+      if (likeSupplied || !likeStored)
+        repeated.set(name, { former, isSuccessor: likeSupplied && !likeStored && succeeds(former) });
+    }
+    return repeated;
+  };
 }
