@@ -12,8 +12,8 @@ export interface PeerLimits {
   /** The minimum time between two attempts to open the same stream. */
   readonly redialMs: number;
   /**
-   * The same for a peer that has never been heard. It connects to this member when it starts. The proxy of etcd's tests
-   * stops for good after 16 connections that it could not forward.
+   * The same for a peer that has never served or been heard. It connects to this member when it starts. The proxy of
+   * etcd's tests stops for good after 16 connections that it could not forward.
    */
   readonly unstartedRedialMs: number;
   /** The time between two heartbeats on a stream. */

@@ -205,8 +205,9 @@ export class IncomingStream {
   /** Waits until the next attempt may start. The handler of the last message may have stopped this stream. */
   private pause(): void {
     if (this.state.name === 'stopped') return;
-    const { clock, limits } = this.context;
-    const intervalMs = this.hasPeerStarted ? limits.redialMs : limits.unstartedRedialMs;
+    const { clock, limits, hasServed } = this.context;
+    // A peer that has missed the move of this member does not connect to it, and may accept its old machine meanwhile.
+    const intervalMs = this.hasPeerStarted || hasServed(this.id) ? limits.redialMs : limits.unstartedRedialMs;
     const waitMs = Math.max(0, this.dialedAtMs + intervalMs - clock.nowMs());
     this.state = { name: 'pausing', timer: clock.setTimer(waitMs, () => this.dial()) };
   }

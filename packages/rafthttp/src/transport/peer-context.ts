@@ -19,6 +19,8 @@ export interface PeerContext {
   readonly source: RaftPeerSource;
   readonly reports: Reports;
   readonly local: LocalPeer;
+  /** Tells whether the member list shows that this member has served clients. */
+  readonly hasServed: (id: bigint) => boolean;
   readonly copyGate: CopyGate | undefined;
   /** Another member has rejected a request, with these response headers. */
   readonly onRejected: (header: ReadHeader) => void;

@@ -7,6 +7,7 @@ import { MetricsRegistry } from '@quorate/telemetry';
 import { encodeMessage } from '../codec/message-codec.ts';
 import { encodeSizedMessage } from '../codec/message-stream-codec.ts';
 import type { PeerLimits } from '../peer-limits.ts';
+import type { MemberPeerSource } from '../peer-source.ts';
 import { FakeNetwork, type FakeStream } from '../testing/fake-network.ts';
 import { countedSnapshot, RecordingSource } from '../testing/recording-source.ts';
 import { type ListeningPeerTransport, makePeerTransport } from './peer-transport.ts';
@@ -50,12 +51,12 @@ let nodes: Node[];
 const log = (text: string) => void lines.push(text);
 const timesLogged = (text: string) => lines.filter((line) => line === text).length;
 
-function node(id: bigint, url: string, limits: Partial<PeerLimits> = {}): Node {
+function node(id: bigint, url: string, limits: Partial<PeerLimits> = {}, member?: MemberPeerSource): Node {
   const source = new RecordingSource(id, clusterId);
   const metrics = new MetricsRegistry();
   const logger = id === a ? { debug() {}, info: log, warn: log, error: log } : silentLogger;
   const options = { serverVersion: '3.7.1', peerUrls: [url], limits };
-  const transport = makePeerTransport({ clock, logger, metrics, dialer: network }, options, source);
+  const transport = makePeerTransport({ clock, logger, metrics, dialer: network }, options, source, member);
   network.handlers.set(url, transport.handler);
   const made = { source, transport, metrics };
   nodes.push(made);
@@ -365,6 +366,13 @@ test('a peer that has not started is dialed rarely, and at once when it connects
   node(b, urlB).transport.setPeer(a, [urlA]);
   await clock.advanceAsync(10);
   assert.equal(network.streams.filter((stream) => stream.isOpen).length, 4);
+});
+
+test('a peer that has served is dialed often, because it may not know the address of this member', async () => {
+  const member = { members: () => [{ id: b, clientUrls: ['http://b:2'] }] } as unknown as MemberPeerSource;
+  node(a, urlA, {}, member).transport.setPeer(b, [urlB]);
+  await clock.advanceAsync(950);
+  assert.equal(network.requests.filter((request) => request.path.startsWith('/raft/stream/')).length, 2 * 10);
 });
 
 describe('POSTs', () => {

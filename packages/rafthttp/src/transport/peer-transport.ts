@@ -85,6 +85,7 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       source,
       reports: new Reports(deps.clock, source),
       local: { memberId, clusterId, serverVersion, peerUrls, checkedUrls: () => copyGate?.checkedUrls() },
+      hasServed: (id) => member?.members().some((one) => one.id === id && one.clientUrls.length > 0) === true,
       copyGate,
       onRejected: (header) => this.onRejected(header),
       onRemoved: () => this.onRemoved(),

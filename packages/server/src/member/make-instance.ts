@@ -69,7 +69,7 @@ export function makeInstanceParts(
   const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
   return {
     monitor,
-    handler: new InstanceHandler({ ...member, monitor, isConnected, copyCheck }, config),
+    handler: new InstanceHandler({ ...member, monitor, copyCheck }, config),
     copyCheck,
     compare: (urls = cluster.members.length > 0 ? otherListedUrls(member) : firstUrls) =>
       compareMembers(member, urls, electionMs),

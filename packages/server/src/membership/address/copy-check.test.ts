@@ -12,7 +12,7 @@ const instance = { origin: 'founded', id: '00000000000000a1' } as const;
 const [listed, other, elsewhere] = ['http://listed:1', 'http://other:1', 'http://elsewhere:1'];
 const electionMs = 100;
 
-type Process = Partial<InstanceReport> | 'etcd' | 'this-process';
+type Process = Partial<InstanceReport> | 'etcd' | 'silent' | 'this-process';
 const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3 } });
 
 /** Starts member 1, whose log ends with entry 10 of term 3. Its list has member 2 at `other`. */
@@ -23,6 +23,7 @@ async function start(advertised: string, processes: Record<string, Process>) {
   const instanceAt = async (url: string) => {
     const process = processes[url];
     if (process === undefined) throw new Error('refused');
+    if (process === 'silent') return new Promise<never>(() => {});
     if (process === 'etcd') return undefined;
     return encodeInstanceMessage({
       ...{ clusterId: 7n, memberId: 2n, instance, standing: 'served', log: 'unknown', objects: false },
@@ -67,12 +68,14 @@ async function start(advertised: string, processes: Record<string, Process>) {
 }
 
 test('a member at an address that its list lacks continues only if its id is free', async () => {
-  const witness = { connectedUrls: [listed] };
+  const witness = { isConnected: true };
   for (const [processes, expected] of [
     [{ [other]: {} }, 'continues'],
     [{ [other]: 'etcd' }, 'continues'],
     [{ [listed]: 'this-process' }, 'continues'],
     [{ [other]: {}, [listed]: { ...(twin(10) as object), clusterId: 8n } }, 'continues'],
+    [{ [other]: {}, [listed]: 'silent' }, 'continues'],
+    [{ [other]: 'etcd', [listed]: 'silent' }, 'waits'],
     [{}, 'waits'],
     [{ [other]: witness }, 'waits'],
     [{ [other]: {}, [listed]: 'etcd' }, 'waits'],
@@ -90,11 +93,14 @@ test('a raft message ends the wait of a member whose list is too old', async () 
 });
 
 test('a refused member looks at the other address, and yields to a process whose log is not older', async () => {
-  const witness = { connectedUrls: [elsewhere], knownUrls: [elsewhere] };
+  const witness = { isConnected: true, knownUrls: [elsewhere] };
   for (const [processes, expected] of [
     [{}, 'continues'],
     [{ [elsewhere]: twin(9) }, 'continues'],
-    [{ [other]: { connectedUrls: [listed], knownUrls: [listed] }, [listed]: 'this-process' }, 'continues'],
+    [{ [other]: { appliedIndex: 11, knownUrls: [elsewhere] }, [elsewhere]: 'etcd' }, 'waits'],
+    [{ [other]: { appliedIndex: 9, knownUrls: [elsewhere] }, [elsewhere]: 'etcd' }, 'continues'],
+    [{ [other]: { appliedIndex: 11, knownUrls: [] }, [elsewhere]: 'etcd' }, 'continues'],
+    [{ [other]: {}, [elsewhere]: 'silent' }, 'continues'],
     [{ [other]: witness }, 'waits'],
     [{ [other]: { appliedIndex: 11, clientUrls: ['http://elsewhere:2'] } }, 'waits'],
     [{ [other]: { appliedIndex: 10, clientUrls: ['http://elsewhere:2'] } }, 'continues'],

@@ -1,5 +1,5 @@
 import { copyError } from '@quorate/autopilot';
-import { type Clock, delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
+import { delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
 import type { CopyGate } from '@quorate/rafthttp';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
@@ -8,7 +8,6 @@ import { type Finding, findTwin, type TwinSearchDeps } from './find-twin.ts';
 import { HeldNetwork } from './held-network.ts';
 
 export interface CopyCheckDeps extends TwinSearchDeps {
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly random: Random;
   readonly raft: { readonly leader: bigint };
@@ -91,6 +90,13 @@ export class CopyCheck implements CopyGate {
     return [...new Set([...listedUrls, ...(this.network?.announcedUrls(id) ?? [])])];
   }
 
+  /**
+   * A held member opens no stream, although single requests reach it. A stream to a dead machine stays open for long.
+   */
+  hasStreamTo(id: bigint): boolean {
+    return this.network?.announcedUrls(id) !== undefined && this.network.activeSince(id) !== undefined;
+  }
+
   uncheckedUrls(senderId: bigint, checkedUrls: readonly string[]): readonly string[] {
     return this.knownUrls(senderId).filter((url) => !checkedUrls.includes(url));
   }
@@ -136,9 +142,10 @@ export class CopyCheck implements CopyGate {
       clientUrls,
       processId: this.processId,
       timeoutMs: electionMs + dialSlackMs,
+      graceMs: electionMs / 4,
     };
     const warnings = new RateLimitedLogger(deps.clock, deps.logger);
-    while (isDemanded || this.isMoved) {
+    for (let round = 0; isDemanded || this.isMoved; round++) {
       const urls = running.demandedUrls ?? this.listedUrls;
       const finding = await findTwin(deps, { ...search, urls });
       if (this.checked === undefined) return;
@@ -150,11 +157,13 @@ export class CopyCheck implements CopyGate {
       }
       const fields = { 'listed-peer-urls': urls, 'advertised-peer-urls': advertisedUrls };
       const { reason, advice } = finding;
-      warnings.warn('', 'this member sends no raft message until it knows that its directory is no copy', {
-        ...fields,
-        reason,
-        advice,
-      });
+      // The first doubt often ends by itself, as when the member applies its log.
+      if (round > 0)
+        warnings.warn('', 'this member sends no raft message until it knows that its directory is no copy', {
+          ...fields,
+          reason,
+          advice,
+        });
       await delay(deps.clock, electionMs / 4);
       if (this.running !== running) return;
     }

@@ -1,3 +1,4 @@
+import { type Clock, Deferred, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Cluster } from '@quorate/state-machine';
 import { areCompatible } from '@quorate/storage';
@@ -6,6 +7,7 @@ import type { InstanceReport } from '../instance/instance-protocol.ts';
 import { otherListedUrls } from './other-listed-urls.ts';
 
 export interface TwinSearchDeps extends AskingMember {
+  readonly clock: Clock;
   readonly peerClient: Pick<PeerClient, 'instance' | 'members'>;
   readonly cluster: Pick<Cluster, 'members' | 'member'>;
   readonly lastEntry: () => { readonly index: number; readonly term: number };
@@ -19,6 +21,7 @@ export interface TwinSearch {
   /** Lets this process recognize its own responses. */
   readonly processId: bigint;
   readonly timeoutMs: number;
+  readonly graceMs: number;
   /** Another member has asked for this search, so the network works. */
   readonly isDemanded: boolean;
 }
@@ -44,34 +47,53 @@ const startOthers =
 
 /** Asks at the known URLs, and asks the other members, which may reach a process that this machine does not. */
 export async function findTwin(deps: TwinSearchDeps, search: TwinSearch): Promise<Finding> {
-  const answers = await survey(deps, search);
-  const askedUrls = answers.map(({ url }) => url);
+  const { answers, askedUrls } = await survey(deps, search);
   for (const one of answers)
     if (one.kind === 'twin') return { kind: 'twin', url: one.url, last: one.report.last, askedUrls };
-  const doubt = findDoubt(deps, search, answers);
+  const doubt = leadHere(search.urls, answers) ? undefined : findDoubt(deps, search, answers);
   return doubt === undefined ? { kind: 'none', askedUrls } : { kind: 'doubt', ...doubt, askedUrls };
 }
 
-async function survey(deps: TwinSearchDeps, search: TwinSearch): Promise<Answer[]> {
-  const askAll = (urls: readonly string[]) => Promise.all(urls.map((url) => ask(deps, search, url)));
-  const asking = askAll(otherListedUrls(deps));
-  const own = await askAll(search.urls);
-  // A silent member does not delay these results.
-  if (own.some(({ kind }) => kind === 'twin') || own.every(({ kind }) => kind === 'this-process')) return own;
-  const answers = [...own, ...(await asking)];
-  // The member may have moved since this directory was copied.
-  const laterUrls = new Set(answers.flatMap((one) => (one.kind === 'other' ? (one.report.knownUrls ?? []) : [])));
-  return [...answers, ...(await askAll([...laterUrls].filter((url) => !search.urls.includes(url))))];
+const leadHere = (urls: readonly string[], answers: readonly Answer[]): boolean =>
+  urls.every((url) => answers.some((one) => one.url === url && one.kind === 'this-process'));
+
+/** A running twin has streams to the other members. So a dead address gets little time once a member reports none. */
+async function survey(deps: TwinSearchDeps, search: TwinSearch) {
+  const [answers, asked, end] = [[] as Answer[], new Set<string>(), new Deferred()];
+  let grace: Timer | undefined;
+  let hasEnded = false;
+  const askAt = async (url: string): Promise<void> => {
+    if (asked.has(url)) return;
+    asked.add(url);
+    const answer = await ask(deps, search, url);
+    if (hasEnded) return;
+    answers.push(answer);
+    if (answer.kind === 'other') {
+      // The member may have moved since this directory was copied.
+      for (const later of answer.report.knownUrls ?? []) void askAt(later);
+      if (answer.report.isConnected !== true) grace ??= deps.clock.setTimer(search.graceMs, () => end.resolve());
+    }
+    if (answer.kind === 'twin' || answers.length === asked.size || leadHere(search.urls, answers)) end.resolve();
+  };
+  for (const url of [...search.urls, ...otherListedUrls(deps)]) void askAt(url);
+  await end.promise;
+  grace?.cancel();
+  hasEnded = true;
+  return { answers, askedUrls: [...asked] };
 }
 
 function findDoubt(deps: TwinSearchDeps, search: TwinSearch, answers: readonly Answer[]) {
-  const { urls, advertisedUrls, isDemanded } = search;
-  const leadsHere = (url: string) => answers.some((one) => one.url === url && one.kind === 'this-process');
-  if (urls.every(leadsHere)) return undefined;
-  const witness = answers.find((one) => one.kind === 'other' && one.report.connectedUrls?.some(leadsHere) === false);
+  const { advertisedUrls, isDemanded } = search;
+  const others = answers.flatMap((one) => (one.kind === 'other' ? { url: one.url, ...one.report } : []));
+  const witness = others.find(({ isConnected }) => isConnected);
   if (witness !== undefined)
     return { reason: `the member at ${witness.url} is connected to a process with this id`, advice: stopOther };
-  const servedUrls = isDemanded ? findLaterClientUrls(deps, search, answers) : undefined;
+  // A refusal counts only while a member with newer data than this directory upholds it.
+  const newer = others.filter(({ appliedIndex }) => isDemanded && appliedIndex > deps.lastEntry().index);
+  const urls = isDemanded ? newer.flatMap(({ knownUrls }) => knownUrls ?? []) : search.urls;
+  // A process publishes its client URLs when it starts.
+  const own = [...search.clientUrls, ...(deps.cluster.member(deps.memberId)?.clientUrls ?? [])];
+  const servedUrls = newer.find(({ clientUrls }) => clientUrls?.some((url) => !own.includes(url)))?.clientUrls;
   if (servedUrls !== undefined)
     return { reason: `this member has served at ${servedUrls} after this directory was last used`, advice: useOther };
   // After a swap of addresses, etcd at the known URLs is the member whose address this process has.
@@ -82,14 +104,6 @@ function findDoubt(deps: TwinSearchDeps, search: TwinSearch, answers: readonly A
   // A machine whose network is not up yet reaches no original either.
   const isConnected = isDemanded || answers.some(({ kind }) => kind === 'other' || kind === 'etcd');
   return isConnected ? undefined : { reason: 'no other member responds', advice: startOthers };
-}
-
-/** A process publishes its client URLs when it starts. So other client URLs show that this id has run elsewhere. */
-function findLaterClientUrls(deps: TwinSearchDeps, search: TwinSearch, answers: readonly Answer[]) {
-  const own = [...search.clientUrls, ...(deps.cluster.member(deps.memberId)?.clientUrls ?? [])];
-  const reports = answers.flatMap((one) => (one.kind === 'other' ? one.report : []));
-  const later = reports.filter(({ appliedIndex }) => appliedIndex > deps.lastEntry().index);
-  return later.find(({ clientUrls }) => clientUrls?.some((url) => !own.includes(url)))?.clientUrls;
 }
 
 async function ask(deps: TwinSearchDeps, { processId, timeoutMs }: TwinSearch, url: string): Promise<Answer> {

@@ -9,8 +9,7 @@ import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } fro
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
-  readonly copyCheck?: Pick<CopyCheck, 'processId' | 'knownUrls'>;
-  readonly isConnected: (id: bigint) => boolean;
+  readonly copyCheck?: Pick<CopyCheck, 'processId' | 'knownUrls' | 'hasStreamTo'>;
   readonly raft: InstanceDeps['raft'] & { matchOf(id: bigint): number | undefined };
 }
 
@@ -45,7 +44,7 @@ export class InstanceHandler implements InstanceSource {
 
   /** @throws CodedError peer/bad-message */
   async handle(text: string): Promise<string> {
-    const { instance, monitor, cluster, clusterId, memberId, appliedIndex, revision, isConnected } = this.deps;
+    const { instance, monitor, cluster, clusterId, memberId, appliedIndex, revision, copyCheck } = this.deps;
     const request = decodeInstanceRequest(text);
     const hasCaughtUp = request.catchesUp && (await this.catchUpInTime());
     // An id from an applied entry must not be missing in the report.
@@ -65,10 +64,10 @@ export class InstanceHandler implements InstanceSource {
       last: this.deps.lastEntry(),
       isSuccessor: instance.record.formerIds.includes(request.instance.id ?? ''),
       acknowledgedIndex: this.deps.raft.matchOf(request.memberId),
-      processId: this.deps.copyCheck?.processId,
+      processId: copyCheck?.processId,
       clientUrls: cluster.member(request.memberId)?.clientUrls,
-      knownUrls: this.deps.copyCheck?.knownUrls(request.memberId),
-      connectedUrls: isConnected(request.memberId) ? cluster.member(request.memberId)?.peerUrls : undefined,
+      knownUrls: copyCheck?.knownUrls(request.memberId),
+      isConnected: copyCheck?.hasStreamTo(request.memberId) === true,
     });
   }
 

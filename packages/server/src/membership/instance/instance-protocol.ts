@@ -40,8 +40,8 @@ export interface InstanceReport extends Introduction {
   readonly isSuccessor?: boolean;
   /** The receiver leads, and the sender's member id has acknowledged the entries up to this index. */
   readonly acknowledgedIndex?: number | undefined;
-  /** The receiver has a raft connection to the sender's member id, which it lists with these URLs. */
-  readonly connectedUrls?: readonly string[] | undefined;
+  /** A process with the sender's member id has a working stream from the receiver. */
+  readonly isConnected?: boolean;
   /** The listed URLs of the sender's member id, and those that a stream with this id has announced. */
   readonly knownUrls?: readonly string[] | undefined;
   /** The client URLs that the sender's member id has published last. */
@@ -79,7 +79,7 @@ export function decodeInstanceRequest(text: string): InstanceRequest {
 export function decodeInstanceReport(text: string): InstanceReport {
   const [introduction, fields] = decode(text);
   const { index, term } = { ...(fields.last as { index?: unknown; term?: unknown }) };
-  const { connectedUrls, knownUrls, clientUrls, processId } = fields;
+  const { knownUrls, clientUrls, processId } = fields;
   const urlsOf = (urls: readonly unknown[]) => urls.flatMap((url) => checkPeerUrls([String(url)]) ?? []);
   return {
     ...introduction,
@@ -92,7 +92,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
     ...(typeof index === 'number' && typeof term === 'number' && { last: { index, term } }),
     ...(fields.isSuccessor === true && { isSuccessor: true }),
     ...(typeof fields.acknowledgedIndex === 'number' && { acknowledgedIndex: fields.acknowledgedIndex }),
-    ...(Array.isArray(connectedUrls) && { connectedUrls: urlsOf(connectedUrls) }),
+    ...(fields.isConnected === true && { isConnected: true }),
     ...(Array.isArray(clientUrls) && { clientUrls: clientUrls.map(String) }),
     ...(Array.isArray(knownUrls) && { knownUrls: urlsOf(knownUrls) }),
     ...(typeof processId === 'string' && { processId: memberIdFromText(processId) }),
