@@ -152,6 +152,8 @@ spec:
             requests:
               cpu: 500m
               memory: 512Mi
+          # A member sizes its heap and its caches when it starts.
+          resizePolicy: [{ resourceName: memory, restartPolicy: RestartContainer }]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

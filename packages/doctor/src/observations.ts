@@ -95,6 +95,8 @@ export interface MetricsDetails {
   /** The volumes with less free space than the member wants. */
   readonly lowVolumes?: readonly LowVolume[];
   readonly memoryLimitBytes?: number | undefined;
+  /** The limit after a restart. It is 0 if the container has no limit any more. */
+  readonly nextMemoryLimitBytes?: number | undefined;
   /** The number of entries that another member may have applied differently, by the id of the difference. */
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;
   /** What the member knows about damage on its disk. The time of an event that has not happened is 0. */

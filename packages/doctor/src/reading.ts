@@ -26,6 +26,7 @@ const names = {
   wantedBytes: 'quorate_disk_wanted_bytes',
   indexLimitBytes: 'quorate_memory_index_limit_bytes',
   memoryLimitBytes: 'quorate_memory_limit_bytes',
+  nextMemoryLimitBytes: 'quorate_memory_next_limit_bytes',
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
   bytesInUse: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
@@ -152,6 +153,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       ...(lowVolumes.length > 0 && { lowVolumes }),
       indexLimitBytes: first('indexLimitBytes')?.value,
       memoryLimitBytes: first('memoryLimitBytes')?.value,
+      ...(first('nextMemoryLimitBytes') && { nextMemoryLimitBytes: first('nextMemoryLimitBytes')?.value }),
       ...(first('lastRefusal') && {
         refusedMs: new Map(samplesOf('lastRefusal').map(({ labels, value }) => [labels.limit ?? '', 1000 * value])),
       }),

@@ -191,6 +191,8 @@ spec:
             failureThreshold: 6
             timeoutSeconds: 10
           resources: {{- toYaml .Values.resources | nindent 12 }}
+          # A member sizes its heap and its caches when it starts.
+          resizePolicy: [{ resourceName: memory, restartPolicy: RestartContainer }]
           {{- include "quorate.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }

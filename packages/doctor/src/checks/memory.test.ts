@@ -19,3 +19,12 @@ test('the first step is a compaction, unless the autopilot compacts', () => {
   assert.match(firstStep(false), /compaction --physical \d+/);
   assert.match(firstStep(true), /higher memory limit/);
 });
+
+test('after a container has got more memory, the advice is a restart', () => {
+  const stepsAt = (nextMemoryLimitBytes: number) => {
+    const metrics = { indexBytes: 96, indexLimitBytes: 100, memoryLimitBytes: 200, nextMemoryLimitBytes };
+    return JSON.stringify(examine(withThird(metrics)).findings.find(({ code }) => code === 'memory-near')?.steps);
+  };
+  for (const bytes of [400, 0]) assert.match(stepsAt(bytes), /uses the raised memory limit/);
+  for (const bytes of [200, 100]) assert.match(stepsAt(bytes), /with a higher memory limit/);
+});

@@ -17,6 +17,7 @@ export function checkMemory(context: Context): Finding[] {
       indexBytes = 0,
       indexLimitBytes = 0,
       memoryLimitBytes = 0,
+      nextMemoryLimitBytes = memoryLimitBytes,
       compactRevision = 0,
       autopilot,
     } = metricsOf(now) ?? {};
@@ -28,6 +29,10 @@ export function checkMemory(context: Context): Finding[] {
       : 'The member needs twice as much while it installs a snapshot.';
     const endpoints = view.endpointsWithout();
     const compactsFirst = autopilot?.compacts !== true && compactRevision < now.revision;
+    const isRaised = (nextMemoryLimitBytes || Infinity) > (memoryLimitBytes || Infinity);
+    const restart = isRaised
+      ? `${view.nameOf(now.id)}, so that it uses the raised memory limit of its container.`
+      : 'the members one at a time with a higher memory limit, for their containers or in --memory-limit.';
     return [
       {
         code: 'memory-near',
@@ -36,9 +41,7 @@ export function checkMemory(context: Context): Finding[] {
         members: [now.id],
         steps: [
           ...(compactsFirst ? [compactStep(context, now.revision)] : []),
-          step(
-            `${compactsFirst ? 'If that is not enough, restart' : 'Restart'} the members one at a time with a higher memory limit, for their containers or in --memory-limit.`,
-          ),
+          step(`${compactsFirst ? 'If that is not enough, restart' : 'Restart'} ${restart}`),
           step('Or delete keys that you do not need:', command(endpoints, 'del --prefix <prefix>')),
           step(
             'A compaction after the revision of the delete frees their memory. Change any existing key, and compact at the revision of that change:',

@@ -26,7 +26,8 @@ import { withBoundPorts } from './bound-ports.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { CertificateMonitor } from './certificate-monitor.ts';
 import { ClientListeners } from './client-listeners.ts';
-import { withContainerLimit } from './container-limit.ts';
+import { currentContainerLimitBytes, withContainerLimit } from './container-limit.ts';
+import { ContainerMonitor, type ContainerMonitorDeps } from './container-monitor.ts';
 import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard } from './heap-guard.ts';
@@ -52,7 +53,8 @@ export type { RunningMember, StartOptions, StopOptions };
 export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const config = withContainerLimit(given);
   const disk = options.disk ?? (await openDisk(config));
-  return superviseMember(startOnce.bind(undefined, disk), config, options);
+  const nextLimitBytes = async () => Math.min(await currentContainerLimitBytes(), given.memoryLimitBytes ?? Infinity);
+  return superviseMember(startOnce.bind(undefined, { disk, nextLimitBytes }), config, options);
 }
 
 async function openDisk({ inMemory, unsafeNoFsync, dataDir }: MemberConfig): Promise<Disk> {
@@ -60,12 +62,22 @@ async function openDisk({ inMemory, unsafeNoFsync, dataDir }: MemberConfig): Pro
   return new NodeDisk({ unsafeNoSync: unsafeNoFsync, owner: await ownerOf(layoutOf(dataDir).member) });
 }
 
-async function startOnce(disk: Disk, config: MemberConfig, options: StartOptions): Promise<RunningMember> {
+interface Host extends Pick<ContainerMonitorDeps, 'nextLimitBytes'> {
+  readonly disk: Disk;
+}
+
+async function startOnce(
+  { disk, nextLimitBytes }: Host,
+  config: MemberConfig,
+  options: StartOptions,
+): Promise<RunningMember> {
   const { logger } = options;
   options.signal?.throwIfAborted();
   const [clock, metrics] = [new NodeClock(), new MetricsRegistry()];
   const platform: Platform = { clock, disk, logger, metrics, refusals: new Refusals({ clock, logger, metrics }) };
   const cleanup = new CleanupStack();
+  const { limitBytes } = memoryBudgetOf(config);
+  if (Number.isFinite(limitBytes)) cleanup.add(new ContainerMonitor({ ...platform, nextLimitBytes }, limitBytes));
   try {
     return await openAndServe(platform, cleanup, config, options);
   } catch (error) {
