@@ -1,5 +1,7 @@
 #!/bin/sh
 # The commands of the image. Like etcd, a member refuses a flag beside its variable, so a flag removes the variable of the image.
+# The system ends process 1 only at signals that have a handler.
+trap 'exit 2' INT TERM
 for argument do
   case ${argument%%=*} in
     -name | --name) unset ETCD_NAME ;;

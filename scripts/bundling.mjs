@@ -253,10 +253,10 @@ export async function bundleWithCommand(folder, entryPoints, plugins = []) {
   });
   const code = toAscii(String(member.files.get(path)));
   const contents = `import { fileURLToPath } from 'node:url';
-import { cacheFolder } from './compile-cache.ts';
+import { openCacheFolder } from './compile-cache.ts';
 import { loadCompiled } from './load-compiled.ts';
 const path = fileURLToPath(new URL('./serve.cjs', import.meta.url));
-export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)}', cacheFolder });`;
+export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)}', cacheFolder: openCacheFolder() });`;
   /** @type {import('esbuild').Plugin} */
   const loader = {
     name: 'load-serve',
@@ -276,13 +276,15 @@ export async function bundleQuickFiles() {
   const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
   // Short names save a quarter of the file, which every start reads.
   const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node20.19' })).code);
-  const loader = `import { cacheFolder } from './packages/cli/src/compile-cache.ts';
+  const loader = `import { openCacheFolder } from './packages/cli/src/compile-cache.ts';
 import { loadCompiled } from './packages/cli/src/load-compiled.ts';
 const path = \`\${__dirname}/ctl-commands.cjs\`;
-const loaded = loadCompiled({ path, tag: 'ctl-${digestOf(commands)}', cacheFolder });
+const loaded = loadCompiled({ path, tag: 'ctl-${digestOf(commands)}', cacheFolder: openCacheFolder() });
 process.once('exit', loaded.saveCode);
 loaded.exports.run();`;
-  const planner = ['launch-plan', 'relaunch'].map((name) => `export * from './packages/cli/src/${name}.ts';`).join('');
+  const planner = ['launch-plan', 'relaunch', 'signal-policy']
+    .map((name) => `export * from './packages/cli/src/${name}.ts';`)
+    .join('');
   return {
     'ctl.cjs': await bundleCommonJs(loader),
     'ctl-commands.cjs': commands,

@@ -7,7 +7,7 @@ const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' 
 const isCtl = (/** @type {string[]} */ [command]) => command === 'ctl' || command === 'etcdctl';
 const mainOf = (/** @type {string[]} */ args) => join(bundle, isCtl(args) ? 'ctl.cjs' : 'main.js');
 
-/** @returns {typeof import('../src/launch-plan.ts') & typeof import('../src/relaunch.ts')} */
+/** @returns {typeof import('../src/launch-plan.ts') & typeof import('../src/relaunch.ts') & typeof import('../src/signal-policy.ts')} */
 function loadPlanner() {
   const path = join(bundle, 'launch-plan.cjs');
   if (existsSync(path)) return require(path);
@@ -21,8 +21,13 @@ exports.launch = (name) => {
   if (program !== undefined) process.argv.splice(2, 0, program);
   const args = process.argv.slice(2);
   if (isCtl(args) && !process.env.QUORATE_NODE_OPTIONS) return require(mainOf(args));
-  const { planLaunch, canRelaunch, relaunch } = loadPlanner();
-  const plan = planLaunch(args, process.env, process.versions);
+  const { planLaunch, canRelaunch, relaunch, ignoreSignals } = loadPlanner();
+  ignoreSignals();
+  const plan = planLaunch(
+    args,
+    { ...process.env, NODE_OPTIONS: [process.env.NODE_OPTIONS, ...process.execArgv].join(' ') },
+    process.versions,
+  );
   if (plan.nodeOptions.length === 0 || !canRelaunch(args))
     return import(require('node:url').pathToFileURL(mainOf(args)).href);
   const argv0 = args[0] === 'etcd' ? 'etcd' : process.execPath;
@@ -34,7 +39,8 @@ exports.launch = (name) => {
 // The shell script `quorate` runs this file, and then the commands that it prints.
 if (require.main === module) {
   const args = process.argv.slice(2);
-  const { nodeOptions, variables, wrapper } = loadPlanner().planLaunch(args, process.env, process.versions);
+  const env = { ...process.env, NODE_OPTIONS: process.env.QUORATE_GIVEN_OPTIONS };
+  const { nodeOptions, variables, wrapper } = loadPlanner().planLaunch(args, env, process.versions);
   const quote = (/** @type {string} */ word) => `'${word.replaceAll("'", "'\\''")}'`;
   const commandOf = (/** @type {string[]} */ ...start) =>
     `${[...start, ...nodeOptions, mainOf(args)].map(quote).join(' ')} "$@"`;
@@ -42,5 +48,8 @@ if (require.main === module) {
   // `pgrep -x` of BusyBox compares the first argument. dash has no `exec -a`.
   if (args[0] === 'etcd' && wrapper.length === 0)
     lines.push(`(exec -a true true) 2>/dev/null && exec -a etcd ${commandOf(process.execPath)}`);
-  require('node:fs').writeSync(1, [...lines, `exec ${commandOf(...wrapper, 'node')}`].join('\n'));
+  require('node:fs').writeSync(
+    1,
+    [...lines, `exec ${commandOf(...wrapper, process.env.QUORATE_NODE ?? 'node')}`].join('\n'),
+  );
 }

@@ -1,5 +1,5 @@
 import { exitCodes } from './command-line/command.ts';
-import { endingSignals, endOnSignals, exitAtOnce } from './end-on-signals.ts';
+import { endingSignals, endOnSignals, exitAtOnce } from './signal-policy.ts';
 
 /**
  * Runs `cleanUp` at the first signal and then ends the process by that signal. A second signal does not wait for it.

@@ -1,17 +1,36 @@
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 /** Node.js has this function from version 22.8 on. */
 const newer = nodeModule as { enableCompileCache?(directory: string): unknown };
 
-/** The folder is beside that of the program. */
-export const cacheFolder: string = fileURLToPath(new URL('../code-cache', import.meta.url));
+const writableByOthers = 0o022;
 
 /**
- * Keeps compiled code beside the program, so that the next start need not compile it. This has no effect where the user
- * may not write there. The folder for temporary files would be wrong, because other users could put code there that
- * this process would run.
+ * Returns the folder for compiled code, which is beside that of the program. Whoever may write there can run code in
+ * this process. So the folder for temporary files would be wrong, and so would a folder that more users may write to
+ * than to that of the program.
  */
+export function openCacheFolder(programFolder = new URL('.', import.meta.url)): string | undefined {
+  const folder = fileURLToPath(new URL('../code-cache', programFolder));
+  try {
+    const mode = statSync(folder, { throwIfNoEntry: false })?.mode;
+    const isExposed = ((mode ?? 0) & ~statSync(programFolder).mode & writableByOthers) !== 0;
+    if (isExposed) rmSync(folder, { recursive: true });
+    if (mode === undefined || isExposed) mkdirSync(folder, { mode: 0o755 });
+    return folder;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Keeps compiled code, so that the next start need not compile it. This has no effect where the user may not write. */
 export function useCompileCache(): void {
-  newer.enableCompileCache?.(cacheFolder);
+  const folder = newer.enableCompileCache && openCacheFolder();
+  if (folder === undefined) return;
+  // Node.js creates a folder of its own inside.
+  const mask = process.umask(0o077);
+  newer.enableCompileCache?.(folder);
+  process.umask(mask);
 }

@@ -8,6 +8,7 @@ import { planLaunch } from './launch-plan.ts';
 
 const node24 = { v8: '13.6.233.10-node.28' };
 const heapOf = (args: string[], env = {}) => planLaunch(args, env, node24).nodeOptions[0];
+const optionsOfV8 = (args: string[], env = {}) => planLaunch(args, env, node24).nodeOptions;
 
 test('a memory limit sizes the heap, however it is spelled', () => {
   const small = '--max-semi-space-size=4';
@@ -37,11 +38,27 @@ test('a limit that the member will refuse does not stop the launcher', () => {
 test('a member without a memory limit gets only the size of its heap, because other options slow down its start', {
   skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
 }, () => {
-  assert.deepEqual(planLaunch([], {}, node24).nodeOptions, ['--max-semi-space-size=16']);
+  assert.match(String(optionsOfV8([], {})), /^--max-semi-space-size=16,--max-old-space-size=\d+$/);
 });
 
 test('a member with a limit can call the collector, and the options of the user come last', () => {
-  const { nodeOptions } = planLaunch(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' }, node24);
-  assert.deepEqual(nodeOptions.slice(1), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
+  const options = optionsOfV8(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' });
+  assert.deepEqual(options.slice(2), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
   assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
+});
+
+test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {
+  assert.equal(optionsOfV8(['--memory-limit=128MiB'])[1], optionsOfV8([])[1]);
+  assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /old-space/);
+});
+
+test('SIGUSR1 is disabled where Node.js has the option, unless the operator wants the debugger', () => {
+  const isDisabled = (node: string, env = {}) =>
+    planLaunch([], env, { node }).nodeOptions.includes('--disable-sigusr1');
+  assert.deepEqual(
+    ['20.19.0', '22.13.1', '22.14.0', '24.0.0'].map((node) => isDisabled(node)),
+    [false, false, true, true],
+  );
+  for (const name of ['NODE_OPTIONS', 'QUORATE_NODE_OPTIONS'])
+    assert.ok(!isDisabled('24.0.0', { [name]: '--inspect-port=0' }));
 });

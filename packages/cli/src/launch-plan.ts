@@ -1,7 +1,9 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
+import { totalmem } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { attempt } from '@quorate/base';
 import { containerLimitBytes, memoryBudgetOf, readSize } from 'quorate/parts';
+import { debuggerOptions, hasNodeOption } from './signal-policy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -14,6 +16,8 @@ export interface LaunchPlan {
 }
 
 const mebibyte = 1024 * 1024;
+/** V8 chooses no smaller heap by itself. */
+const oldSpaceMebibytesMin = 256;
 /** These commands start faster and need less memory without options. */
 const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 
@@ -39,10 +43,17 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   if (versions.bun !== undefined || versions.deno !== undefined) return { nodeOptions: [], variables: {}, wrapper };
   if (isPlain) return { nodeOptions: own, variables: {}, wrapper };
   const givenBytes = givenLimitBytes(args, env);
-  const memoryLimitBytes = Math.min(givenBytes, containerLimitBytes());
+  const containerBytes = containerLimitBytes();
+  const memoryLimitBytes = Math.min(givenBytes, containerBytes);
   const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
+  const has = (pattern: RegExp) => hasNodeOption(pattern, { env, execArgv: [] });
+  // Without this option, a signal can open the debugger before the first script runs.
+  const [major = 0, minor = 0] = versions.node?.split('.').map(Number) ?? [];
+  const closesDebugger = (major > 23 || (major === 22 && minor >= 14)) && !has(debuggerOptions);
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
+    ...(has(/--max[-_]old[-_]space[-_]size/) ? [] : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
+    ...(closesDebugger ? ['--disable-sigusr1'] : []),
     ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
     ...own,
   ];
@@ -52,6 +63,15 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   if (Number.isFinite(givenBytes) || memoryLimitBytes <= 1024 * mebibyte)
     variables.MALLOC_MMAP_THRESHOLD_ = env.MALLOC_MMAP_THRESHOLD_ || '32768';
   return { nodeOptions, variables, wrapper };
+}
+
+/**
+ * V8 ends the process at this size, which it would derive from a mere reservation of cgroup v1. `--memory-limit` does
+ * not lower it, because a member applies the writes of the others whatever its own limit is.
+ */
+function oldSpaceMebibytes(containerBytes: number): number {
+  const { heapBytes } = memoryBudgetOf({ memoryLimitBytes: Math.min(containerBytes, totalmem()), requestBytesMax: 0 });
+  return Math.max(oldSpaceMebibytesMin, Math.floor(heapBytes / mebibyte));
 }
 
 /** Finds `--memory-limit` without the code that reads and checks all settings, which takes long to load. */

@@ -40,7 +40,8 @@ test('the installed server has its options of V8, and stops orderly at a signal'
 test('both launchers give each command the same options of V8', options, () => {
   const preload = join(scratchDir('launcher'), 'options.cjs');
   // The script for Node.js runs without options before it starts Node.js again.
-  const code = 'console.log(String(process.execArgv.filter((word) => word.includes("-size")).length)); process.exit();';
+  const code =
+    'console.log(String(process.execArgv.filter((word) => word.includes("semi-space")).length)); process.exit();';
   writeFileSync(preload, `if (/(main\\.js|ctl\\.cjs)$/.test(process.argv[1])) { ${code} }`);
   const env = { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
   const script = fileURLToPath(new URL('../bin/quorate', import.meta.url));

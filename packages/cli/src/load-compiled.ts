@@ -10,8 +10,8 @@ export interface CompiledFile {
   readonly path: string;
   /** Changes with the contents of the file, because V8 compares only their length. */
   readonly tag: string;
-  /** The folder for compiled code. */
-  readonly cacheFolder: string;
+  /** The folder for compiled code, if there is one. */
+  readonly cacheFolder: string | undefined;
 }
 
 export interface LoadedModule<Exports> {
@@ -33,8 +33,9 @@ const checksumOf = (path: string, code: Buffer): number => crc32(code, crc32(pat
  */
 export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedModule<unknown> {
   // Only a member with a memory limit has `--expose-gc`. It must not replace the code of other members.
-  const cacheFile = join(cacheFolder, `${tag}-${process.version}-${process.arch}${globalThis.gc ? '-gc' : ''}`);
-  const cachedData = readCode(cacheFile, path);
+  const name = `${tag}-${process.version}-${process.arch}${globalThis.gc ? '-gc' : ''}`;
+  const cacheFile = cacheFolder === undefined ? undefined : join(cacheFolder, name);
+  const cachedData = cacheFile === undefined ? undefined : readCode(cacheFile, path);
   const source = `(function (exports, require, module, __filename, __dirname) {'use strict';${readFileSync(path, 'utf8')}\n})`;
   const script = new Script(source, { filename: pathToFileURL(path).href, ...(cachedData && { cachedData }) });
   // V8 rejects the code of another version, or of other options of Node.js.
@@ -43,7 +44,7 @@ export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedMo
   const run = script.runInThisContext() as Wrapper;
   run(module.exports, createRequire(path), module, path, dirname(path));
   const saveCode = (): void => {
-    if (!isSaved) writeCode(cacheFile, path, script);
+    if (!isSaved && cacheFile !== undefined) writeCode(cacheFile, path, script);
     isSaved = true;
   };
   return { exports: module.exports, saveCode };
@@ -62,7 +63,7 @@ function readCode(cacheFile: string, path: string): Buffer | undefined {
 function writeCode(cacheFile: string, path: string, script: Script): void {
   const temporary = `${cacheFile}.${process.pid}`;
   try {
-    mkdirSync(dirname(cacheFile), { recursive: true });
+    mkdirSync(dirname(cacheFile), { recursive: true, mode: 0o755 });
     // A user who may not write learns that before the expensive step.
     writeFileSync(temporary, '', { mode: 0o644 });
     try {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Child, prepareCluster, prepareServer, spawnServer } from '@quorate/harness';
+import { type Child, prepareCluster, prepareServer, scratchDir, spawnServer } from '@quorate/harness';
 
 const main = fileURLToPath(new URL('./main.js', import.meta.url));
 const newNamespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
@@ -41,4 +42,16 @@ test('a second SIGTERM ends process 1 of a container while it stops', { skip: no
   await container.waitForLog(/received signal/);
   terminate(container);
   assert.equal(await container.exited, 2);
+});
+
+test('process 1 ends at a SIGTERM that arrives while its launcher plans the start', { skip: noNamespaces }, () => {
+  // This script takes the place of Node.js, and plans a start that would never end.
+  const folder = scratchDir('node');
+  writeFileSync(join(folder, 'node'), '#!/bin/sh\nkill -TERM 1\necho exec sleep 600\n', { mode: 0o755 });
+  const launcher = fileURLToPath(new URL('../bin/quorate', import.meta.url));
+  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
+  assert.equal(
+    spawnSync('unshare', [...newNamespace, launcher], { env, timeout: 30_000, killSignal: 'SIGKILL' }).status,
+    2,
+  );
 });

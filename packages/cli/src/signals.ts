@@ -1,6 +1,6 @@
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import { describeError } from './describe-error.ts';
-import { endingSignals, endOnSignals } from './end-on-signals.ts';
+import { endingSignals, endOnSignals, logIgnoredHangUps } from './signal-policy.ts';
 
 interface Stoppable {
   stop(): Promise<void>;
@@ -30,6 +30,7 @@ export function stopOnSignals(member: Stoppable, logger: ProgramLogger, exitsWit
       },
     );
   };
+  logIgnoredHangUps(logger, 'server');
   for (const signal of endingSignals) {
     // Node.js drops a pending signal when its last listener is removed, so the new listener comes first.
     const earlier = process.listeners(signal);

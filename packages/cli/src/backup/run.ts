@@ -6,13 +6,13 @@ import { nodeClock } from '@quorate/base/node';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
 import { bindServer } from '@quorate/transport/node';
-import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { connectionSettings } from '../ctl/connection-settings.ts';
 import { addEnvironment } from '../ctl/environment.ts';
-import { endingSignals } from '../end-on-signals.ts';
+import { endingSignals, endsAtHangUp, logIgnoredHangUps } from '../signal-policy.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { connectionFlags } from './connection-flags.ts';
 import { readKeyFile } from './keys.ts';
@@ -49,7 +49,7 @@ export function runJob(invocation: Invocation): Promise<void> {
       const { backup, job, stop } = await openBackup(options, { waitsAtStart: true });
       current = backup;
       if (isShown) timer = repeat(nodeClock, statusMs, () => progress.show(statusText(backup, job.snapshotProgress)));
-      await Promise.race([job.finished, nextSignal(program, logger)]);
+      await Promise.race([job.finished, nextSignal(logger)]);
       const problem = await stop();
       const fields = { 'saved-revision': backup.status.savedRevision };
       if (problem === undefined) logger.info('stopped with all changes saved', fields);
@@ -114,11 +114,9 @@ function statusText(
 }
 
 /** A second signal ends the process at once. */
-function nextSignal({ hasTerminal, stderr }: Program, logger: Logger): Promise<void> {
-  // Node.js undoes what `nohup` has set, so the job tells by its output that it is meant to outlive the terminal.
-  const endsAtHangUp = hasTerminal || stderr.isTTY === true;
-  const signals = [...endingSignals, ...(endsAtHangUp ? (['SIGHUP'] as const) : [])];
-  if (!endsAtHangUp) process.on('SIGHUP', () => logger.info('ignoring SIGHUP; SIGTERM stops the job'));
+function nextSignal(logger: Logger): Promise<void> {
+  const signals = [...endingSignals, ...(endsAtHangUp() ? (['SIGHUP'] as const) : [])];
+  logIgnoredHangUps(logger, 'job');
   return new Promise((resolve) => {
     const onSignal = (received: NodeJS.Signals) => {
       // A terminal that closes sends SIGHUP twice.

@@ -1,5 +1,6 @@
 import { ownProgram } from '../command-line/own-program.ts';
 import { ownArguments } from '../command-line/words.ts';
+import { applySignalPolicy } from '../signal-policy.ts';
 import { runCtl } from './main.ts';
 
 /**
@@ -7,6 +8,7 @@ import { runCtl } from './main.ts';
  * than `quorate` itself.
  */
 export async function run(): Promise<void> {
+  applySignalPolicy();
   const [name = '', ...args] = ownArguments();
   process.exitCode = await runCtl(name === 'ctl' ? 'quorate ctl' : name, args, ownProgram());
 }

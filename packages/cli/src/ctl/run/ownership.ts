@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { endingSignals } from '../../end-on-signals.ts';
+import { endingSignals } from '../../signal-policy.ts';
 import { badArguments, badUsage } from '../arguments.ts';
 import { rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
