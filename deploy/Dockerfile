@@ -7,21 +7,14 @@ COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund
 # npm builds the package before it packs it. The image needs only the command.
 RUN npm pack --silent --pack-destination=/tmp && mkdir /quorate && tar -xzf /tmp/quorate-*.tgz -C /quorate --strip-components=1 \
-  && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh deploy/health-check.sh /quorate
+  && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh deploy/fill-cache.sh deploy/health-check.sh /quorate
 
 FROM node:24-alpine
 COPY --from=build /quorate /usr/lib/quorate
 # A new volume gets the owner of its mount point, so the usual data directories of etcd exist too.
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && for folder in /var/lib/quorate /var/lib/etcd /etcd-data /default.etcd; do mkdir $folder && chown 65532:65532 $folder; done
-# The first start of a member keeps its compiled code for later starts, which cannot write to the image. A member with a
-# memory limit needs other code than one without.
-RUN for limit in '' --memory-limit=1GiB; do : > /tmp/first.log; \
-    /usr/lib/quorate/dist/bin/quorate $limit --data-dir=/tmp/first --listen-peer-urls=http://127.0.0.1:0 \
-      --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://127.0.0.1:0 2>> /tmp/first.log & member=$!; \
-    until grep -q 'serving client traffic' /tmp/first.log; do kill -0 $member && sleep 1 || { cat /tmp/first.log; exit 1; }; done; \
-    kill $member && wait && rm -r /tmp/first /tmp/first.log || exit 1; \
-  done && ls /usr/lib/quorate/code-cache/serve-*-gc
+RUN /usr/lib/quorate/fill-cache.sh /usr/lib/quorate && ls /usr/lib/quorate/code-cache/serve-*-gc
 USER 65532:65532
 VOLUME /var/lib/quorate
 EXPOSE 2379 2380

@@ -5,6 +5,7 @@ x-member: &member
   pull_policy: never
   read_only: true
   stop_grace_period: 30s
+  cpu_shares: 10240
 x-environment: &environment
   ETCD_AUTOPILOT: "true"
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 export const executables = [
   '.ci/run',
   'deploy/entrypoint.sh',
+  'deploy/fill-cache.sh',
   'deploy/kubernetes/make-certificates.sh',
   'deploy/kubernetes/update.sh',
   ...['etcdctl.cjs', 'etcdutl.cjs', 'quorate', 'quorate.cjs'].map((name) => `packages/cli/bin/${name}`),

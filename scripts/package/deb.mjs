@@ -1,28 +1,28 @@
-// Builds `.build/quorate.deb` around the single file.
+// Builds `.build/quorate.deb` from the files of the npm package and a copy of Node.js.
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
 import { tool } from '../platforms/tools.mjs';
+import { buildPackage } from './build.mjs';
 import { packDebian } from './debian-package.mjs';
-import { keepsOptions, licensesFile, program } from './executable-files.mjs';
 
 const output = join(root, '.build', 'quorate.deb');
+const dist = join(scratchDir('dist'), 'dist');
 const node = await buildOrExit(async () => {
   commandOf(programOnPath('dpkg-deb'));
-  if (keepsOptions) return process.execPath;
-  console.error(
-    `A single file of Node.js ${process.versions.node} cannot set the options of V8, so the package gets Node.js 24 from npm.`,
-  );
+  await buildPackage(dist);
+  if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
+  console.error(`Node.js 24 is faster than ${process.versions.node}, so the package gets Node.js 24 from npm.`);
   return tool(`node-linux-${process.arch}@24`, 'bin/node');
 });
 
-/** Returns a copy of Node.js without its symbols. `strip` would damage the finished single file. */
+/** Returns a copy of Node.js without its symbols. */
 function stripNode() {
   const strip = programOnPath('strip');
   if (!strip.found) {
-    console.error('The program keeps its symbols, because `strip` of the package binutils is missing.');
+    console.error('Node.js keeps its symbols, because `strip` of the package binutils is missing.');
     return node;
   }
   const copy = join(scratchDir('node'), 'node');
@@ -30,9 +30,9 @@ function stripNode() {
   return copy;
 }
 
-execFileSync(stripNode(), [join(root, 'scripts', 'package', 'executable.mjs')], { stdio: 'inherit' });
 const nodeLicenses = ['LICENSE', 'share/doc/nodejs/copyright']
   .map((name) => join(node, '../..', name))
   .filter(existsSync);
-packDebian(program, [licensesFile, ...nodeLicenses].map((file) => readFileSync(file, 'utf8')).join('\n'), output);
+const licenses = [join(dist, 'third-party-licenses.txt'), ...nodeLicenses].map((file) => readFileSync(file, 'utf8'));
+packDebian({ dist, node: stripNode() }, licenses.join('\n'), output);
 console.log(output);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { programOnPath, scratchDir, skipWithout } from '@quorate/harness';
@@ -9,27 +9,31 @@ import { packDebian } from './debian-package.mjs';
 
 const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
 
-test('the package has the units, and its command is the single file', {
+/** Packs the launchers with a script in place of Node.js, which prints its arguments. */
+function packStandIn() {
+  const [folder, dist] = [scratchDir('deb'), scratchDir('dist')];
+  const [node, deb] = [join(folder, 'node'), join(folder, 'quorate.deb')];
+  writeFileSync(node, '#!/bin/sh\necho "$*"\n', { mode: 0o700 });
+  cpSync(join(root, 'packages/cli/bin'), join(dist, 'bin'), { recursive: true });
+  writeFileSync(join(dist, 'ctl.cjs'), '');
+  packDebian({ dist, node }, 'none', deb);
+  return { folder, deb };
+}
+
+test('the package has the units, and its command runs its own Node.js', {
   skip: skipWithout(programOnPath('dpkg-deb')),
 }, () => {
-  const folder = scratchDir('deb');
-  const [program, deb] = [join(folder, 'program'), join(folder, 'quorate.deb')];
-  writeFileSync(program, '#!/bin/sh\necho "$*"', { mode: 0o700 });
-  packDebian(program, '', deb);
+  const { folder, deb } = packStandIn();
   execFileSync('dpkg-deb', ['--extract', deb, folder]);
   assert.deepEqual(readdirSync(join(folder, 'usr/lib/systemd/system')), ['quorate-backup.service', 'quorate.service']);
-  const output = execFileSync(join(folder, 'usr/bin/quorate'), ['--memory-limit=1GiB'], { encoding: 'utf8' });
-  assert.equal(output, '--memory-limit=1GiB\n');
+  for (const command of ['usr/bin/quorate', 'usr/lib/quorate/quorate'])
+    assert.match(execFileSync(join(folder, command), ['ctl', 'get'], { encoding: 'utf8' }), /\/ctl\.cjs ctl get\n$/);
 });
 
 test('lintian finds no error in the files around the program', {
   skip: skipWithout(programOnPath('dpkg-deb'), programOnPath('lintian')),
 }, () => {
-  const folder = scratchDir('deb');
-  const [program, deb] = [join(folder, 'program'), join(folder, 'quorate.deb')];
-  writeFileSync(program, '#!/bin/sh\n', { mode: 0o700 });
-  packDebian(program, 'none', deb);
-  const { status, stdout, stderr } = spawnSync('lintian', ['--fail-on=error', deb], { encoding: 'utf8' });
+  const { status, stdout, stderr } = spawnSync('lintian', ['--fail-on=error', packStandIn().deb], { encoding: 'utf8' });
   assert.equal(status, 0, stdout + stderr);
 });
 

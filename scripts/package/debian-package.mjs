@@ -1,7 +1,7 @@
-// Packs the single file with its launcher and the units of systemd as a package for Debian and Ubuntu.
+// Packs the command, Node.js and the units of systemd as a package for Debian and Ubuntu.
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { scratchDir } from '@quorate/harness';
 import { root } from '../checkout.mjs';
@@ -21,8 +21,8 @@ Quorate is licensed under the Apache License, Version 2.0. Its text is in
 third-party-licenses.txt has the licences of the other code in the program.
 `;
 
-const lintianOverrides = `# The program contains Node.js, whose releases link zlib statically.
-quorate: embedded-library zlib [usr/lib/quorate/quorate]
+const lintianOverrides = `# The releases of Node.js link zlib statically.
+quorate: embedded-library zlib [usr/lib/quorate/dist/bin/runtime/quorate]
 `;
 
 const changelog = () => `quorate (${version}) unstable; urgency=medium
@@ -32,13 +32,13 @@ const changelog = () => `quorate (${version}) unstable; urgency=medium
  -- ${maintainer}  ${new Date().toUTCString().replace('GMT', '+0000')}
 `;
 
-/** @param {string} program the single file */
-function controlFile(program) {
+/** @param {string} folder has the files of the package */
+function controlFile(folder) {
   return `Package: quorate
 Version: ${version}
 Architecture: ${execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim()}
 Maintainer: ${maintainer}
-Installed-Size: ${Math.ceil(statSync(program).size / 1024)}
+Installed-Size: ${Number.parseInt(execFileSync('du', ['-sk', '--apparent-size', folder], { encoding: 'utf8' }), 10)}
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
 Recommends: rsync
 Section: database
@@ -50,11 +50,11 @@ Description: distributed key-value store that is compatible with etcd
 }
 
 /**
- * @param {string} program the single file
- * @param {string} licenses the licences of the other code in that file
+ * @param {{ dist: string, node: string }} program the built files of the npm package, and the Node.js that runs them
+ * @param {string} licenses the licences of the other code in these files
  * @param {string} output
  */
-export function packDebian(program, licenses, output) {
+export function packDebian({ dist, node }, licenses, output) {
   const folder = scratchDir('debian');
   const copy = (/** @type {string} */ from, /** @type {string} */ to) =>
     cpSync(join(root, from), join(folder, to), { recursive: true });
@@ -63,19 +63,26 @@ export function packDebian(program, licenses, output) {
     writeFileSync(join(folder, to), content);
   };
   copy('deploy/debian', 'DEBIAN');
-  write('DEBIAN/control', controlFile(program));
   for (const unit of ['quorate.service', 'quorate-backup.service'])
     copy(`deploy/${unit}`, `usr/lib/systemd/system/${unit}`);
-  mkdirSync(join(folder, 'usr/lib/quorate'));
-  cpSync(program, join(folder, 'usr/lib/quorate/quorate'));
+  // Only npm uses the types, the CommonJS library and the scripts that start with a Node.js from the PATH.
+  const isForNpm = (/** @type {string} */ path) =>
+    /^(types|all\.cjs|.*\.cts|bin.(quorate|etcd.+)\.cjs)$/.test(relative(dist, path));
+  cpSync(dist, join(folder, 'usr/lib/quorate/dist'), { recursive: true, filter: (path) => !isForNpm(path) });
+  write('usr/lib/quorate/package.json', `${JSON.stringify({ type: 'module' })}\n`);
+  // The shell script of the command looks for Node.js here.
+  cpSync(node, join(folder, 'usr/lib/quorate/dist/bin/runtime/quorate'));
+  copy('deploy/fill-cache.sh', 'usr/lib/quorate/fill-cache.sh');
+  symlinkSync('dist/bin/quorate', join(folder, 'usr/lib/quorate/quorate'));
   // Debian's own packages have the names etcd and etcdctl.
   mkdirSync(join(folder, 'usr/bin'));
-  symlinkSync('../lib/quorate/quorate', join(folder, 'usr/bin/quorate'));
+  symlinkSync('../lib/quorate/dist/bin/quorate', join(folder, 'usr/bin/quorate'));
   write('usr/share/doc/quorate/copyright', copyright);
   write('usr/share/doc/quorate/third-party-licenses.txt', licenses);
   write('usr/share/doc/quorate/changelog.gz', gzipSync(changelog(), { level: 9 }));
   write('usr/share/doc/quorate/CHANGELOG.md.gz', gzipSync(readFileSync(join(root, 'CHANGELOG.md')), { level: 9 }));
   write('usr/share/lintian/overrides/quorate', lintianOverrides);
+  write('DEBIAN/control', controlFile(folder));
   execFileSync('chmod', ['-R', 'u=rwX,go=rX', folder]);
   execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z3', '--build', folder, output]);
 }

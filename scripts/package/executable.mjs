@@ -16,11 +16,18 @@ import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
 import { bundleCommonJs, bundleModules } from '../bundling.mjs';
-import { buildOrExit } from '../checkout.mjs';
+import { buildOrExit, root } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
-import { folder, keepsOptions, licensesFile, program } from './executable-files.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { tryAwsSdk } from './try-aws-sdk.mjs';
+
+const folder = join(root, '.build', 'executable');
+const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe' : 'quorate');
+const licensesFile = join(folder, 'third-party-licenses.txt');
+
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+/** Older versions of Node.js ignore the options of an executable. */
+const keepsOptions = major > 24 || (major === 24 && minor >= 6);
 
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';

@@ -20,7 +20,7 @@ export interface Installation {
 /** Runs the command that builds `result` in the clone, unless an earlier scenario has done so with these sources. */
 async function build(machines: Machines, command: string, result: string): Promise<void> {
   const path = machines.share('clone', '.build', result);
-  const sources = await sourceDigests('deploy/debian', 'deploy/*.service');
+  const sources = await sourceDigests('deploy/debian', 'deploy/fill-cache.sh', 'deploy/*.service');
   const folder = await cached(result, command + sources, async (target) => {
     await machines.machine('admin').run(`cd /share/clone; ${command}`);
     cpSync(path, join(target, result), { recursive: true });

@@ -1,5 +1,6 @@
+import { readdirSync } from 'node:fs';
 import { availableParallelism, constants, getPriority, setPriority } from 'node:os';
-import { SeededRandom } from '@quorate/base';
+import { attempt, SeededRandom } from '@quorate/base';
 import { Child, cutLink, type PeerNetwork, type SmallVolume, slowDisk } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
@@ -30,6 +31,7 @@ const HANG_MS = 600_000;
 const STOP_GRACE_MS = 1000;
 /** Each of the three clusters starts this number of threads, so 30 threads want each core. */
 const BUSY_THREADS = 10 * availableParallelism();
+const UNIT_NICE = -10;
 const ownPriority = getPriority();
 
 function pause(members: readonly ClusterMember[]): End {
@@ -55,6 +57,18 @@ function crowd(): End {
     process.stdin.end();
   }
   return () => Promise.all(threads.map((thread) => thread.stop('SIGKILL'))).then(() => setPriority(ownPriority));
+}
+
+/** Gives the members of both systems the priority of deploy/quorate.service. Linux has a priority for each thread. */
+function crowdWithPriority({ ranked }: Scene): End {
+  const renice = (priority: number) => {
+    for (const { server } of ranked)
+      for (const id of attempt(() => readdirSync(`/proc/${server?.child.pid}/task`)) ?? [])
+        attempt(() => setPriority(Number(id), priority));
+  };
+  renice(ownPriority + UNIT_NICE);
+  const end = crowd();
+  return () => Promise.resolve(end()).then(() => renice(ownPriority));
 }
 
 function delay({ network, member, others, choices }: Scene, delaysMs: readonly number[]): End {
@@ -95,6 +109,7 @@ const beginnings: Record<FaultKind, (scene: Scene) => End | Promise<End>> = {
   'hanging disk': ({ member }) => (member.server === undefined ? () => {} : slowDisk(member.server, HANG_MS)),
   'frozen volume': ({ member, volumeOf }) => volumeOf(member).freeze(),
   'crowded host': crowd,
+  'crowded host with priority': crowdWithPriority,
   resets: (scene) => reset(scene, { breaksStreams: false }),
   'broken streams': (scene) => reset(scene, { breaksStreams: true }),
   delay: (scene) => delay(scene, [20, 100, 300]),

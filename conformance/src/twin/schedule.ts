@@ -22,6 +22,7 @@ export const faultKinds = [
   'replacement',
   'new member',
   'crowded host',
+  'crowded host with priority',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
@@ -45,7 +46,7 @@ export interface Step {
 const DURATION_MS_MIN = 2000;
 const DURATION_MS_MAX = 7000;
 const membershipKinds: readonly FaultKind[] = ['wipe', 'replacement', 'new member'];
-const kindsOfAll: readonly FaultKind[] = ['pause of all', 'kill of all', 'crowded host'];
+const kindsOfAll: readonly FaultKind[] = ['pause of all', 'kill of all', 'crowded host', 'crowded host with priority'];
 const diskAndNetworkKinds = faultKinds.slice(0, faultKinds.indexOf('transfer'));
 
 function canPair(one: FaultKind, other: FaultKind): boolean {
