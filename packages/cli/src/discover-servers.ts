@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import type { Logger } from '@quorate/base';
-import { unrefClock } from '@quorate/base/node';
+import { sharedResolver, unrefClock } from '@quorate/base/node';
 import { verifyServerOptions } from '@quorate/tls/node';
 import { srvResolver } from 'quorate';
 
@@ -68,7 +68,7 @@ export async function discoverServers(
 function isTrusted(logger: Logger, { host, port }: DiscoveredServer, ca: Buffer): Promise<boolean> {
   return new Promise((resolve) => {
     const options = { host, port, servername: host, ALPNProtocols: ['h2'], ...verifyServerOptions(ca) };
-    const socket = connect(options, () => finish(true));
+    const socket = connect({ ...options, lookup: sharedResolver.lookup }, () => finish(true));
     const finish = (isValid: boolean, error?: Error) => {
       socket.destroy();
       if (error) logger.warn('a server is not trusted', { address: `${host}:${port}`, error: error.message });

@@ -81,6 +81,7 @@ export const knownOptions = {
     credentials: any,
     tls: any,
     onWarning: any,
+    lookup: any,
     timeoutMs: positive,
     findMembersMs: positive,
     keepaliveMs: positive,

@@ -1,5 +1,6 @@
 export * from './digests.ts';
 export * from './loop-turns.ts';
+export { NameResolver, sharedResolver } from './names/name-resolver.ts';
 export * from './node-clock.ts';
 export * from './node-disk.ts';
 export * from './node-random.ts';

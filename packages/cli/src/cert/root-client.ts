@@ -1,3 +1,4 @@
+import { sharedResolver } from '@quorate/base/node';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { readIdentity, separateClusters } from '../separate-clusters.ts';
 import { hasKey } from './authorities.ts';
@@ -21,7 +22,7 @@ export async function connectAsRoot(
   const signer = (await hasKey(folder, authorities.signer)) ? authorities.signer : newestOf(authorities);
   const tls = { ca, ...(await temporaryPair(folder, signer, { user: 'root' })) };
   const endpoints = members.map((member) => urlOf(member, 'client'));
-  return connect(endpoints, { tls, timeoutMs, connectTimeoutMs: timeoutMs });
+  return connect(endpoints, { tls, timeoutMs, connectTimeoutMs: timeoutMs, lookup: sharedResolver.lookup });
 }
 
 /**

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import { messageOf } from '@quorate/base';
-import { unrefClock } from '@quorate/base/node';
+import { sharedResolver, unrefClock } from '@quorate/base/node';
 import { securityLevelOptions } from '@quorate/tls/node';
 import { clientPrefaceText } from '@quorate/transport';
 import { hasKey, haveSameKey } from './authorities.ts';
@@ -130,6 +130,7 @@ export function tryPair(member: Member, port: Port, pair: Pair | undefined, time
     ...(isIP(host) === 0 ? { servername: host } : {}),
     host,
     port: member.ports[port],
+    lookup: sharedResolver.lookup,
     // With --listen-client-http-urls, the client port has only gRPC.
     ALPNProtocols: port === 'client' ? ['h2', 'http/1.1'] : ['http/1.1'],
     // The caller compares the certificate with the one that it expects, even if that one has expired.

@@ -1,3 +1,4 @@
+import { sharedResolver } from '@quorate/base/node';
 import type { Explanation } from 'quorate/config';
 import { type CommandTree, DifferenceExit, ExitError, exitCodes, type Program, SilentExit } from './command.ts';
 import { type FoundCommand, findCommand, firstWord } from './find-command.ts';
@@ -40,6 +41,9 @@ export async function runCommand(tree: CommandTree, args: readonly string[], pro
       return ownCode(error.exitCode);
     }
     throw error;
+  } finally {
+    // A lookup outlasts the connection that has begun it, and would keep the process alive.
+    sharedResolver.cancel();
   }
 }
 

@@ -1,4 +1,5 @@
 import { silentLogger } from '@quorate/base';
+import { sharedResolver } from '@quorate/base/node';
 import type { ConnectOptions, Credentials, TlsOptions } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
@@ -24,6 +25,7 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
   return {
     endpoints: endpoints.filter((endpoint) => endpoint !== ''),
     options: {
+      lookup: sharedResolver.lookup,
       keepaliveMs: Math.max(1_000, flags.durationMs('keepalive-time')),
       connectTimeoutMs: flags.durationMs('dial-timeout') || noTimeoutMs,
       responseBytesMax: responseBytesMax(flags),

@@ -1,3 +1,4 @@
+import { sharedResolver } from '@quorate/base/node';
 import { type Client, type ConnectOptions, connect } from '@quorate/client';
 import { readDefaultAuthorities } from '@quorate/tls/node';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -7,6 +8,7 @@ import { credentialsOf } from './connection-settings.ts';
 export async function connectDestination(invocation: Invocation, endpoints: string): Promise<Client> {
   try {
     return connect(endpoints, {
+      lookup: sharedResolver.lookup,
       credentials: await credentialsOf(invocation, 'dest-'),
       ...(await tlsOf(invocation, endpoints)),
     });

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
-import { timeoutSignal } from '@quorate/base/node';
+import { sharedResolver, timeoutSignal } from '@quorate/base/node';
 import type { TlsOptions } from '@quorate/client';
 import { connectedIds, notWorkingIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
@@ -52,6 +52,7 @@ export async function readPage(
   const secure = connectionOptions(tls);
   const options = {
     agent: false,
+    lookup: sharedResolver.lookup,
     signal: timeoutSignal(timeoutMs),
     ...secure,
     ...verifyServerOptions(secure.ca),

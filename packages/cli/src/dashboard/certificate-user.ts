@@ -3,7 +3,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { ConnectionOptions } from 'node:tls';
 import { allMethods, certificateHeader, certificateUserHeader, loadMethods } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { NodeClock, NodeRandom, sharedResolver } from '@quorate/base/node';
 import { EndpointPool, forwardMethods, type Upstream, type UpstreamOptions } from '@quorate/proxy';
 import { createGrpcServer } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
@@ -55,6 +55,7 @@ export class CertificateUser {
     const isSecure = protocol === 'https:';
     const client = createGrpcClient(deps, {
       address: `${hostname}:${port || (isSecure ? 443 : 80)}`,
+      lookup: sharedResolver.lookup,
       limits: { messageBytesMax: responseBytesMax },
       backoffMaxMs: reconnectMsMax,
       ...(isSecure && { tls: this.tls }),

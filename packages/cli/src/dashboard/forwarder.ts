@@ -2,7 +2,7 @@ import { type ClientRequest, type IncomingMessage, request as requestHttp, type 
 import { type RequestOptions, request as requestHttps } from 'node:https';
 import { certificateHeader, GrpcStatus } from '@quorate/api';
 import { CodedError, hasCode, setRefreshableTimer } from '@quorate/base';
-import { nodeClock, timeoutSignal } from '@quorate/base/node';
+import { nodeClock, sharedResolver, timeoutSignal } from '@quorate/base/node';
 import type { CertificateUser } from './certificate-user.ts';
 import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
@@ -147,7 +147,11 @@ export class Forwarder {
 }
 
 function open(url: URL, options: RequestOptions, onResponse: (answer: IncomingMessage) => void): ClientRequest {
-  return (url.protocol === 'https:' ? requestHttps : requestHttp)(url, options, onResponse);
+  return (url.protocol === 'https:' ? requestHttps : requestHttp)(
+    url,
+    { ...options, lookup: sharedResolver.lookup },
+    onResponse,
+  );
 }
 
 function isUnsent(error: unknown): boolean {

@@ -1,5 +1,5 @@
-import { lookup } from 'node:dns/promises';
 import { CodedError, type Logger } from '@quorate/base';
+import { sharedResolver } from '@quorate/base/node';
 import { canonicalAddress, endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { discoverServers } from '../discover-servers.ts';
 import type { Endpoint } from './endpoint-picker.ts';
@@ -49,7 +49,7 @@ export async function refuseSelfForwarding(listenAddress: string, endpoints: rea
 
 async function addressesOf(host: string, problem: string): Promise<string[]> {
   try {
-    return (await lookup(host, { all: true })).map(({ address }) => canonicalAddress(address));
+    return (await sharedResolver.forward(host)).map(canonicalAddress);
   } catch {
     throw new GatewayError('gateway/host', `${problem}: ${host}`);
   }

@@ -1,6 +1,6 @@
 import { connect, createServer, type Socket } from 'node:net';
 import { type Logger, PeriodicTask } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
+import { NodeClock, sharedResolver } from '@quorate/base/node';
 import { formatDuration } from '@quorate/text-formats';
 import { bindServer, tcpKeepAlive } from '@quorate/transport/node';
 import type { Endpoint, EndpointPicker } from './endpoint-picker.ts';
@@ -46,7 +46,9 @@ export async function startForwarder(
       incoming.destroy();
       return;
     }
-    const outgoing = track(connect({ ...socketOptions, host: endpoint.host, port: endpoint.port }));
+    const outgoing = track(
+      connect({ ...socketOptions, host: endpoint.host, port: endpoint.port, lookup: sharedResolver.lookup }),
+    );
     const onError = (error: Error) => {
       picker.inactive.add(endpoint);
       logger.warn('deactivated endpoint', { address: addressOf(endpoint), interval, error: error.message });
@@ -95,7 +97,7 @@ function probe(
   interval: string,
   track: (socket: Socket) => Socket,
 ): void {
-  const socket = track(connect({ host: endpoint.host, port: endpoint.port }));
+  const socket = track(connect({ host: endpoint.host, port: endpoint.port, lookup: sharedResolver.lookup }));
   const address = addressOf(endpoint);
   socket.once('connect', () => {
     socket.destroy();

@@ -1,5 +1,6 @@
 import { request as httpRequest, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
+import { sharedResolver } from '@quorate/base/node';
 import { createHttpServer } from '@quorate/transport/node';
 import type { ProfilePages } from 'quorate';
 
@@ -59,7 +60,7 @@ function get(endpoint: string, target: string, tls: RequestOptions | undefined):
   return new Promise((resolve) => {
     const request = (tls === undefined ? httpRequest : httpsRequest)(
       url,
-      { timeout: backendTimeoutMs, ...tls },
+      { timeout: backendTimeoutMs, lookup: sharedResolver.lookup, ...tls },
       resolve,
     );
     request.on('error', () => resolve(undefined));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ConnectionOptions, Server as TlsServer } from 'node:tls';
 import { etcdserverpb, services } from '@quorate/api';
 import { type Logger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom, sleep } from '@quorate/base/node';
+import { NodeClock, NodeRandom, sharedResolver, sleep } from '@quorate/base/node';
 import { Client } from '@quorate/client';
 import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -163,6 +163,7 @@ function openClient(
     { clock: new NodeClock(), random: new NodeRandom(), logger, ...(observer === undefined ? {} : { observer }) },
     {
       address,
+      lookup: sharedResolver.lookup,
       keepaliveMs: config.dialKeepaliveMs || Number.POSITIVE_INFINITY,
       keepaliveTimeoutMs: config.dialKeepaliveTimeoutMs,
       keepaliveWithoutStream: config.dialWithoutStream,

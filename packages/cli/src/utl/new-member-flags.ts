@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
-import { lookup } from 'node:dns/promises';
 import { isAbsolute, relative, sep } from 'node:path';
 import type { Clock, Logger } from '@quorate/base';
+import { sharedResolver } from '@quorate/base/node';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
 import { parseMemberUrl } from '@quorate/text-formats';
 import { describeNewCluster, type NewMember, parseInitialCluster } from 'quorate/parts';
@@ -27,10 +27,9 @@ export async function newMemberOf(
   tokenSuffix = '',
 ): Promise<NewMember> {
   const advertisePeerUrls = flags.text('initial-advertise-peer-urls').split(',').map(parseMemberUrl);
-  const resolver = { resolve: async (host: string) => (await lookup(host)).address };
   const sha1 = (bytes: Uint8Array): Uint8Array => createHash('sha1').update(bytes).digest();
   const { memberId, clusterId, bootstrap } = await describeNewCluster(
-    { clock, logger, resolver, sha1 },
+    { clock, logger, resolver: sharedResolver, sha1 },
     {
       name: flags.text('name'),
       initialCluster: parseInitialCluster(flags.text('initial-cluster')),

@@ -45,6 +45,14 @@ export interface ConnectOptions extends ClientOptions {
   readonly connectTimeoutMs?: number | undefined;
   /** A call fails if its response is longer than this. The default is 2 GiB. */
   readonly responseBytesMax?: number | undefined;
+  /** Finds all addresses of a host name. The default is `dns.lookup`. */
+  readonly lookup?:
+    | ((
+        host: string,
+        options: { all: true },
+        callback: (error: Error | null, found: string | { address: string; family: number }[]) => void,
+      ) => void)
+    | undefined;
 }
 
 /**
@@ -78,7 +86,7 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning });
 }
 
-function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOptions): ClientDeps {
+function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax, lookup }: ConnectOptions): ClientDeps {
   const clock = new NodeClock();
   const random = new NodeRandom();
   const attempts = new Map<string, number>();
@@ -109,7 +117,7 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
           connectTimeoutMs,
           userAgent: 'quorate-client/0.1.0',
           limits: { frameBytesMax, ...(responseBytesMax === undefined ? {} : { messageBytesMax: responseBytesMax }) },
-          ...(attempt === 0 ? {} : { lookup: rotatedLookup(attempt) }),
+          ...(attempt === 0 && lookup === undefined ? {} : { lookup: rotatedLookup(attempt, lookup) }),
           ...(isSecure ? { tls: readAgain() } : {}),
         },
       );
@@ -121,10 +129,10 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
  * Each attempt begins with another address of the name, because the member at the first one may accept connections and
  * not work.
  */
-function rotatedLookup(attempt: number): LookupFunction {
+function rotatedLookup(attempt: number, lookup: ConnectOptions['lookup'] = dns.lookup): LookupFunction {
   return (host, options, callback) =>
-    dns.lookup(host, { ...options, all: true }, (error, found) => {
-      if (error) return callback(error, []);
+    lookup(host, { ...options, all: true }, (error, found) => {
+      if (error || typeof found === 'string') return callback(error, []);
       const at = attempt % found.length;
       if (options.all) callback(null, [...found.slice(at), ...found.slice(0, at)]);
       else callback(null, found[at]?.address ?? '', found[at]?.family);

@@ -8,8 +8,16 @@ import {
 import { request as httpsRequest, Agent as SecureAgent } from 'node:https';
 import { clearImmediate, setImmediate } from 'node:timers';
 import { concatBytes, emptyBytes } from '@quorate/base';
+import { NameResolver } from '@quorate/base/node';
 import type { PeerDialer, PeerExchange, PeerRequest, PeerResponse, PeerStreamEvents } from '../peer-http.ts';
-import { headerOf, type PeerConnectOptions, peerTarget, prepareSocket, secureOptions } from './peer-target.ts';
+import {
+  headerOf,
+  type PeerConnectOptions,
+  type PeerSocketOptions,
+  peerTarget,
+  prepareSocket,
+  secureOptions,
+} from './peer-target.ts';
 import { RequestPool, responseBytesMax } from './request-pool.ts';
 import { openResponseStream } from './response-stream.ts';
 import { cancelled, unreachable } from './unreachable.ts';
@@ -19,14 +27,15 @@ export type NodePeerDialerOptions = PeerConnectOptions;
 
 /** Connects to other members over sockets. */
 export class NodePeerDialer implements PeerDialer {
-  private readonly options: NodePeerDialerOptions;
+  private readonly resolver = new NameResolver();
+  private readonly options: PeerSocketOptions;
   private readonly pool: RequestPool;
   /** Open a new connection for each upload. */
   private readonly agents: { readonly http: Agent; readonly https: SecureAgent };
 
   constructor(options: NodePeerDialerOptions) {
-    this.options = options;
-    this.pool = new RequestPool(options);
+    this.options = { ...options, lookup: this.resolver.lookup };
+    this.pool = new RequestPool(this.options);
     // A resumed session is not verified again, but the trusted authorities may have changed.
     this.agents = {
       http: new Agent({ keepAlive: false }),
@@ -38,6 +47,7 @@ export class NodePeerDialer implements PeerDialer {
     this.pool.close();
     this.agents.http.destroy();
     this.agents.https.destroy();
+    this.resolver.cancel();
   }
 
   request(request: PeerRequest, fresh = false): PeerExchange {
@@ -80,6 +90,7 @@ export class NodePeerDialer implements PeerDialer {
     const { isSecure, address } = peerTarget(request.url);
     const common: RequestOptions = {
       ...address,
+      lookup: this.resolver.lookup,
       method: request.method,
       path: request.path,
       headers: headersOf(request),

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import { addressText, CodedError, type Logger, reasonOf } from '@quorate/base';
-import { nodeClock } from '@quorate/base/node';
+import { NameResolver, nodeClock } from '@quorate/base/node';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
@@ -49,10 +49,11 @@ type RequestListener = HttpServerSettings['onRequest'];
  */
 export async function listenPeers(urls: readonly string[], options: PeerListenOptions): Promise<PeerListener> {
   const requests = new WaitingRequests(options.isNewMember === true);
+  const resolver = new NameResolver();
   const bound: BoundUrl[] = [];
   const closeAll = () => Promise.all(bound.map(({ server }) => closeServer(server)));
   try {
-    for (const url of new Set(urls)) bound.push(await bind(url, urls, requests.handle, options));
+    for (const url of new Set(urls)) bound.push(await bind(url, urls, requests.handle, { resolver, ...options }));
   } catch (error) {
     await closeAll();
     throw error;
@@ -63,9 +64,12 @@ export async function listenPeers(urls: readonly string[], options: PeerListenOp
     close: async () => {
       const timer = nodeClock.setTimer(closeGraceMs, () => {
         for (const { server } of bound) server.closeAllConnections();
+        // HTTP does not know a connection while the names in its certificate are looked up.
+        resolver.cancel();
       });
       await closeAll();
       timer.cancel();
+      resolver.cancel();
     },
   };
 }

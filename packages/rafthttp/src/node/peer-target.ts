@@ -1,15 +1,10 @@
-import dns from 'node:dns';
 import type { IncomingMessage } from 'node:http';
-import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
-import { nodeClock } from '@quorate/base/node';
+import { NameResolver, nodeClock } from '@quorate/base/node';
 import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
-import { withPreviousAddresses } from './peer-lookup.ts';
-
-/** All members of a process share the thread pool and the resolver, and therefore these addresses. */
-const lookup = withPreviousAddresses(nodeClock, (host, options, callback) => dns.lookup(host, options, callback));
 
 /** Where a peer URL leads. */
 export interface PeerTarget {
@@ -60,6 +55,10 @@ export interface PeerConnectOptions {
   readonly tls?: TlsMaterial;
 }
 
+export interface PeerSocketOptions extends PeerConnectOptions {
+  readonly lookup?: LookupFunction;
+}
+
 /**
  * Opens a connection, and calls `fail` if it is not established in time.
  * @throws errors of invalid certificates
@@ -67,17 +66,17 @@ export interface PeerConnectOptions {
 export function connectPeer(
   target: PeerTarget,
   onread: OnReadOpts,
-  { dialTimeoutMs, tls }: PeerConnectOptions,
+  options: PeerSocketOptions,
   fail: (error: Error) => void,
 ): Socket {
   // If the files have changed, only later connections use them. A connection that fails for this reason is retried.
-  if (target.isSecure) void tls?.refresh();
-  const socket = openSocket(target, onread, tls);
-  prepareSocket(socket, target.isSecure, dialTimeoutMs, fail);
+  if (target.isSecure) void options.tls?.refresh();
+  const socket = openSocket(target, onread, options);
+  prepareSocket(socket, target.isSecure, options.dialTimeoutMs, fail);
   return socket;
 }
 
-function openSocket({ isSecure, address }: PeerTarget, onread: OnReadOpts, tls: TlsMaterial | undefined): Socket {
+function openSocket({ isSecure, address }: PeerTarget, onread: OnReadOpts, { tls, lookup }: PeerSocketOptions): Socket {
   if ('socketPath' in address) {
     const where = { path: address.socketPath, onread };
     return isSecure ? connectSecurely({ ...where, ...secureOptions(tls) }) : connect(where);
@@ -107,8 +106,12 @@ export function requestHead({ authority }: PeerTarget, { method, path, headers, 
 export function probePeer(url: string, timeoutMs: number): Promise<'accepted' | 'refused' | 'failed'> {
   return new Promise((resolve) => {
     const { address, isSecure } = peerTarget(url);
+    const resolver = new NameResolver();
     const socket =
-      'socketPath' in address ? connect(address.socketPath) : connect(portOf(address, isSecure), address.host);
+      'socketPath' in address
+        ? connect(address.socketPath)
+        : connect({ host: address.host, port: portOf(address, isSecure), lookup: resolver.lookup });
+    socket.on('close', () => resolver.cancel());
     prepareSocket(socket, false, timeoutMs, (error) => socket.destroy(error));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'ECONNREFUSED' ? 'refused' : 'failed'));
     socket.on('connect', () => {

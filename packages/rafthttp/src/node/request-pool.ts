@@ -3,7 +3,7 @@ import { allocateUnsafe, concatBytes, copyBytes, hasCode } from '@quorate/base';
 import type { PeerExchange, PeerRequest, PeerResponse } from '../peer-http.ts';
 import type { ReadHeader } from '../protocol/headers.ts';
 import { type ResponseEvents, ResponseParser } from '../protocol/response-parser.ts';
-import { connectPeer, type PeerConnectOptions, type PeerTarget, peerTarget, requestHead } from './peer-target.ts';
+import { connectPeer, type PeerSocketOptions, type PeerTarget, peerTarget, requestHead } from './peer-target.ts';
 import { cancelled, unreachable } from './unreachable.ts';
 
 /** Idle connections are closed before etcd closes them, which it does after 5 to 10 s. */
@@ -20,12 +20,12 @@ const readBuffer = allocateUnsafe(64 * 1024);
  * client would take several times as long for each request.
  */
 export class RequestPool {
-  private readonly options: PeerConnectOptions;
+  private readonly options: PeerSocketOptions;
   private readonly connections = new Set<PooledConnection>();
   /** The idle connections by URL. The last one that became idle is used first. */
   private readonly idle = new Map<string, PooledConnection[]>();
 
-  constructor(options: PeerConnectOptions) {
+  constructor(options: PeerSocketOptions) {
     this.options = options;
   }
 
@@ -102,7 +102,7 @@ class PooledConnection implements ResponseEvents {
   private chunks: Uint8Array[] = [];
   private length = 0;
 
-  constructor(target: PeerTarget, options: PeerConnectOptions, events: PooledConnectionEvents) {
+  constructor(target: PeerTarget, options: PeerSocketOptions, events: PooledConnectionEvents) {
     this.events = events;
     const onread = { buffer: readBuffer, callback: (length: number) => this.read(readBuffer.subarray(0, length)) };
     const lost = (error: Error) => this.fail(error, !this.hasResponse);

@@ -2,7 +2,7 @@ import type { OnReadOpts } from 'node:net';
 import { allocateUnsafe, hasCode } from '@quorate/base';
 import type { PeerRequest, PeerStreamEvents } from '../peer-http.ts';
 import { ResponseParser } from '../protocol/response-parser.ts';
-import { connectPeer, type PeerConnectOptions, peerTarget, requestHead } from './peer-target.ts';
+import { connectPeer, type PeerSocketOptions, peerTarget, requestHead } from './peer-target.ts';
 
 const readBytes = 128 * 1024;
 
@@ -13,7 +13,7 @@ const readBytes = 128 * 1024;
 export function openResponseStream(
   request: PeerRequest,
   events: PeerStreamEvents,
-  options: PeerConnectOptions,
+  options: PeerSocketOptions,
 ): { cancel(): void } {
   let isOver = false;
   const end = (error: Error | undefined): void => {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { CodedError } from '@quorate/base';
+import { NameResolver } from '@quorate/base/node';
 import { type Client, connect, type TlsOptions } from '@quorate/client';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { problemOfPair, readDefaultAuthorities } from '@quorate/tls/node';
@@ -8,6 +9,7 @@ import type { Registry } from '../membership/discovery/registry-cluster.ts';
 
 /** Accesses the discovery keys in an etcd cluster. */
 export class ClientRegistry implements Registry {
+  private readonly resolver = new NameResolver();
   private readonly client: Client;
 
   /** @throws CodedError config/start, tls/config */
@@ -22,6 +24,7 @@ export class ClientRegistry implements Registry {
     const { user, password, requestTimeoutMs, keepaliveTimeMs, dialTimeoutMs } = config;
     this.client = connect(urls, {
       tls,
+      lookup: this.resolver.lookup,
       timeoutMs: requestTimeoutMs,
       connectTimeoutMs: dialTimeoutMs,
       keepaliveMs: keepaliveTimeMs || undefined,
@@ -55,7 +58,7 @@ export class ClientRegistry implements Registry {
   }
 
   close(): Promise<void> {
-    return this.client.close();
+    return this.client.close().finally(() => this.resolver.cancel());
   }
 }
 

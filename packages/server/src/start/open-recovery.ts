@@ -2,7 +2,7 @@ import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CleanupStack, type Logger, noMetrics } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/node';
+import { NameResolver, NodeClock, NodeDisk, NodeRandom, sha1, sha256 } from '@quorate/base/node';
 import { makePeerClient } from '@quorate/rafthttp';
 import { NodePeerDialer, probePeer } from '@quorate/rafthttp/node';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
@@ -10,7 +10,6 @@ import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from '../recovery/member-recovery.ts';
 import { giveIfEmpty, nearestExisting, ownerOf } from './directory-owner.ts';
-import { hostResolver } from './host-resolver.ts';
 import { readJoinToken } from './join-token.ts';
 import { openPeerTls } from './open-tls.ts';
 
@@ -46,7 +45,7 @@ export async function openRecovery(
     passwords: { hashNow: (password) => makeBcryptHashing(config.bcryptCost, logger).hashNow(password) },
     random: new NodeRandom(),
     metrics: noMetrics,
-    resolver: hostResolver,
+    resolver: cleanup.add(new NameResolver(), (resolver) => resolver.cancel()),
     peerClient: makePeerClient({ clock, dialer }),
     probe: (url) => probePeer(url, dialTimeoutMs),
     joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),

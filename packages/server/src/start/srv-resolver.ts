@@ -1,11 +1,14 @@
-import { lookup, resolveSrv } from 'node:dns/promises';
+import { sharedResolver } from '@quorate/base/node';
 import type { SrvResolver } from '../membership/discovery/srv-cluster.ts';
 
-/** Resolves names and SRV records with the operating system. */
+const noSuchHost = 'no such host';
+
+/** Resolves names and SRV records with the settings of the machine. */
 export const srvResolver = {
   async records(name: string) {
     try {
-      const records = await resolveSrv(name);
+      const records = await sharedResolver.services(name);
+      if (records.length === 0) throw new Error(noSuchHost);
       return records
         .map(({ name: target, port, priority, weight }) => ({ target, port, priority, weight }))
         .sort((a, b) => a.priority - b.priority || b.weight - a.weight);
@@ -15,7 +18,7 @@ export const srvResolver = {
   },
   async address(host: string) {
     try {
-      return (await lookup(host.replace(/\.$/, ''))).address;
+      return await sharedResolver.resolve(host.replace(/\.$/, ''));
     } catch (error) {
       throw new Error(`lookup ${host}: ${reasonOf(error)}`);
     }
@@ -24,5 +27,5 @@ export const srvResolver = {
 
 function reasonOf(error: unknown): string {
   const { code, message } = error as { code?: string; message: string };
-  return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME' ? 'no such host' : message;
+  return code === 'ENOTFOUND' ? noSuchHost : message;
 }

@@ -1,5 +1,5 @@
 import { CleanupStack, CodedError, Deferred, type Disk, type Logger, MemoryDisk, Refusals } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom, sha1, sha256, sleep, usesV8 } from '@quorate/base/node';
+import { NameResolver, NodeClock, NodeDisk, NodeRandom, sha1, sha256, sleep, usesV8 } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { layoutOf } from '@quorate/storage';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -31,7 +31,6 @@ import { ownerOf } from './directory-owner.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { HeapGuard } from './heap-guard.ts';
 import { monitorHeap } from './heap-metrics.ts';
-import { hostResolver } from './host-resolver.ts';
 import { makeHttpServices } from './http-services.ts';
 import { readJoinToken } from './join-token.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
@@ -123,7 +122,9 @@ async function openAndServe(
   const fatal = new FatalErrorReporter(onFatal);
   const progress = cleanup.add(new StartProgress({ ...platform, onProgress }));
   const onStartStep = progress.observe.bind(progress);
+  const resolver = cleanup.add(new NameResolver(), (one) => one.cancel());
   const hooks = {
+    resolver,
     spans: tracing?.spans,
     onFatal: fatal.report,
     onStartStep,
@@ -151,7 +152,7 @@ async function openAndServe(
   onStartStep('waiting for the cluster');
   const started = startWithPeerPorts(member, peers);
   cleanup.add(new ProblemMonitor(member));
-  cleanup.add(new AddressMonitor(member, hostResolver));
+  cleanup.add(new AddressMonitor(member, resolver));
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);
@@ -249,7 +250,7 @@ async function openMember(
   platform: Platform,
   peers: PeerServer,
   config: MemberConfig,
-  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
+  hooks: Pick<PilotedMemberDeps, 'resolver' | 'spans' | 'onFatal' | 'onStartStep' | 'certificates' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
   const { initialAuth, clientTls, listenClientUrls } = config;
@@ -265,7 +266,6 @@ async function openMember(
       initialRootPassword: initialAuth && (() => readRootPassword(initialAuth.passwordFile, acceptsCertificates)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
-      resolver: hostResolver,
       joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
       serveWaiting: (source) => peers.serveWaiting(source),
       sha1,

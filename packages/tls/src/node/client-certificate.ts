@@ -4,7 +4,7 @@ import type { TLSSocket } from 'node:tls';
 import { canonicalAddress } from '@quorate/text-formats';
 import type { TlsSettings } from '../tls-settings.ts';
 
-/** Resolves names and addresses. In production this is `systemResolver`. */
+/** Resolves names and addresses. In production this is a `NameResolver`. */
 export interface Resolver {
   /** Returns the addresses of a name. */
   forward(name: string): Promise<readonly string[]>;
@@ -98,16 +98,16 @@ export async function addressProblem(
   const remote = canonicalAddress(remoteAddress);
   if (addresses.length > 0 && isValidFor(certificate, remote)) return undefined;
   if (names.length === 0) return `x509: certificate is valid for ${addresses.join(', ')}, not ${remote}`;
-  const remoteNames: readonly string[] = await resolver.reverse(remote).catch(() => []);
-  if (
-    remoteNames.some((name) => names.some((certificateName) => matchesName(name.replace(/\.$/, ''), certificateName)))
-  )
-    return undefined;
-  for (const name of names) {
-    if (name.startsWith('*.')) continue;
-    const resolved: readonly string[] = await resolver.forward(name).catch(() => []);
-    if (resolved.includes(remote)) return undefined;
-  }
+  const isListed = (name: string) => names.some((listed) => matchesName(name.replace(/\.$/, ''), listed));
+  // The lookups run side by side, so that a name that hangs does not delay a name that matches.
+  const checks = [
+    resolver.reverse(remote).then((found) => found.some(isListed)),
+    ...names
+      .filter((name) => !name.startsWith('*.'))
+      .map(async (name) => (await resolver.forward(name)).includes(remote)),
+  ];
+  const matches = checks.map(async (check) => (await check) || Promise.reject());
+  if (await Promise.any(matches).catch(() => false)) return undefined;
   return `tls: "${remote}" does not match any of DNSNames [${names.map((name) => JSON.stringify(name)).join(' ')}]`;
 }
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { Server, TLSSocket } from 'node:tls';
 import { addressText, type Logger, type Refusals } from '@quorate/base';
-import { sleep } from '@quorate/base/node';
+import { sharedResolver, sleep } from '@quorate/base/node';
 import {
   addressProblem,
   alternativeNames,
@@ -14,7 +14,6 @@ import {
 } from './client-certificate.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { problemText } from './problems.ts';
-import { systemResolver } from './system-resolver.ts';
 import { handshakeTimeoutMs, type TlsMaterial } from './tls-material.ts';
 import { VerifiedChains } from './verified-chains.ts';
 
@@ -45,7 +44,7 @@ const ticketKeyBytes = 48;
  * the server's clients. The server must use the material's `serverOptions` and must not have accepted a connection yet.
  */
 export function guardServer(server: Server, material: TlsMaterial, options: GuardOptions): void {
-  const { logger, endpoint, refusals, resolver = systemResolver } = options;
+  const { logger, endpoint, refusals, resolver = sharedResolver } = options;
   /** The addresses of the clients that have received the server's certificate. */
   const addresses = new WeakMap<Socket, string>();
   const rejected = (socket: Socket, error: unknown) =>

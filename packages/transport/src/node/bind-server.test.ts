@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect, createServer, type ListenOptions } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type TestContext, test } from 'node:test';
+import { sharedResolver } from '@quorate/base/node';
 import { bindServer, type ListenAddress, type Listener } from './bind-server.ts';
 import { peerOfSocket } from './net-byte-stream.ts';
 
@@ -59,9 +59,6 @@ test('a port that is in use is reported with the given address', async (t) => {
 });
 
 test('a name stands for its IPv4 address, even if the resolver prefers IPv6', async (t) => {
-  t.mock.method(dns, 'lookup', async () => [
-    { address: '::1', family: 6 },
-    { address: '127.0.0.1', family: 4 },
-  ]);
+  t.mock.method(sharedResolver, 'forward', async () => ['::1', '127.0.0.1']);
   assert.match((await bind(t, { host: 'localhost' })).address, /^127\.0\.0\.1:/);
 });

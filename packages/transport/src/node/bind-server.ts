@@ -1,7 +1,7 @@
-import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { type AddressInfo, isIP, type Server, SocketAddress } from 'node:net';
 import { addressText, unmapped } from '@quorate/base';
+import { sharedResolver } from '@quorate/base/node';
 
 export interface ListenAddress {
   /** All addresses if it is empty or missing. */
@@ -61,8 +61,8 @@ async function bind(server: Server, address: ListenAddress): Promise<void> {
 async function resolveHost(host: string, taken: readonly string[]): Promise<string> {
   if (isIP(host) === 4 || host.includes('%')) return host;
   if (isIP(host) === 6) return unmapped(new SocketAddress({ address: host, family: 'ipv6' }).address);
-  const free = (await dns.lookup(host, { all: true })).filter(({ address }) => !taken.includes(address));
-  return (free.find(({ family }) => family === 4) ?? free[0])?.address ?? host;
+  const free = (await sharedResolver.forward(host)).filter((address) => !taken.includes(address));
+  return free.find((address) => isIP(address) === 4) ?? free[0] ?? host;
 }
 
 /** Binds only IPv4 if the machine has no IPv6. */

@@ -2,6 +2,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
 import { CodedError, connectionReasonOf } from '@quorate/base';
+import { NameResolver } from '@quorate/base/node';
 import { printable } from '@quorate/text-formats';
 import type { Env } from './aws-profile.ts';
 import { type HttpProxy, proxyFor } from './proxy-settings.ts';
@@ -55,12 +56,18 @@ interface Exchange {
 
 /** Sends requests over persistent connections. `fetch()` would copy the bodies and need much more memory. */
 export class HttpClient {
-  private readonly plain = new http.Agent({ keepAlive: true, timeout: idleTimeoutMs });
+  private readonly resolver = new NameResolver();
+  private readonly plain = new http.Agent({ keepAlive: true, timeout: idleTimeoutMs, lookup: this.resolver.lookup });
   private readonly secure: TlsAgent;
   private readonly env: Env;
 
   constructor(options: { readonly ca: string | undefined; readonly env: Env }) {
-    this.secure = new TlsAgent({ keepAlive: true, timeout: idleTimeoutMs, ca: options.ca });
+    this.secure = new TlsAgent({
+      keepAlive: true,
+      timeout: idleTimeoutMs,
+      ca: options.ca,
+      lookup: this.resolver.lookup,
+    });
     this.env = options.env;
   }
 
@@ -112,6 +119,7 @@ export class HttpClient {
   close(): void {
     this.plain.destroy();
     this.secure.destroy();
+    this.resolver.cancel();
   }
 
   private createRequest({ request, proxy }: Exchange, connecting: AbortSignal): http.ClientRequest {

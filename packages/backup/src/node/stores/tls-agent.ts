@@ -36,7 +36,8 @@ export class TlsAgent extends https.Agent {
   ): undefined {
     const { server, proxy, signal } = (options as RoutedOptions).route;
     const peer = proxy?.url ?? server;
-    const tcp = net.connect({ host: hostOf(peer), port: portOf(peer), noDelay: true, keepAlive: true });
+    const { lookup } = this.options;
+    const tcp = net.connect({ host: hostOf(peer), port: portOf(peer), lookup, noDelay: true, keepAlive: true });
     const connect = async (): Promise<net.Socket> => {
       await once(tcp, 'connect', { signal });
       const socket = proxy === undefined ? tcp : await this.openTunnel(tcp, { server, proxy, signal });

@@ -1,6 +1,7 @@
 import { type ExportResult, ExportResultCode } from '@opentelemetry/core';
 import type { ReadableSpan, SpanExporter } from '@opentelemetry/sdk-trace';
 import type { Clock, Logger, Random } from '@quorate/base';
+import { NameResolver } from '@quorate/base/node';
 import { type GrpcClient, GrpcStatus, GrpcStatusError, type RequestMetadata } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
 import { encodeSpans } from './otlp-encoding.ts';
@@ -44,6 +45,7 @@ function withPort(address: string): string {
 export class OtlpExporter implements SpanExporter {
   private readonly deps: OtlpExporterDeps;
   private readonly options: OtlpExporterOptions;
+  private readonly resolver = new NameResolver();
   private readonly client: GrpcClient;
   /** These functions end the pause of a batch early. */
   private readonly pauses = new Set<() => void>();
@@ -52,7 +54,7 @@ export class OtlpExporter implements SpanExporter {
   constructor(deps: OtlpExporterDeps, options: OtlpExporterOptions) {
     this.deps = deps;
     this.options = options;
-    this.client = createGrpcClient(deps, { address: withPort(options.address) });
+    this.client = createGrpcClient(deps, { address: withPort(options.address), lookup: this.resolver.lookup });
   }
 
   export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
@@ -97,6 +99,7 @@ export class OtlpExporter implements SpanExporter {
   async shutdown(): Promise<void> {
     this.isShutDown = true;
     this.client.close();
+    this.resolver.cancel();
     for (const end of this.pauses) end();
   }
 }

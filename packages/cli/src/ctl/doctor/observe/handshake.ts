@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectWithTls, TLSSocket } from 'node:tls';
-import { timeoutSignal } from '@quorate/base/node';
+import { sharedResolver, timeoutSignal } from '@quorate/base/node';
 import type { TlsOptions } from '@quorate/client';
 import type { Certificate } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
@@ -24,7 +24,9 @@ export async function handshake(endpoint: string, tls: TlsOptions | undefined, t
   const cut = address.lastIndexOf(':');
   const host = address.slice(0, cut).replace(/^\[|\]$/g, '');
   const isUnix = /^unixs?:/i.test(endpoint);
-  const target = isUnix ? { path: address.slice('unix:'.length) } : { host, port: Number(address.slice(cut + 1)) };
+  const target = isUnix
+    ? { path: address.slice('unix:'.length) }
+    : { host, port: Number(address.slice(cut + 1)), lookup: sharedResolver.lookup };
   const servername = tls?.serverName ?? (isUnix || isIP(host) !== 0 ? undefined : host);
   const signal = timeoutSignal(timeoutMs);
   let socket: Socket | undefined;

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { Authority, CertificateFolder } from '../testing/authority.ts';
-import { namesOfAddress } from './system-resolver.ts';
 
 const hosts = [
   '# 10.0.0.1 comment.example',
@@ -14,18 +13,6 @@ const hosts = [
   '10.0.0.3',
   'not-an-address 10.0.0.3',
 ].join('\n');
-const sources = { readHosts: async () => hosts, reverse: async () => ['dns.example'] };
-
-test('an address has all names of all its lines in the hosts file', async () => {
-  assert.deepEqual(await namesOfAddress(sources, '10.0.0.1'), ['m1.peers.example', 'm1', 'again.example']);
-  assert.deepEqual(await namesOfAddress(sources, 'fd00::2'), ['m2.peers.example']);
-});
-
-test('the names come from DNS when the hosts file has none or cannot be read', async () => {
-  assert.deepEqual(await namesOfAddress(sources, '10.0.0.3'), ['dns.example']);
-  const readHosts = () => Promise.reject(new Error('no such file'));
-  assert.deepEqual(await namesOfAddress({ ...sources, readHosts }, '10.0.0.1'), ['dns.example']);
-});
 
 test('a wildcard certificate matches the first name of an address in /etc/hosts', (context) => {
   const files = new CertificateFolder();
@@ -39,10 +26,10 @@ test('a wildcard certificate matches the first name of an address in /etc/hosts'
   const program = `
     import { X509Certificate } from 'node:crypto';
     import { addressProblem } from ${moduleUrl('client-certificate')};
-    import { systemResolver } from ${moduleUrl('system-resolver')};
+    import { sharedResolver } from ${JSON.stringify(import.meta.resolve('@quorate/base/node'))};
     const certificate = new X509Certificate(${JSON.stringify(cert)});
     for (const address of ['10.0.0.1', 'fd00::2', '10.0.0.11'])
-      console.log((await addressProblem(certificate, address, systemResolver)) ? 'rejected' : 'accepted');`;
+      console.log((await addressProblem(certificate, address, sharedResolver)) ? 'rejected' : 'accepted');`;
   const { stdout, stderr } = spawnSync('unshare', [...isolation, process.execPath, '--input-type=module'], {
     input: program,
     encoding: 'utf8',
