@@ -5,6 +5,7 @@ export * from './faults.ts';
 export { fileDigests } from './file-digests.ts';
 export * from './launch.ts';
 export * from './missing.ts';
+export * from './name-server.ts';
 export * from './process.ts';
 export * from './process-name.ts';
 export * from './programs.ts';

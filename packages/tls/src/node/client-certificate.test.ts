@@ -32,6 +32,13 @@ describe('addressProblem compares a client certificate with the address of the c
     });
   }
 
+  test('lookups that hang do not delay a name that matches', async () => {
+    const hang = () => new Promise<string[]>(() => {});
+    const forward = (name: string) => (name === 'a.example' ? resolver.forward(name) : hang());
+    const names = certificate(['lost.example', 'a.example']);
+    assert.equal(await addressProblem(names, '10.0.0.1', { forward, reverse: hang }), undefined);
+  });
+
   test('the error text lists the names in the certificate', async () => {
     assert.equal(
       await addressProblem(certificate(['10.0.0.2', '::1']), '10.0.0.3', resolver),

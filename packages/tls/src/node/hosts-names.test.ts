@@ -14,7 +14,7 @@ const hosts = [
   'not-an-address 10.0.0.3',
 ].join('\n');
 
-test('a wildcard certificate matches the first name of an address in /etc/hosts', (context) => {
+test('a wildcard certificate matches the first name of an address in /etc/hosts, also after a change', (context) => {
   const files = new CertificateFolder();
   context.after(() => files.remove());
   // Only the child sees the mounted file, and it has no network.
@@ -24,15 +24,19 @@ test('a wildcard certificate matches the first name of an address in /etc/hosts'
   const { cert } = new Authority().issue({ hosts: ['*.peers.example'] });
   const moduleUrl = (name: string) => JSON.stringify(new URL(`${name}.js`, import.meta.url));
   const program = `
+    import { appendFileSync } from 'node:fs';
     import { X509Certificate } from 'node:crypto';
     import { addressProblem } from ${moduleUrl('client-certificate')};
     import { sharedResolver } from ${JSON.stringify(import.meta.resolve('@quorate/base/node'))};
     const certificate = new X509Certificate(${JSON.stringify(cert)});
-    for (const address of ['10.0.0.1', 'fd00::2', '10.0.0.11'])
-      console.log((await addressProblem(certificate, address, sharedResolver)) ? 'rejected' : 'accepted');`;
+    const check = async (address) =>
+      console.log((await addressProblem(certificate, address, sharedResolver)) ? 'rejected' : 'accepted');
+    for (const address of ['10.0.0.1', 'fd00::2', '10.0.0.11']) await check(address);
+    appendFileSync('/etc/hosts', '\\n10.0.0.11 m11.peers.example');
+    await check('10.0.0.11');`;
   const { stdout, stderr } = spawnSync('unshare', [...isolation, process.execPath, '--input-type=module'], {
     input: program,
     encoding: 'utf8',
   });
-  assert.deepEqual(stdout.trim().split('\n'), ['accepted', 'accepted', 'rejected'], stderr);
+  assert.deepEqual(stdout.trim().split('\n'), ['accepted', 'accepted', 'rejected', 'accepted'], stderr);
 });

@@ -31,6 +31,8 @@ export class NameResolver {
   /** Returns the IP addresses of a host. Rejects with the errors of `dns.lookup`. */
   async forward(host: string): Promise<readonly string[]> {
     if (host === '') return [];
+    // A query would end at this character, which the name in a certificate may contain.
+    if (host.includes('\0')) throw lookupError('ENOTFOUND', host);
     // The conversion handles international names, and spellings of addresses such as `127.1`.
     const name = (/^[\da-fx.]+$|[^ -~]/i.test(host) && domainToASCII(host)) || host;
     if (isIP(name) !== 0) return [name];
