@@ -133,8 +133,9 @@ stage_honest() {
 
 stage_backup() {
   need weed seaweedfs
+  need rclone rclone
   need_packages
-  SEAWEEDFS=$(command -v weed) node scripts/test.mjs packages/backup/src/node/stores
+  SEAWEEDFS=$(command -v weed) RCLONE=$(command -v rclone) node scripts/test.mjs packages/backup/src/node/stores
   online suite backup,backup-soak,replica
 }
 

@@ -42,6 +42,21 @@ const workspaceSources = (imported) => ({
 });
 
 /**
+ * Gives the store for S3 only the SDK's table of partitions. The module that exports the table has side effects, which
+ * would add 190 KB to a bundle.
+ * @type {import('esbuild').Plugin}
+ */
+const awsPartitions = {
+  name: 'aws-partitions',
+  setup({ onResolve }) {
+    const path = join(root, 'node_modules/@aws-sdk/core/dist-es/submodules/client/util-endpoints/lib/aws/partition.js');
+    onResolve({ filter: /^@aws-sdk\/core\/client$/ }, ({ importer }) =>
+      importer.endsWith('aws-hosts.ts') ? { path } : undefined,
+    );
+  },
+};
+
+/**
  * Runs esbuild. Every bundle comes from this function, and reads the packages of the workspace from their sources. So
  * no bundle depends on what an earlier build has left in `dist`.
  * @param {import('esbuild').BuildOptions} options
@@ -54,7 +69,7 @@ export function bundle({ plugins = [], ...options }, imported = []) {
     bundle: true,
     write: false,
     metafile: true,
-    plugins: [...plugins, workspaceSources(imported)],
+    plugins: [...plugins, awsPartitions, workspaceSources(imported)],
     logLevel: 'warning',
   });
 }

@@ -1,5 +1,6 @@
 import { devNull } from 'node:os';
 import { messageOf } from '@quorate/base';
+import { hostVariables } from './aws-hosts.ts';
 import { type AwsProfile, type Env, readProfile, readTextFile, variable } from './aws-profile.ts';
 import type { Credentials, CredentialsSource, IssuedCredentials } from './credentials-cache.ts';
 import { customEndpoint, type S3Config } from './s3-config.ts';
@@ -39,7 +40,7 @@ export async function chooseCredentials(signal: AbortSignal, options: Credential
   const metadata = metadataVariables(options);
   if (profileSources.some((key) => profile.values.has(key))) {
     // For a `credential_source`, the SDK ignores that the service is turned off, but it cannot connect to this text.
-    const more = metadata ?? { AWS_EC2_METADATA_SERVICE_ENDPOINT: 'disabled' };
+    const more = { ...hostVariables(config), ...(metadata ?? { AWS_EC2_METADATA_SERVICE_ENDPOINT: 'disabled' }) };
     return () => ask('fromIni', `the credentials of the AWS profile "${profile.name}"`, more);
   }
   if (variable(env, 'AWS_CONTAINER_CREDENTIALS_RELATIVE_URI', 'AWS_CONTAINER_CREDENTIALS_FULL_URI') !== undefined)
@@ -56,7 +57,7 @@ export async function chooseCredentials(signal: AbortSignal, options: Credential
 }
 
 /** Returns the SDK's variables for a web identity. They hide the profile, which could change the endpoint. */
-function webIdentity(options: CredentialsOptions): Env | undefined {
+export function webIdentity(options: CredentialsOptions): Env | undefined {
   const [tokenFile, roleArn] = [settingOf(options, 'WEB_IDENTITY_TOKEN_FILE'), settingOf(options, 'ROLE_ARN')];
   if (tokenFile === undefined) return undefined;
   if (roleArn === undefined) throw targetError('AWS_WEB_IDENTITY_TOKEN_FILE is set, but AWS_ROLE_ARN is not');
@@ -64,7 +65,7 @@ function webIdentity(options: CredentialsOptions): Env | undefined {
   // The request has no signature, so these settings only choose an endpoint. The SDK rejects some beside a given one.
   const neutral = { AWS_REGION: 'us-east-1', AWS_USE_FIPS_ENDPOINT: undefined, AWS_USE_DUALSTACK_ENDPOINT: undefined };
   return {
-    ...(endpoint !== undefined && neutral),
+    ...(endpoint === undefined ? hostVariables(options.config) : neutral),
     AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile,
     AWS_ROLE_ARN: roleArn,
     AWS_ROLE_SESSION_NAME: settingOf(options, 'ROLE_SESSION_NAME') ?? 'quorate-backup',

@@ -12,8 +12,9 @@ import { archiveAdvice } from './s3-archive.ts';
 import { bucketUrl, isRegion, type S3Config } from './s3-config.ts';
 import { encryptionAdvice } from './s3-encryption.ts';
 import type { S3Limits } from './s3-limits.ts';
+import { isError, isResult, type ResultName } from './s3-result.ts';
 import { detailsOf, transientError, withContext } from './store-error.ts';
-import { elementsOf, textOf } from './xml.ts';
+import { simplifyXml, textOf } from './xml.ts';
 
 const hashSliceBytes = 1024 * 1024;
 /** One request may need both another region and newer credentials. */
@@ -32,8 +33,8 @@ export interface S3Request {
   readonly query?: Readonly<Record<string, string>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array;
-  /** Names the element that a successful response must hold. */
-  readonly result?: string;
+  /** Names the document that a successful response must hold. */
+  readonly result?: ResultName;
   /** Retries for longer, because a failure would waste much work. */
   readonly isPatient?: boolean;
   readonly timeoutMs?: number;
@@ -84,10 +85,10 @@ export class S3Client {
       try {
         const bytesPerTimeout = this.limits.bytesPerTimeout / 2 ** Math.min(timeouts, timeoutDoublingsMax);
         const { response, secrets } = await this.send({ ...hashed, bytesPerTimeout });
-        const xml = await readText(response);
+        const xml = simplifyXml(await readText(response));
         // CompleteMultipartUpload sends its status before it knows the outcome.
-        if (elementsOf(xml, 'Error').length > 0) throw responseError(response, xml, secrets);
-        const isComplete = request.result === undefined || elementsOf(xml, request.result).length > 0;
+        if (isError(xml)) throw responseError(response, xml, secrets);
+        const isComplete = request.result === undefined || isResult(xml, request.result);
         if (!isComplete || (request.method === 'PUT' && response.headers.etag === undefined)) {
           throw transientError('the response is incomplete, or the endpoint is not the address of the S3 API');
         }
@@ -123,7 +124,7 @@ export class S3Client {
       const { region } = this.config;
       const response = await this.sendSigned(request, credentials);
       if (response.status >= 200 && response.status < 300) return { response, secrets };
-      const xml = await readText(response);
+      const xml = simplifyXml(await readText(response));
       const error = responseError(response, xml, secrets, this.adviceFor(request, xml));
       if (corrections === correctionsMax) throw error;
       const bucketRegion = String(response.headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));

@@ -1,26 +1,46 @@
-import { messageOf } from '@quorate/base';
+import { type Logger, messageOf } from '@quorate/base';
+import { type HostVariant, readHostVariant, realRegion, s3Host } from './aws-hosts.ts';
 import { type AwsProfile, type Env, readTextFile, variable } from './aws-profile.ts';
 import { targetError } from './store-error.ts';
 
-export interface S3Config {
+export interface S3Config extends HostVariant {
   readonly region: string;
   /** Is missing for AWS itself. */
   readonly endpoint: URL | undefined;
   readonly addressingStyle: string | undefined;
+  /** Is true if the profile asks for the dual-stack host of S3 alone, and false if it refuses that host. */
+  readonly s3UsesDualStack?: boolean | undefined;
   /** Holds the certificates that replace Node's trusted CAs. */
   readonly ca: string | undefined;
 }
 
-export async function readS3Config(env: Env, profile: AwsProfile): Promise<S3Config> {
-  const region = variable(env, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? profile.values.get('region') ?? 'us-east-1';
-  if (!isRegion(region)) throw targetError('the AWS region is not a name such as eu-west-1');
+export async function readS3Config(env: Env, profile: AwsProfile, logger: Logger): Promise<S3Config> {
+  const given = variable(env, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? profile.values.get('region') ?? 'us-east-1';
+  if (!isRegion(given)) throw targetError('the AWS region is not a name such as eu-west-1');
   const caFile = variable(env, 'AWS_CA_BUNDLE') ?? profile.values.get('ca_bundle');
-  return {
+  const endpoint = customEndpoint('s3', env, profile);
+  // Another server may give its region any name.
+  const { region, isFips } = endpoint === undefined ? realRegion(given) : { region: given, isFips: false };
+  const forS3 = profile.values.get('s3.use_dualstack_endpoint')?.toLowerCase();
+  const hasVariable = variable(env, 'AWS_USE_DUALSTACK_ENDPOINT') !== undefined;
+  const config: S3Config = {
+    ...readHostVariant(env, profile, logger),
+    ...(isFips && { usesFips: true }),
+    s3UsesDualStack: forS3 === undefined || hasVariable ? undefined : forS3 === 'true',
     region,
-    endpoint: customEndpoint('s3', env, profile),
+    endpoint,
     addressingStyle: profile.values.get('s3.addressing_style'),
     ca: caFile === undefined ? undefined : await readCaBundle(caFile),
   };
+  // A region without such a host fails here, before the first request.
+  if (endpoint === undefined) awsEndpoint(config);
+  else if (config.usesFips === true || (config.s3UsesDualStack ?? config.usesDualStack) === true) {
+    // The SDKs fail here. But a machine may have these settings for all its programs, and the address is more specific.
+    logger.warn('the settings for FIPS and dual-stack endpoints do not apply to a given address of S3', {
+      endpoint: endpoint.origin,
+    });
+  }
+  return config;
 }
 
 /** A region becomes a part of a host name. */
@@ -45,13 +65,14 @@ function parseEndpoint(text: string, source: string): URL {
   return new URL(text);
 }
 
-function awsEndpoint(region: string): URL {
-  return new URL(`https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+function awsEndpoint({ region, usesFips, usesDualStack, s3UsesDualStack }: S3Config): URL {
+  return new URL(`https://${s3Host(region, { usesFips, usesDualStack: s3UsesDualStack ?? usesDualStack })}`);
 }
 
 /** Returns the URL of a bucket, whose path ends with a slash. */
-export function bucketUrl({ endpoint, region, addressingStyle }: S3Config, bucket: string): URL {
-  const url = new URL(endpoint ?? awsEndpoint(region));
+export function bucketUrl(config: S3Config, bucket: string): URL {
+  const { endpoint, addressingStyle } = config;
+  const url = new URL(endpoint ?? awsEndpoint(config));
   // The certificates of AWS do not cover a host name with further dots.
   const fitsAwsHost = endpoint === undefined && /^[a-z0-9-]+$/.test(bucket);
   const isVirtual = addressingStyle === 'virtual' || (fitsAwsHost && addressingStyle !== 'path');

@@ -41,7 +41,7 @@ describe('the settings of S3', () => {
     // The variable keeps the requests on loopback even if the file is misread.
     await (await openOnMock(t, s3, { env })).list('');
     assert.deepEqual(lastSigner(s3), ['id', 'eu-1', undefined]);
-    const { endpoint } = await readS3Config(env, await readProfile(env));
+    const { endpoint } = await readS3Config(env, await readProfile(env), silentLogger);
     assert.equal(endpoint?.origin, s3.url);
   });
 

@@ -117,6 +117,68 @@ describe('a request to S3', () => {
   });
 });
 
+describe('a response of S3', () => {
+  it('is read by its fields, whatever the name of its root element is', async (t) => {
+    const { s3, store } = await setUp(t, { limits: { attemptsMax: 1, patientAttemptsMax: 1 } });
+    const renamed: Fault = (serve) => {
+      const body = String(serve().body).replace(/(<\/?)\w+Result\b/g, '$1s3:Other');
+      return { body: body.replace('<s3:Other></', `<s3:Other>${tag('ETag', 'e')}</`) };
+    };
+    const listings = ['ListObjects', 'ListMultipartUploads', 'ListParts'];
+    for (const operation of [...listings, 'CreateMultipartUpload', 'CompleteMultipartUpload'])
+      s3.inject(operation, renamed, 2);
+    await store.write('a', large);
+    assert.deepEqual([s3.files.get('a'), s3.requestsOf('HeadObject')], [large, []]);
+    assert.equal((await store.list('')).files.length, 2);
+    assert.deepEqual(await store.list('empty'), { files: [], folders: [] });
+    s3.uploads.set('old', { key: 'b', initiatedMs: 1, parts: new Map() });
+    await store.removeUnfinished(() => true);
+    assert.equal(s3.uploads.size, 0);
+  });
+
+  it('may have a byte order mark, a declaration, comments and CDATA', async (t) => {
+    const { s3, store } = await setUp(t, { limits: { attemptsMax: 1 } });
+    const file = (key: string) => tag('Contents', tag('Key', key), '<Size>1</Size >');
+    const content = `<!-- ${file('no')} -->${file('<![CDATA[<Error/>&amp;]]>')}`;
+    s3.inject('ListObjects', {
+      body: `\ufeff<?xml version="1.0"?>\n<ListBucketResult>${content}</ListBucketResult >\n`,
+    });
+    s3.inject('ListObjects', { body: '<ListBucketResult xmlns="http://s3.test/" />' });
+    assert.deepEqual((await store.list('')).files, [{ name: '<Error/>&amp;', bytes: 1 }]);
+    assert.deepEqual((await store.list('')).files, []);
+  });
+
+  it('is no empty listing if it is a page of a proxy, another document or a part of a listing', async (t) => {
+    const { s3, store } = await setUp(t, { limits: { attemptsMax: 1 } });
+    const field = tag('IsTruncated', false);
+    for (const body of [
+      '',
+      'OK',
+      '{}',
+      '<!DOCTYPE html>\n<html lang="en"><body><h1>Sign in</h1></body></html>',
+      `<?xml version="1.0"?><HTML><pre>${tag('ListBucketResult', field)}</pre></HTML>`,
+      '<h1>Blocked</h1>',
+      tag('ListAllMyBucketsResult', tag('Buckets', tag('Bucket', tag('Name', 'bucket'))), tag('Prefix')),
+      '<s3:ListBucketResult><s3:Contents><s3:Key>a</s3:Key></s3:Contents></s3:ListBucketResult>',
+      `<ListBucketResult>${field}`,
+      `<ListBucketResult>${field}<!-- </ListBucketResult>`,
+    ]) {
+      s3.inject('ListObjects', { body });
+      await assert.rejects(store.list(''), { code: 'backup/store', message: /address of the S3 API/ }, body);
+    }
+  });
+
+  it('is an error if it has an error inside, although its status is 200', async (t) => {
+    const { s3, store } = await setUp(t);
+    const fields = tag('Code', 'AccessDenied') + tag('Message', 'no') + tag('ETag', 'e') + tag('IsTruncated', false);
+    for (const body of [tag('Error', fields), tag('Response', tag('Error', fields)), tag('Failure', fields)]) {
+      for (const operation of ['ListObjects', 'CompleteMultipartUpload']) s3.inject(operation, { body });
+      await assert.rejects(store.list(''), /AccessDenied/);
+      await assert.rejects(store.write('a', large), /AccessDenied/);
+    }
+  });
+});
+
 describe('a listing of S3', () => {
   it('reads keys with and without URL encoding, and omits the marker of a folder', async (t) => {
     const { s3, store } = await setUp(t, { target: 's3://bucket/a+b &c' });
@@ -290,6 +352,12 @@ describe('a removal from S3', () => {
     s3.pageSize = 2;
     await store.removeUnfinished((name) => name !== 'foreign');
     assert.deepEqual([...s3.uploads.keys()], ['0', '1', '2', '3']);
+  });
+
+  it('takes NoSuchUpload for an empty list of uploads, as rclone means it', async (t) => {
+    const { s3, store } = await setUp(t);
+    s3.inject('ListMultipartUploads', errorReply(404, 'NoSuchUpload'));
+    await store.removeUnfinished(() => true);
   });
 
   it('warns once if it may not list uploads', async (t) => {

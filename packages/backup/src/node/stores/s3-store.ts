@@ -29,7 +29,7 @@ export async function openS3Store(
 ): Promise<BackupStore> {
   const location = `s3://${target.bucket}/${target.prefix}`.slice(0, -1);
   const profile = await readProfile(env);
-  const config = await readS3Config(env, profile);
+  const config = await readS3Config(env, profile, logger);
   const http = new HttpClient({ ca: config.ca, env });
   const closing = new AbortController();
   const { signal } = closing;

@@ -16,7 +16,12 @@ interface Upload {
 
 /** Aborts the multipart uploads that killed programs have left. Their parts cost money, but no listing shows them. */
 export async function abortUnfinished(client: S3Client, isOurs: (name: string) => boolean): Promise<void> {
-  for (const upload of await listUploads(client)) {
+  const uploads = await listUploads(client).catch((error: unknown) => {
+    // rclone responds with this error until the bucket has had its first upload.
+    if (detailsOf(error).serverCode === 'NoSuchUpload') return [];
+    throw error;
+  });
+  for (const upload of uploads) {
     if (!isOurs(upload.name)) continue;
     try {
       if (!(await isAbandoned(client, upload))) continue;

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { type Logger, messageOf } from '@quorate/base';
 import type { S3Client } from './s3-client.ts';
+import type { ResultName } from './s3-result.ts';
 import { detailsOf } from './store-error.ts';
 import { elementsOf, textOf } from './xml.ts';
 
@@ -58,7 +59,7 @@ export class VersioningCheck {
   }
 }
 
-async function readConfiguration(client: S3Client, subject: string, result: string): Promise<string> {
+async function readConfiguration(client: S3Client, subject: string, result: ResultName): Promise<string> {
   const query = { [subject]: '' };
   return (await client.call({ action: 'read', name: '', method: 'GET', isForBucket: true, query, result })).xml;
 }

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import type { BackupStore } from '../../backup-store.ts';
+import { type Rclone, startRclone } from '../../testing/rclone.ts';
 import { type Seaweed, startSeaweed } from '../../testing/seaweedfs.ts';
 import { openStore } from './open-store.ts';
 import { defaultS3Limits } from './s3-limits.ts';
@@ -168,4 +169,24 @@ describe('an S3 store on SeaweedFS', { skip: program === '' && 'SEAWEEDFS does n
     const noBucket = await open(t, {}, 's3://missing');
     await assert.rejects(noBucket.list(''), { code: 'backup/target', message: /bucket does not exist/ });
   });
+});
+
+const rclone = process.env.RCLONE ?? '';
+
+describe('an S3 store on rclone', { skip: rclone === '' && 'RCLONE does not name the rclone program' }, () => {
+  let server: Rclone;
+  let prefixes = 0;
+  before(async () => {
+    server = await startRclone(rclone);
+  });
+  after(() => server?.stop());
+
+  async function open(t: TestContext) {
+    const target = `${server.target}/${++prefixes}/${oddPrefix}`;
+    const store = await openStore(target, { env: server.env, logger: silentLogger });
+    t.after(() => store.close());
+    return store;
+  }
+
+  testContract({ open, largeBytes: defaultS3Limits.partBytes * 2.5, manyFiles: 1100 });
 });
