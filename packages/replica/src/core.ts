@@ -6,6 +6,7 @@ export { GuardedDisk } from './log/guarded-disk.ts';
 export { PackedStorage } from './log/packed-storage.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { SizeMarks } from './log/size-marks.ts';
+export { SkippedLog } from './log/skipped-log.ts';
 export { compactEveryBytesDefault, type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
 export { SpilledLog } from './log/spilled-log.ts';
 export type {

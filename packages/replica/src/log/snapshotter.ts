@@ -41,6 +41,8 @@ export interface SnapshotterOptions {
   readonly purgeEveryMs?: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
+  /** The size of the entries after the snapshot that the start has skipped. They count towards the next snapshot. */
+  readonly skippedBytes?: number | undefined;
 }
 
 const packEveryEntries = 16;
@@ -51,8 +53,10 @@ export const compactEveryBytesDefault = 64 * 1024 * 1024;
 export class Snapshotter {
   private readonly deps: SnapshotterDeps;
   private readonly options: SnapshotterOptions;
+  /** The member applies only the entries after this index, and knows no applied term before it has applied one. */
+  private readonly skippedIndex: number;
   private lastIndex: number;
-  private lastBytes = 0;
+  private lastBytes: number;
   private compactedIndex: number;
   private compactedBytes = 0;
   private running: Promise<void> | undefined;
@@ -65,7 +69,9 @@ export class Snapshotter {
     this.deps = deps;
     this.options = options;
     this.lastIndex = startIndex;
-    this.compactedIndex = startIndex;
+    this.lastBytes = -(options.skippedBytes ?? 0);
+    this.skippedIndex = Math.max(startIndex, deps.raftStorage.firstIndex() - 1);
+    this.compactedIndex = this.skippedIndex;
     this.schedulePurge();
   }
 
@@ -115,7 +121,7 @@ export class Snapshotter {
   }
 
   private isDue(index: number, bytes: number): boolean {
-    if (index <= this.lastIndex) return false;
+    if (index <= this.lastIndex || index <= this.skippedIndex) return false;
     return this.isForced || this.deps.policy.isDue(index - this.lastIndex, bytes - this.lastBytes);
   }
 

@@ -36,6 +36,8 @@ export interface RaftNodeOptions {
   readonly appliesAfterSync?: boolean;
   /** Lowers the size of the entries that are sent to a member and not acknowledged. */
   readonly inflightBytesMax?: number;
+  /** Raft applies the entries after this index. By default it applies all entries of the storage. */
+  readonly appliedIndex?: number | undefined;
 }
 
 /** Creates the raft node that a replica drives. */
@@ -50,6 +52,7 @@ export function raftConfigOf(deps: RaftNodeDeps, options: RaftNodeOptions): Raft
     heartbeatTick,
     storage: deps.raftStorage,
     random: deps.random,
+    applied: options.appliedIndex ?? 0,
     maxSizePerMsg: messageBytesMax,
     maxCommittedSizePerReady: applyBytesMax,
     maxUncommittedEntriesSize: uncommittedBytesMax,

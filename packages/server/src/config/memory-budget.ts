@@ -25,7 +25,7 @@ export interface MemoryBudget {
   readonly logBytes: number;
   /** The entries between two snapshots. */
   readonly snapshotEveryBytes: number;
-  /** The entries that a start keeps in memory. */
+  /** The applied entries that a start keeps in memory. They fit into `logBytes`, or the start would compact them. */
   readonly startLogBytes: number;
   /** The entries that are not synced, or wait for a snapshot to be installed, or for an acknowledgement. */
   readonly entriesInFlightBytes: number;
@@ -86,7 +86,7 @@ export function memoryBudgetOf(config: {
     pendingBytes,
     logBytes,
     snapshotEveryBytes: share(5, 256 * mebibyte),
-    startLogBytes: share(5),
+    startLogBytes: share(16, 16 * mebibyte),
     entriesInFlightBytes: Math.max(share(24), 2 * messageBytes),
     // This is more than flow control admits of long requests, so that a burst of them waits and is not refused.
     waitingWritesBytes: Math.max(share(4) + messageBytes, 4 * messageBytes),

@@ -1,6 +1,12 @@
 import type { Clock, Logger } from '@quorate/base';
 import type { ConfState, RawNode } from '@quorate/raft';
-import { type AppliedEntries, SizeMarks, type SnapshotPolicy, type SpilledLog } from '@quorate/replica/core';
+import {
+  type AppliedEntries,
+  SizeMarks,
+  type SkippedLog,
+  type SnapshotPolicy,
+  type SpilledLog,
+} from '@quorate/replica/core';
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type MemberConfig, snapshotCountDefault } from '../config/config.ts';
@@ -12,6 +18,8 @@ export interface DatabaseSnapshotsDeps {
   readonly node: Pick<RawNode, 'withProgress'>;
   /** Takes the entries that a follower needs and that do not fit into memory. */
   readonly spilled: Pick<SpilledLog, 'bytes' | 'firstIndex' | 'spillThrough' | 'clear'>;
+  /** Has the entries before those, if the start has left any in the write-ahead log. */
+  readonly skipped?: Pick<SkippedLog, 'firstIndex' | 'compact'> | undefined;
   readonly isConnected: (id: bigint) => boolean;
   readonly state: { readonly backend: Backend; readonly cluster: Cluster };
 }
@@ -108,6 +116,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     const isNeeded = fitting > wanted && (isRetained || this.hasFollowerBetween(wanted, fitting));
     if (isNeeded && spilled.bytes < Math.max(spilledBytesMin, 2 * state.backend.size())) spilled.spillThrough(fitting);
     else spilled.clear();
+    this.deps.skipped?.compact(wanted);
     return Math.max(wanted, fitting);
   }
 
@@ -136,9 +145,13 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     return index;
   }
 
+  private firstIndex(): number {
+    return (this.deps.skipped ?? this.deps.spilled).firstIndex();
+  }
+
   private keepForConnected(index: number): number {
-    const { node, spilled, isConnected } = this.deps;
-    const first = Math.max(spilled.firstIndex() - 1, this.marks.indexWithin(pausedFollowerBytesMax), 1);
+    const { node, isConnected } = this.deps;
+    const first = Math.max(this.firstIndex() - 1, this.marks.indexWithin(pausedFollowerBytesMax), 1);
     let kept = index;
     node.withProgress((id, { match }) => {
       if (match >= first && match < kept && isConnected(id)) kept = match;
@@ -147,7 +160,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   }
 
   private hasFollowerBetween(from: number, to: number): boolean {
-    const first = Math.max(from, this.deps.spilled.firstIndex() - 1);
+    const first = Math.max(from, this.firstIndex() - 1);
     let hasFollower = false;
     this.deps.node.withProgress((_, { match }) => {
       hasFollower ||= match >= first && match < to;

@@ -1,4 +1,4 @@
-import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '@quorate/raft';
+import { ConfChangeType, type ConfState, createConfChange, type RawNode, type Storage } from '@quorate/raft';
 import { entryBytesMax } from '@quorate/rafthttp';
 import { checkClusterVersion } from '@quorate/recovery';
 import {
@@ -7,6 +7,7 @@ import {
   Proposer,
   Replica,
   RequestIds,
+  SkippedLog,
   Snapshotter,
   SpilledLog,
 } from '@quorate/replica/core';
@@ -44,7 +45,9 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
   // A start removes the files with this prefix, in etcd too.
   const spillPath = `${storage.directory.layout.database}.tmp.entries`;
   const spilled = new SpilledLog({ disk: deps.disk, logger, memory: raftStorage }, spillPath, memory.logBytes);
-  const node = makeNode(context, spilled, memory.entriesInFlightBytes);
+  const skipped =
+    storage.skipped && new SkippedLog({ logger, reader: storage.skipped.reader, newer: spilled }, storage.skipped);
+  const node = makeNode(context, skipped ?? spilled, memory.entriesInFlightBytes);
   const ids = new RequestIds(storage.memberId, deps.clock.wallMs());
   const proposer: MemberProposer = new Proposer(
     { clock, logger, metrics, ids, failures, encoder: new EntryBuilder() },
@@ -70,7 +73,10 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     },
   });
   const isConnected = (id: bigint): boolean => replica.network.activeSince(id) !== undefined;
-  const policy = new DatabaseSnapshots({ clock, logger, node, state, spilled, isConnected }, { ...config, memory });
+  const policy = new DatabaseSnapshots(
+    { clock, logger, node, state, spilled, skipped, isConnected },
+    { ...config, memory },
+  );
   const snapshotter = new Snapshotter(
     { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
     {
@@ -79,8 +85,9 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       compactEveryEntries,
       compactEveryBytes: Math.min(compactEveryBytesMax, memory.logBytes / 4),
       purgeEveryMs: deps.purgeEveryMs ?? purgeEveryMs,
+      skippedBytes: storage.skipped?.bytes,
     },
-    storage.snapshot.index,
+    storage.skipped?.snapshotIndex ?? storage.snapshot.index,
   );
   const replica: MemberReplica = new Replica(
     {
@@ -126,7 +133,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
 /** Creates the raft node of a member, from the bootstrap entries of a new cluster or from the member's own log. */
 function makeNode(
   { deps: { random, logger }, config, storage }: PartContext,
-  raftStorage: SpilledLog,
+  raftStorage: Storage,
   inflightBytesMax: number,
 ): RawNode {
   const { memberId, bootstrap } = storage;
@@ -134,7 +141,15 @@ function makeNode(
   const logsDebug = config.logLevel === 'debug';
   const node = makeRaftNode(
     { random, logger, raftStorage },
-    { memberId, electionMs, heartbeatMs, preVote, logsDebug, inflightBytesMax },
+    {
+      memberId,
+      electionMs,
+      heartbeatMs,
+      preVote,
+      logsDebug,
+      inflightBytesMax,
+      appliedIndex: storage.skipped?.last.index,
+    },
   );
   if (bootstrap !== undefined)
     node.bootstrap(bootstrap.changes.map(({ nodeId, context }) => ({ id: nodeId, context })));

@@ -428,8 +428,9 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 }
 
-function closeFiles({ wal, directory, logStatusFile }: MemberStorage, backend: Backend): Promise<void> {
+function closeFiles({ wal, directory, logStatusFile, skipped }: MemberStorage, backend: Backend): Promise<void> {
   const files = new CleanupStack();
   for (const file of [directory, logStatusFile, backend, wal]) files.add(file);
+  if (skipped !== undefined) files.add(skipped.reader);
   return files.close();
 }

@@ -6,7 +6,7 @@ export { EntryChecks } from './entry-checks.ts';
 export { invalidTextsIn } from './invalid-texts.ts';
 export { applyMembershipEntry, mayChangeMembership } from './membership-entry.ts';
 export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
-export { entriesAfter, entriesInDoubt, rewindToIndex } from './rewind.ts';
+export { entriesAfter, entriesInDoubt, isNeededForRewind, rewindToIndex } from './rewind.ts';
 export { readShortLength } from './short-length.ts';
 export * from './types.ts';
 export { readV2Request } from './v2-request.ts';

@@ -27,6 +27,9 @@ const tagsOf = (...keys: string[]): number[] =>
 const stateTags = tagsOf('leaseGrant', 'alarm');
 const writeTags = [...stateTags, ...tagsOf('put', 'deleteRange', 'txn', 'leaseRevoke')];
 
+/** Tells whether {@link entriesAfter} needs an entry that the database already has. */
+export const isNeededForRewind = (data: Uint8Array): boolean => stateTags.includes(data[0] ?? 0);
+
 /**
  * Returns the writes after the index of a database of etcd 3.4.
  *

@@ -1,4 +1,5 @@
 export { writeField } from '@quorate/api';
+export * from './entry-reader.ts';
 export * from './log-outline.ts';
 export * from './raft-codec.ts';
 export * from './read-wal.ts';
@@ -7,5 +8,5 @@ export * from './scan-wal.ts';
 export * from './segment-name.ts';
 export * from './types.ts';
 export * from './wal.ts';
-export type { WalContent } from './wal-content.ts';
+export type { SkippedEntries, WalContent } from './wal-content.ts';
 export * from './wal-error.ts';

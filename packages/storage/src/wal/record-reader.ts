@@ -10,6 +10,7 @@ import {
   nextTurn,
   readUint32LE,
 } from '@quorate/base';
+import type { EntryPlace } from './entry-reader.ts';
 import { decodeHardState, skipUnknownField } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type WalError, type WalErrorCode, walError } from './wal-error.ts';
@@ -85,6 +86,8 @@ export class RecordReader {
   /** The size of the frame at `next`, including its padding, as soon as it is known. */
   private frameBytes = 0;
   private crc = 0;
+  /** The running checksum before the current record. */
+  private previousCrc = 0;
   /** Reads that are not needed but may still be running. */
   private readonly abandoned: Promise<unknown>[] = [];
   /** The read of the bytes after `buffer`, started before they are needed. */
@@ -136,6 +139,13 @@ export class RecordReader {
       await Promise.allSettled(this.abandoned);
     }
     return { error, position: this.base + this.next, crc: this.crc, fileIndex: this.fileIndex };
+  }
+
+  /** Returns the place of the current record, which is an entry of this term. */
+  placeOf(term: number): EntryPlace {
+    const { start, end, crc } = this.view;
+    const { path } = this.files[this.fileIndex] as DiskFile;
+    return { term, path, position: this.base + start, length: end - start, previousCrc: this.previousCrc, crc };
   }
 
   /** Does the same as {@link readAll} in less time, but `view.bytes` is valid only until `visit` returns. */
@@ -220,6 +230,7 @@ export class RecordReader {
       return this.failure('wal/corrupt', 'wal: a hard state has the content of an entry');
     if (view.type === RecordType.entry && isHardState(view))
       return this.failure('wal/corrupt', 'wal: an entry has the content of a hard state');
+    this.previousCrc = this.crc;
     this.crc = crc;
     return 'record';
   }

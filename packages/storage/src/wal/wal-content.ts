@@ -1,5 +1,6 @@
 import { type Clock, copyBytes, type Disk, type DiskFile, equalBytes, type OpenOptions } from '@quorate/base';
 import { instanceFileName, isInnerCopy } from '../datadir/layout.ts';
+import type { EntryPlace } from './entry-reader.ts';
 import { decodeEntry, decodeHardState, decodeWalSnapshot } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type ReadEnd, RecordReader, type RecordView } from './record-reader.ts';
@@ -29,11 +30,19 @@ export interface ReadWindow {
   readonly appliedIndex: number;
   /** Tells whether the caller needs a copy of a skipped entry. */
   readonly keeps: (entry: Entry) => boolean;
+  /** The number of skipped entries whose places the caller needs. The default is 0. */
+  readonly placesMax?: number;
 }
 
 export interface SkippedEntries {
   readonly last: { readonly index: number; readonly term: number };
   readonly kept: readonly Entry[];
+  /** The size of the data of all skipped entries. */
+  readonly bytes: number;
+  /** The places of the newest skipped entries, up to {@link last}. */
+  readonly places: readonly EntryPlace[];
+  /** The term of the entry before the first place. */
+  readonly previousTerm: number;
 }
 
 /** An entry takes this much memory besides its data. */
@@ -48,7 +57,10 @@ export class ContentCollector implements WalContent {
   snapshotFound = false;
   /** The index of the last entry or snapshot record. */
   lastIndex = 0;
-  skipped: { last: SkippedEntries['last']; readonly kept: Entry[] } | undefined;
+  skipped: SkippedEntries | undefined;
+  private readonly kept: Entry[] = [];
+  /** Has the place of each entry at the same offset, if there is a window. */
+  private readonly places: EntryPlace[] = [];
   private readonly snapshot: WalSnapshot;
   private readonly window: ReadWindow | undefined;
   /** The memory of the entries that were added since the last skip. */
@@ -65,14 +77,15 @@ export class ContentCollector implements WalContent {
   }
 
   /** @throws WalError when the record contradicts others. */
-  add(view: RecordView): void {
+  add(reader: RecordReader): void {
+    const { view } = reader;
     switch (view.type) {
       case RecordType.entry:
-        this.addEntry(decodeEntry(view.bytes, view.start, view.end));
+        this.addEntry(decodeEntry(view.bytes, view.start, view.end), reader);
         break;
       case RecordType.state:
         this.hardState = decodeHardState(dataOf(view));
-        if (this.window !== undefined && this.addedBytes > this.window.bytesMax / 4) this.skip(this.window);
+        if (this.window !== undefined && this.addedBytes > this.window.bytesMax / 4) this.skip();
         break;
       case RecordType.metadata:
         this.addMetadata(dataOf(view));
@@ -87,7 +100,7 @@ export class ContentCollector implements WalContent {
     }
   }
 
-  private addEntry(entry: Entry): void {
+  private addEntry(entry: Entry, reader: RecordReader): void {
     const { entries } = this;
     const offset = entry.index - this.baseIndex - 1;
     if (offset >= 0) {
@@ -97,29 +110,36 @@ export class ContentCollector implements WalContent {
       }
       if (offset < entries.length) entries.length = offset;
       entries.push(entry);
+      if (this.window !== undefined) this.places[offset] = reader.placeOf(entry.term);
       this.addedBytes += memoryOf(entry);
     } else entries.length = 0;
     this.lastIndex = entry.index;
   }
 
-  /** No later record replaces a committed entry. */
-  private skip({ bytesMax, appliedIndex, keeps }: ReadWindow): void {
-    const { entries } = this;
+  /** Skips the entries that exceed the window. No later record replaces a committed entry. */
+  skip(): void {
+    if (this.window === undefined) return;
+    const { bytesMax, appliedIndex, keeps, placesMax = 0 } = this.window;
+    const { entries, kept, skipped } = this;
     const indexMax = Math.min(appliedIndex, this.hardState.commit);
     if (indexMax <= this.baseIndex) return;
     this.addedBytes = 0;
     let bytes = entries.reduce((sum, entry) => sum + memoryOf(entry), 0);
     let count = 0;
+    let skippedBytes = skipped?.bytes ?? 0;
     for (const entry of entries) {
-      const { index, term } = entry;
-      if (bytes <= bytesMax || index > indexMax) break;
-      this.skipped ??= { last: { index, term }, kept: [] };
-      this.skipped.last = { index, term };
-      if (keeps(entry)) this.skipped.kept.push({ ...entry, data: copyBytes(entry.data) });
+      if (bytes <= bytesMax || entry.index > indexMax) break;
+      if (keeps(entry)) kept.push({ ...entry, data: copyBytes(entry.data) });
       bytes -= memoryOf(entry);
+      skippedBytes += entry.data.length;
       count++;
     }
-    entries.splice(0, count);
+    const last = entries.splice(0, count).at(-1);
+    if (last === undefined) return;
+    const places = (skipped?.places ?? []).concat(this.places.splice(0, count));
+    const dropped = places.splice(0, places.length - placesMax);
+    const previousTerm = dropped.at(-1)?.term ?? skipped?.previousTerm ?? this.snapshot.term;
+    this.skipped = { last: { index: last.index, term: last.term }, kept, bytes: skippedBytes, places, previousTerm };
   }
 
   /**
@@ -159,7 +179,9 @@ export function dataOf(view: RecordView): Uint8Array {
 
 /** Reads all records of the open segments into `collector`. */
 export async function collect(files: readonly DiskFile[], clock: Clock, collector: ContentCollector): Promise<ReadEnd> {
-  const end = await new RecordReader(files, clock).readAll((view) => collector.add(view));
+  const reader = new RecordReader(files, clock);
+  const end = await reader.readAll(() => collector.add(reader));
+  collector.skip();
   collector.dropSuperseded();
   return end;
 }

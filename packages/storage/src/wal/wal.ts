@@ -61,7 +61,7 @@ export interface WalOptions {
    */
   readonly sharesEntryData?: boolean;
   /**
-   * {@link Wal.open} calls it with the index of the last entry and the entries that it has read, before it cuts
+   * {@link Wal.open} calls it with the index of the last entry and the entries that it has kept, before it cuts
    * anything off. Damage in the middle of the log can look like a torn end, so a caller that knows of a later durable
    * entry throws here, and the files stay as they are.
    */
@@ -234,7 +234,8 @@ export class Wal {
       const end = await collect(files, deps.clock, content);
       const tail = files.at(-1) as DiskFile;
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof') {
-        options.checkEnd?.(content.baseIndex + content.entries.length, content.entries);
+        const known = (content.skipped?.kept ?? []).concat(content.entries);
+        options.checkEnd?.(content.baseIndex + content.entries.length, known);
         // A segment gets its name after its first records are durable.
         if (
           files[end.fileIndex] === tail &&

@@ -2,7 +2,7 @@ import type { ConfState } from '@quorate/raft';
 import type { DirectoryState, Join } from '@quorate/recovery';
 import type { LogStatus, LogStatusFile, PackedStorage } from '@quorate/replica/core';
 import type { Bootstrap, Cluster, Divergence, MemberInfo } from '@quorate/state-machine';
-import type { Backend, DataDirectory, SnapshotStore, Wal } from '@quorate/storage';
+import type { Backend, DataDirectory, EntryReader, SkippedEntries, SnapshotStore, Wal } from '@quorate/storage';
 
 /** The open files of a member, and the state that raft starts from. */
 export interface MemberStorage {
@@ -20,6 +20,10 @@ export interface MemberStorage {
   readonly cluster: Cluster;
   /** The position after which raft's storage has the entries. */
   readonly snapshot: { readonly index: number; readonly term: number };
+  /** The entries between the snapshot on disk and {@link snapshot}, if the start has left any in the log's files. */
+  readonly skipped?:
+    | (Omit<SkippedEntries, 'kept'> & { readonly snapshotIndex: number; readonly reader: EntryReader })
+    | undefined;
   /** Raft's configuration at the database's index. */
   readonly confState: ConfState;
   /** What the data directory contained. `--force-new-cluster` makes it `forced`. */

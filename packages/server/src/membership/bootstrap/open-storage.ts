@@ -31,6 +31,7 @@ import {
   type Divergence,
   entriesAfter,
   entriesInDoubt,
+  isNeededForRewind,
   memberIdText,
   rewindToIndex,
 } from '@quorate/state-machine';
@@ -39,8 +40,10 @@ import {
   DataDirectory,
   type DataDirectoryLayout,
   decodeWalMetadata,
+  EntryReader,
   encodeWalMetadata,
   layoutOf,
+  type SkippedEntries,
   SnapshotStore,
   Wal,
   type WalSnapshot,
@@ -59,7 +62,7 @@ import type { MemberStorage } from './member-storage.ts';
 import { type DatabaseDeps, openDatabase, removeTornDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
-import { chooseStart, isNeededForMembership, restoreMembership } from './start-point.ts';
+import { chooseStart, isNeededForMembership, restoreMembership, type StartPoint } from './start-point.ts';
 
 /** The part of a member's environment that its files need. */
 export type StorageDeps = FirstStartDeps & DatabaseDeps & Pick<MemberDeps, 'walShape' | 'sha256'>;
@@ -190,6 +193,25 @@ function rewind(backend: Backend, entries: readonly Entry[], isWholeLog: boolean
   return entriesInDoubt(backend, later);
 }
 
+/** The allocator never returns the memory that a whole long log would take, so a start keeps only the end. */
+function readWindowOf(config: MemberConfig, backend: Backend, start: StartPoint) {
+  const markIndex = backend.protection?.mark.index;
+  return {
+    bytesMax: memoryBudgetOf(config).startLogBytes,
+    appliedIndex: backend.consistentIndex,
+    keeps: (entry: Entry) =>
+      entry.index === markIndex || isNeededForMembership(start, entry) || isNeededForRewind(entry.data),
+    // A forced member has no follower.
+    placesMax: config.forceNewCluster ? 0 : config.snapshotCatchUpEntries,
+  };
+}
+
+async function openSkipped(deps: StorageDeps, opened: CleanupStack, skipped: SkippedEntries, snapshotIndex: number) {
+  const { last, bytes, places, previousTerm } = skipped;
+  const reader = opened.add(await EntryReader.open(deps.disk, places));
+  return { last, bytes, places, previousTerm, snapshotIndex, reader };
+}
+
 async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
   await checkOwnLog(deps, layout);
@@ -227,12 +249,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
       });
     }
   };
-  // The member that wrote the log may have had more memory.
-  const readWindow = {
-    bytesMax: memoryBudgetOf(config).startLogBytes,
-    appliedIndex: backend.consistentIndex,
-    keeps: (entry: Entry) => isNeededForMembership(start, entry),
-  };
+  const readWindow = readWindowOf(config, backend, start);
   const { wal, content, ending } = await Wal.open(
     deps,
     { ...walOptionsOf(deps, config, layout), checkEnd, readWindow },
@@ -250,7 +267,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
   const replayed = [...(content.skipped?.kept ?? []), ...content.entries];
   const confState = restoreMembership(start, replayed, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
-  const doubtfulEntries = isOfEtcd34 ? rewind(backend, content.entries, base.index === 0) : undefined;
+  const doubtfulEntries = isOfEtcd34 ? rewind(backend, replayed, start.index === 0) : undefined;
   const logStatus = await files.logStatusFile.load();
   const ids = { memberId, clusterId };
   const common = {
@@ -260,6 +277,7 @@ async function reopenStorage(deps: StorageDeps, config: MemberConfig, files: Fil
     cluster,
     wal,
     snapshot: base,
+    skipped: content.skipped && (await openSkipped(deps, opened, content.skipped, start.index)),
     confState,
     logStatus,
     doubtfulEntries,
