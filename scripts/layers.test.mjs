@@ -146,6 +146,8 @@ const withNativeTimers = [
   // Each byte restarts the idle timeout of a socket. No user sets these two timeouts.
   'packages/rafthttp/src/node/request-pool.ts',
   'packages/transport/src/node/sniff.ts',
+  // The launchers load this file before each start, so it imports no package.
+  'packages/cli/src/signal-policy.ts',
 ];
 
 test('all timers of the product go through a clock', () => {
@@ -153,7 +155,7 @@ test('all timers of the product go through a clock', () => {
   const found = [...textsOf(names.map(folderOf))]
     .filter(([path]) => !isTestCode(path.slice(path.indexOf('/src/'))))
     .filter(([, text]) => nativeTimer.test(withoutCommentsAndStrings(text)));
-  assert.deepEqual(found.map(([path]) => path).sort(), withNativeTimers);
+  assert.deepEqual(found.map(([path]) => path).sort(), withNativeTimers.toSorted());
 });
 
 /**

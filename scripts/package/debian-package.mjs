@@ -1,6 +1,6 @@
 // Packs the command, Node.js and the units of systemd as a package for Debian and Ubuntu.
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, lstatSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { scratchDir } from '@quorate/harness';
@@ -34,11 +34,13 @@ const changelog = () => `quorate (${version}) unstable; urgency=medium
 
 /** @param {string} folder has the files of the package */
 function controlFile(folder) {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const bytes = paths.reduce((sum, path) => sum + lstatSync(join(folder, path)).size, 0);
   return `Package: quorate
 Version: ${version}
 Architecture: ${execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim()}
 Maintainer: ${maintainer}
-Installed-Size: ${Number.parseInt(execFileSync('du', ['-sk', '--apparent-size', folder], { encoding: 'utf8' }), 10)}
+Installed-Size: ${Math.ceil(bytes / 1024)}
 Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
 Recommends: rsync
 Section: database
