@@ -1,8 +1,7 @@
 // Runs an example or a block of a page. Only its addresses are replaced, with free ports on the loopback interface.
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, waitUntil } from '@quorate/harness';
-import { reusablePorts } from '@quorate/testing/network';
+import { Child, freePorts, waitUntil } from '@quorate/harness';
 import { runBlock } from '../package/readmes.mjs';
 
 /** `runBlock` replaces the default endpoint with that of a member. */
@@ -14,7 +13,7 @@ const timeoutMs = 60_000;
 /** @param {string} code */
 async function withFreePorts(code) {
   const addresses = [...new Set(code.match(address))];
-  const ports = await reusablePorts(addresses.length);
+  const ports = await freePorts(addresses.length);
   return code
     .replace(address, (one) => `127.0.0.1:${ports[addresses.indexOf(one)]}`)
     .replace(/\.listen\([^,)]+/g, '.listen(0');
