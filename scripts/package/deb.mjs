@@ -1,7 +1,7 @@
 // Builds `.build/quorate.deb` from the files of the npm package and a copy of Node.js.
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
 import { tool } from '../platforms/tools.mjs';
@@ -34,5 +34,6 @@ const nodeLicenses = ['LICENSE', 'share/doc/nodejs/copyright']
   .map((name) => join(node, '../..', name))
   .filter(existsSync);
 const licenses = [join(dist, 'third-party-licenses.txt'), ...nodeLicenses].map((file) => readFileSync(file, 'utf8'));
+mkdirSync(dirname(output), { recursive: true });
 packDebian({ dist, node: stripNode() }, licenses.join('\n'), output);
 console.log(output);
