@@ -79,7 +79,8 @@ test('a member at an address that its list lacks continues only if its id is fre
     [{}, 'waits'],
     [{ [other]: witness }, 'waits'],
     [{ [other]: {}, [listed]: 'etcd' }, 'waits'],
-    [{ [listed]: twin(1) }, 'stops'],
+    [{ [listed]: twin(10) }, 'stops'],
+    [{ [other]: {}, [listed]: twin(9) }, 'waits'],
     [{ [other]: { knownUrls: [elsewhere] }, [elsewhere]: twin(10) }, 'stops'],
   ] as const) {
     const { outcome } = await start('http://new:1', processes);

@@ -4,7 +4,7 @@ import type { CopyGate } from '@quorate/rafthttp';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { dialSlackMs } from '../instance/ask-instance.ts';
-import { type Finding, findTwin, type TwinSearchDeps } from './find-twin.ts';
+import { findTwin, type TwinSearchDeps } from './find-twin.ts';
 import { HeldNetwork } from './held-network.ts';
 
 export interface CopyCheckDeps extends TwinSearchDeps {
@@ -149,9 +149,9 @@ export class CopyCheck implements CopyGate {
       const urls = running.demandedUrls ?? this.listedUrls;
       const finding = await findTwin(deps, { ...search, urls });
       if (this.checked === undefined) return;
-      if (finding.kind === 'twin' && this.yieldsTo(finding, isDemanded)) return deps.onFatal(copyError([finding.url]));
+      if (finding.kind === 'twin') return deps.onFatal(copyError([finding.url]));
       if (this.running !== running) return;
-      if (finding.kind !== 'doubt') {
+      if (finding.kind === 'none') {
         this.checked = new Set([...this.checked, ...finding.askedUrls]);
         break;
       }
@@ -168,11 +168,5 @@ export class CopyCheck implements CopyGate {
       if (this.running !== running) return;
     }
     this.release();
-  }
-
-  /** A member with an old list may have accepted the old machine of this member, whose log is then older. */
-  private yieldsTo({ last }: Finding & { kind: 'twin' }, isDemanded: boolean): boolean {
-    const own = this.deps.lastEntry();
-    return !isDemanded || last === undefined || (last.term - own.term || last.index - own.index) >= 0;
   }
 }

@@ -32,10 +32,10 @@ type Answer = { readonly url: string } & (
   | { readonly kind: 'other' | 'twin'; readonly report: InstanceReport }
 );
 
-/** A twin is another process with the member id and the instance id of this member. */
-export type Finding = { readonly askedUrls: readonly string[] } & (
+/** A twin is another process with the member id and the instance id of this member, whose log is not older. */
+type Finding = { readonly askedUrls: readonly string[] } & (
   | { readonly kind: 'none' }
-  | { readonly kind: 'twin'; readonly url: string; readonly last: InstanceReport['last'] }
+  | { readonly kind: 'twin'; readonly url: string }
   | { readonly kind: 'doubt'; readonly reason: string; readonly advice: string }
 );
 
@@ -48,8 +48,16 @@ const startOthers =
 /** Asks at the known URLs, and asks the other members, which may reach a process that this machine does not. */
 export async function findTwin(deps: TwinSearchDeps, search: TwinSearch): Promise<Finding> {
   const { answers, askedUrls } = await survey(deps, search);
-  for (const one of answers)
-    if (one.kind === 'twin') return { kind: 'twin', url: one.url, last: one.report.last, askedUrls };
+  const twin = answers.flatMap((one) => (one.kind === 'twin' ? one : []))[0];
+  if (twin !== undefined) {
+    const own = deps.lastEntry();
+    const { last = own } = twin.report;
+    if ((last.term - own.term || last.index - own.index) >= 0) return { kind: 'twin', url: twin.url, askedUrls };
+    // A member with an old list has accepted the old machine of this member.
+    if (search.isDemanded) return { kind: 'none', askedUrls };
+    const reason = `a process with this id runs at ${twin.url}, and its log is older: it ends at index ${last.index} of term ${last.term}, and this log at index ${own.index} of term ${own.term}`;
+    return { kind: 'doubt', reason, advice: stopOther, askedUrls };
+  }
   const doubt = leadHere(search.urls, answers) ? undefined : findDoubt(deps, search, answers);
   return doubt === undefined ? { kind: 'none', askedUrls } : { kind: 'doubt', ...doubt, askedUrls };
 }
