@@ -61,4 +61,5 @@ test('SIGUSR1 is disabled where Node.js has the option, unless the operator want
   );
   for (const name of ['NODE_OPTIONS', 'QUORATE_NODE_OPTIONS'])
     assert.ok(!isDisabled('24.0.0', { [name]: '--inspect-port=0' }));
+  assert.ok(isDisabled('24.0.0', { NODE_OPTIONS: '--inspect-publish-uid=http' }));
 });

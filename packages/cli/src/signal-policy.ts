@@ -19,7 +19,7 @@ export const hasNodeOption = (pattern: RegExp, { env, execArgv }: Pick<NodeJS.Pr
   pattern.test([...execArgv, env.NODE_OPTIONS, env.QUORATE_NODE_OPTIONS].join(' '));
 
 /** With these options, SIGUSR1 opens the debugger. */
-export const debuggerOptions = /--(inspect|debug[-_]port)/;
+export const debuggerOptions = /--(inspect([-_](port|brk|wait))?|debug[-_]port)(?![\w-])/;
 /** With these options, V8 needs SIGPROF for its samples. */
 const profilerOptions = /--(cpu[-_])?prof/;
 

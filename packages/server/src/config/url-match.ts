@@ -4,8 +4,8 @@ import { canonicalAddress, parseMemberUrl } from '@quorate/text-formats';
 
 /** Resolves host names. */
 export interface HostResolver {
-  /** Returns the first IP address of a host name. Rejects if there is none. */
-  resolve(host: string): Promise<string>;
+  /** Returns one IP address of a host name, if possible an expected one. Rejects if there is none. */
+  resolve(host: string, expected?: readonly string[]): Promise<string>;
 }
 
 export interface UrlMatcherDeps {
@@ -40,9 +40,10 @@ export class UrlMatcher {
     if (a.length !== b.length) return { isEqual: false, detail: `len(${quoteAll(a)}) != len(${quoteAll(b)})` };
     if (firstDifference(a.map(canonicalUrl), b.map(canonicalUrl)) === undefined) return equal;
     const resolved: string[][] = [[], []];
+    const hosts = [...a, ...b].map((url) => canonicalAddress(parseMemberUrl(url).host));
     for (const [i, urls] of [a, b].entries()) {
       for (const url of urls) {
-        const result = await this.resolve(url);
+        const result = await this.resolve(url, hosts);
         if ('reason' in result)
           return { isEqual: false, detail: `failed to resolve ${JSON.stringify(url)} (${result.reason})` };
         resolved[i]?.push(result.url);
@@ -55,7 +56,10 @@ export class UrlMatcher {
     return { isEqual: false, detail: `resolved urls: ${one} != ${other}` };
   }
 
-  private async resolve(url: string): Promise<{ readonly url: string } | { readonly reason: string }> {
+  private async resolve(
+    url: string,
+    expected: readonly string[],
+  ): Promise<{ readonly url: string } | { readonly reason: string }> {
     const { scheme, host, port } = parseMemberUrl(url);
     if (scheme === 'unix' || scheme === 'unixs' || host === 'localhost' || isIP(host) !== 0) {
       return { url: canonicalUrl(url) };
@@ -63,7 +67,7 @@ export class UrlMatcher {
     const { clock, logger, resolver } = this.deps;
     for (;;) {
       try {
-        const address = await resolver.resolve(host);
+        const address = await resolver.resolve(host, expected);
         logger.info('resolved URL Host', { url, host, 'resolved-addr': address });
         return { url: urlOf(scheme, address, port) };
       } catch (error) {

@@ -22,10 +22,9 @@ export class ContainerMonitor {
   constructor(deps: ContainerMonitorDeps, limitBytes: number) {
     this.deps = deps;
     this.limitBytes = limitBytes;
-    const help =
-      'The memory that the member could use after a restart; 0 without a limit. A member with a limit has this metric.';
+    const help = 'The memory that the member could use after a restart; 0 without a limit.';
     this.nextLimit = deps.metrics.gauge('quorate_memory_next_limit_bytes', help);
-    this.nextLimit.set(limitBytes);
+    this.nextLimit.set(Number.isFinite(limitBytes) ? limitBytes : 0);
     this.task = new PeriodicTask(deps.clock, checkMs, () => this.check(), 'approximate');
     this.task.start();
   }
@@ -41,7 +40,7 @@ export class ContainerMonitor {
     if (bytes === this.limitBytes || (bytes === this.warned?.bytes && atMs < this.warned.atMs + repeatMs)) return;
     this.warned = { bytes, atMs };
     logger.warn('the memory limit of the container has changed; restart this member to use the new limit', {
-      'memory-limit-bytes': this.limitBytes,
+      'memory-limit-bytes': Number.isFinite(this.limitBytes) ? this.limitBytes : 'none',
       'new-memory-limit-bytes': Number.isFinite(bytes) ? bytes : 'none',
     });
   }

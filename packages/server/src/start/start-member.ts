@@ -75,8 +75,7 @@ async function startOnce(
   const [clock, metrics] = [new NodeClock(), new MetricsRegistry()];
   const platform: Platform = { clock, disk, logger, metrics, refusals: new Refusals({ clock, logger, metrics }) };
   const cleanup = new CleanupStack();
-  const { limitBytes } = memoryBudgetOf(config);
-  if (Number.isFinite(limitBytes)) cleanup.add(new ContainerMonitor({ ...platform, nextLimitBytes }, limitBytes));
+  cleanup.add(new ContainerMonitor({ ...platform, nextLimitBytes }, memoryBudgetOf(config).limitBytes));
   try {
     return await openAndServe(platform, cleanup, config, options);
   } catch (error) {

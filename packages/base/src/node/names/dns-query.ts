@@ -7,10 +7,15 @@ import { type ResolvConf, searchOrder } from './resolv-conf.ts';
 const tryMsMax = 5_000;
 /** After the response for IPv4, a lookup waits this long for IPv6. Some firewalls drop these queries. */
 const ipv6WaitMs = 500;
+/** After a response without records, each further server gets this time. */
+const secondOpinionMs = 500;
 
 /**
  * Asks one server after the other until a server responds. Resolves to no records if the name has none of this type,
  * and to undefined if the name does not exist.
+ *
+ * A server that only refers to other servers responds without records too, and `dns.Resolver` hides the difference. So
+ * such a response is final only if no further server has records.
  */
 export async function query<Found>(
   { servers, timeoutMs, attempts }: ResolvConf,
@@ -18,7 +23,8 @@ export async function query<Found>(
   send: (resolver: Resolver) => Promise<Found[]>,
 ): Promise<Found[] | undefined> {
   let failure: unknown;
-  for (let attempt = 0; attempt < attempts; attempt++) {
+  let isEmpty = false;
+  for (let attempt = 0; attempt < attempts && !isEmpty; attempt++) {
     for (const server of servers.length > 0 ? servers : [undefined]) {
       signal.throwIfAborted();
       // A resolver can only cancel all its queries, so each query has its own.
@@ -26,21 +32,24 @@ export async function query<Found>(
       if (server !== undefined) resolver.setServers([server]);
       const cancel = () => resolver.cancel();
       // Without a server, the resolver goes through the servers of the system, and needs time for each.
-      const timer = server === undefined ? undefined : nodeClock.setTimer(timeoutMs, cancel);
+      const timer =
+        server === undefined ? undefined : nodeClock.setTimer(isEmpty ? secondOpinionMs : timeoutMs, cancel);
       signal.addEventListener('abort', cancel);
       try {
         return await send(resolver);
       } catch (error) {
         const { code } = error as NodeJS.ErrnoException;
-        if (code === 'ENODATA') return [];
+        isEmpty ||= code === 'ENODATA';
         if (code === 'ENOTFOUND' || code === 'EBADNAME') return undefined;
         failure = code === 'ECANCELLED' ? new Error('i/o timeout') : error;
       } finally {
         timer?.cancel();
+        cancel();
         signal.removeEventListener('abort', cancel);
       }
     }
   }
+  if (isEmpty) return [];
   throw failure;
 }
 
@@ -66,17 +75,14 @@ export async function search<Found>(
   return [];
 }
 
-/** Returns the addresses of an absolute name. The caller aborts the signal to end a query that is no longer needed. */
-export async function queryAddresses(conf: ResolvConf, signal: AbortSignal, name: string): Promise<string[]> {
-  const ipv4 = query(conf, signal, (resolver) => resolver.resolve4(name));
-  const ipv6 = query(conf, signal, (resolver) => resolver.resolve6(name));
-  const optionalIpv6 = ipv6.catch(() => undefined);
-  const first = await ipv4.catch(() => []);
-  if (first === undefined || first.length > 0) {
-    const second = await withTimeout(nodeClock, ipv6WaitMs, optionalIpv6, () => undefined);
-    return [...(first ?? []), ...(second ?? [])];
-  }
-  const second = (await ipv6) ?? [];
-  // Without any address, a failure of the first query is the result.
-  return second.length > 0 ? second : ((await ipv4) ?? []);
+/** Asks one server for the addresses of an absolute name. Rejects as a single query does. */
+export async function resolveAddresses(resolver: Resolver, name: string): Promise<string[]> {
+  const [ipv4, ipv6] = [resolver.resolve4(name), resolver.resolve6(name)];
+  const optionalIpv6 = ipv6.catch(() => []);
+  const first = await ipv4.catch(({ code }: NodeJS.ErrnoException) => (code === 'ENOTFOUND' ? undefined : []));
+  const isDecided = first === undefined || first.length > 0;
+  const second = await (isDecided ? withTimeout(nodeClock, ipv6WaitMs, optionalIpv6, () => []) : optionalIpv6);
+  if (second.length > 0) return [...(first ?? []), ...second];
+  // If the name only lacks IPv4 addresses, a failure of the second query is the result.
+  return ipv4.catch((error: NodeJS.ErrnoException) => (error.code === 'ENODATA' ? ipv6 : Promise.reject(error)));
 }

@@ -34,8 +34,12 @@ test('resolv.conf has the defaults, the limits and the variables of glibc', () =
 });
 
 test('a server that needs TCP or a zone is left to the system', () => {
-  for (const text of ['nameserver 10.0.0.1\noptions use-vc', 'nameserver fe80::1%eth0'])
+  for (const text of ['nameserver 10.0.0.1\noptions use-vc', 'nameserver 10.0.0.1\nnameserver fe80::1%eth0'])
     assert.deepEqual(parseResolvConf(text, 'host', {}).servers, []);
+});
+
+test('a server without a specific address is this machine', () => {
+  assert.deepEqual(parseResolvConf('nameserver 0.0.0.0\nnameserver ::', 'host', {}).servers, ['127.0.0.1', '::1']);
 });
 
 test('the dots of a name decide whether the search list comes first, last or not at all', () => {

@@ -64,7 +64,7 @@ test('a later source gets the names that DNS does not know, and an earlier sourc
 });
 
 test('a name whose server is silent fails after its attempts, and never gets a thread', async (t) => {
-  const { server, system, resolver } = await open(t, ['other', 'dns', 'files', 'local'], 300);
+  const { server, system, resolver } = await open(t, ['other', 'dns', 'files', 'other'], 300);
   const [, listed] = await Promise.all([
     assert.rejects(resolver.forward('silent'), { code: 'EAI_AGAIN' }),
     resolver.forward('silent-listed'),
@@ -74,6 +74,30 @@ test('a name whose server is silent fails after its attempts, and never gets a t
     'two attempts for two types',
     30_000,
     () => server.queries.filter((one) => one === 'silent').length === 4,
+  );
+});
+
+test('the name of the machine resolves although the server before its source is silent', async (t) => {
+  const { resolver } = await open(t, ['dns', 'local'], 300);
+  assert.equal(await resolver.resolve('silent'), '10.0.0.9');
+});
+
+test('a server without records leaves a name to the next server, which delays it little if it is silent', async (t) => {
+  const empty = await startNameServer(() => ({}));
+  const full = await startNameServer((name) => (name === 'known' ? { A: '10.0.0.2', SRV: 'known:1' } : 'silent'));
+  t.after(() => [empty, full].map((server) => server.close()));
+  const servers = [empty, full].map(({ port }) => `127.0.0.1:${port}`);
+  const resolver = new NameResolver({
+    resolvConf: () => ({ servers, search: [], ndots: 1, timeoutMs: 3_600_000, attempts: 2 }),
+    hosts: () => new HostsFile('fd00::1 dual\n10.0.0.1 dual'),
+    sourcesOf: () => ['files', 'dns'],
+  });
+  assert.deepEqual(await resolver.forward('known'), ['10.0.0.2']);
+  assert.equal((await resolver.services('known'))[0]?.port, 1);
+  await assert.rejects(resolver.forward('unknown'), { code: 'ENOTFOUND' });
+  assert.deepEqual(
+    [await resolver.resolve('dual'), await resolver.resolve('dual', ['fd00::1'])],
+    ['10.0.0.1', 'fd00::1'],
   );
 });
 

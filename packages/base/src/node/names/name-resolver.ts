@@ -5,7 +5,7 @@ import { networkInterfaces } from 'node:os';
 import { domainToASCII } from 'node:url';
 import { withTimeout } from '@quorate/base';
 import { nodeClock } from '../shared-clocks.ts';
-import { query, queryAddresses, search } from './dns-query.ts';
+import { query, resolveAddresses, search } from './dns-query.ts';
 import { reverseName } from './hosts-file.ts';
 import { systemLookup } from './system-lookup.ts';
 import { type NameSettings, systemSettings } from './system-settings.ts';
@@ -39,9 +39,12 @@ export class NameResolver {
     return this.share(`addresses ${name}`, (signal) => this.findAddresses(name, signal));
   }
 
-  /** Returns the first IP address of a host. */
-  async resolve(host: string): Promise<string> {
-    return (await this.forward(host))[0] ?? host;
+  /** Returns one IP address of a host. It prefers those that the caller expects, and then IPv4, as etcd does. */
+  async resolve(host: string, expected: readonly string[] = []): Promise<string> {
+    const all = await this.forward(host);
+    const matching = all.filter((address) => expected.includes(address));
+    const addresses = matching.length > 0 ? matching : all;
+    return addresses.find((address) => isIP(address) === 4) ?? addresses[0] ?? host;
   }
 
   /** Returns the names of an IP address in the hosts file, or those in DNS if the file has none. */
@@ -99,9 +102,10 @@ export class NameResolver {
     let isDnsHanging = false;
     let needsSystem = false;
     for (const source of this.settings.sourcesOf(name)) {
-      if (source === 'local' || source === 'other') {
+      // Such a source knows the name, even if the library first waits for a silent name server.
+      if (source === 'local') return systemLookup(name, signal);
+      if (source === 'other') {
         needsSystem = true;
-        if (source === 'local' && !isDnsHanging) break;
         continue;
       }
       const found =
@@ -125,7 +129,7 @@ export class NameResolver {
 
   private searchAddresses(name: string, signal: AbortSignal): Promise<string[]> {
     const conf = this.settings.resolvConf();
-    return search(conf, name, (candidate) => queryAddresses(conf, signal, candidate));
+    return search(conf, name, (candidate) => query(conf, signal, (dns) => resolveAddresses(dns, candidate)));
   }
 }
 

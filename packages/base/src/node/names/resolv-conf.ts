@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 
 /** The settings of `/etc/resolv.conf`. */
 export interface ResolvConf {
-  /** Is empty if the file names no server that `dns.Resolver` can reach in the way that the file demands. */
+  /** Is empty if the file names no server, or one that `dns.Resolver` cannot reach as the file demands. */
   readonly servers: readonly string[];
   /** The domains of the search list, without a trailing dot. */
   readonly search: readonly string[];
@@ -16,6 +16,8 @@ export interface ResolvConf {
 
 /** The C library and Go ignore further servers. */
 const serversMax = 3;
+/** `dns.Resolver` would drop the responses of these servers, which come from another address. */
+const loopbackOf: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
 
 /** Parses `/etc/resolv.conf` with the defaults, the limits and the environment variables of glibc. */
 export function parseResolvConf(
@@ -32,10 +34,12 @@ export function parseResolvConf(
   };
   const listed = lines.findLast(([first, domain]) => (first === 'search' || first === 'domain') && domain);
   const domains = env.LOCALDOMAIN === undefined ? listed?.slice(1) : wordsOf(env.LOCALDOMAIN);
-  const servers = valuesOf('nameserver').flatMap(([address = '']) => (isIP(address) === 0 ? [] : [address]));
+  const servers = valuesOf('nameserver')
+    .flatMap(([address = '']) => (isIP(address) === 0 ? [] : [loopbackOf[address] ?? address]))
+    .slice(0, serversMax);
   return {
     // `dns.Resolver` has no setting for TCP, and drops the zone of an address.
-    servers: options.includes('use-vc') ? [] : servers.slice(0, serversMax).filter((one) => !one.includes('%')),
+    servers: options.includes('use-vc') || servers.some((one) => one.includes('%')) ? [] : servers,
     search: (domains ?? [hostname.replace(/^[^.]*\.?/, '')]).map((one) => one.replace(/\.$/, '')).filter(Boolean),
     ndots: option('ndots', 1, 0, 15),
     timeoutMs: 1_000 * option('timeout', 5, 1, 30),
