@@ -36,10 +36,10 @@ type State =
 /** Listed URLs that have worked are replaced only after this number of further checks, and not after a short outage. */
 const graceChecks = 3;
 
-export const copyError = (urls: readonly string[]): CodedError =>
+export const copyError = (urls: readonly string[], evidence = ''): CodedError =>
   new CodedError(
     'config/start',
-    `this member already runs at ${urls}, so this directory is a copy. To add a member, start it with an empty directory`,
+    `this member already runs at ${urls}, so this directory is a copy. ${evidence && `${evidence} `}To add a member, start it with an empty directory`,
   );
 
 /** Moves a member's peer URLs to the address at which it has started (docs/spec/autopilot.md#a-new-address). */

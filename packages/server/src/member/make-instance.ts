@@ -64,7 +64,13 @@ export function makeInstanceParts(
   });
   const { electionMs } = config;
   const clientUrls = config.advertiseClientUrls.map(({ href }) => href);
-  const copyCheck = new CopyCheck(member, { electionMs, advertisedUrls: fixedPeerUrls(config), clientUrls });
+  const listenUrls = config.listenPeerUrls.map(({ href }) => href);
+  const copyCheck = new CopyCheck(member, {
+    electionMs,
+    advertisedUrls: fixedPeerUrls(config),
+    listenUrls,
+    clientUrls,
+  });
   void versions.published.then(() => copyCheck.served());
   const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
   return {

@@ -113,6 +113,16 @@ for (const autopilot of [true, false])
     assert.deepEqual([await listedUrl(), failures.length], [urlAt(2), 1]);
   });
 
+test('a copy stops although it advertises the address of its original', async (t) => {
+  const { urlAt, start, copy, third, failures } = await setUp(t, true);
+  await third.stop();
+  copy();
+  const original = await start(2);
+  await assert.rejects(start(2, { at: 3, directory: 'copy', advertised: urlAt(2) }), /this directory is a copy/);
+  await original.client().put('a', '');
+  assert.ok(failures.length <= 1, failures.join());
+});
+
 test('a copy stops although its original has moved since', async (t) => {
   const { start, copy, third, whenListed } = await setUp(t, true);
   await third.stop();

@@ -16,7 +16,7 @@ type Process = Partial<InstanceReport> | 'etcd' | 'silent' | 'this-process';
 const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3 } });
 
 /** Starts member 1, whose log ends with entry 10 of term 3. Its list has member 2 at `other`. */
-async function start(advertised: string, processes: Record<string, Process>) {
+async function start(advertised: string, processes: Record<string, Process>, listenUrl = advertised) {
   const clock = new ManualClock();
   const members = [listed, other].map((url, i) => ({ id: BigInt(i + 1), peerUrls: [url] }) as unknown as MemberInfo);
   const [failures, streams, raft] = [[] as unknown[], new Set<bigint>(), { leader: 0n }];
@@ -40,7 +40,7 @@ async function start(advertised: string, processes: Record<string, Process>) {
       lastEntry: () => ({ index: 10, term: 3 }),
       onFatal: (error) => failures.push(error),
     },
-    { electionMs, advertisedUrls: [advertised], clientUrls: ['http://own:2'] },
+    { electionMs, advertisedUrls: [advertised], listenUrls: [listenUrl], clientUrls: ['http://own:2'] },
   );
   let sentCount = 0;
   const network = check.guard({
@@ -64,7 +64,7 @@ async function start(advertised: string, processes: Record<string, Process>) {
     assert.equal(streams.size, sentCount);
     return failures.length > 0 && sentCount === 0 ? 'stops' : sentCount === 0 ? 'waits' : 'continues';
   };
-  return { check, raft, outcome };
+  return { check, raft, outcome, failures };
 }
 
 test('a member at an address that its list lacks continues only if its id is free', async () => {
@@ -85,6 +85,27 @@ test('a member at an address that its list lacks continues only if its id is fre
   ] as const) {
     const { outcome } = await start('http://new:1', processes);
     assert.equal(await outcome(), expected, Object.keys(processes).join());
+  }
+});
+
+test('a clone with unchanged flags stops, and a member that cannot reach its own address continues', async () => {
+  for (const [processes, expected] of [
+    [{ [listed]: twin(10) }, 'stops'],
+    [{ [listed]: twin(9) }, 'waits'],
+    [{ [listed]: 'this-process' }, 'continues'],
+    [{ [other]: { isConnected: true } }, 'continues'],
+  ] as const)
+    assert.equal(await (await start(listed, processes, 'http://0.0.0.0:1')).outcome(), expected);
+});
+
+test('a copy prints both logs, and is to be kept if the other log may lack its entries', async () => {
+  for (const term of [3, 4]) {
+    const { outcome, failures } = await start('http://new:1', {
+      [listed]: { memberId: 1n, last: { index: 12, term } },
+    });
+    await outcome();
+    assert.match(failures.join(), new RegExp(`entry 12 of term ${term}, and this log with entry 10 of term 3`));
+    assert.equal(/keep it/.test(failures.join()), term === 4);
   }
 });
 

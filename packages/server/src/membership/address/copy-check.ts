@@ -4,7 +4,7 @@ import type { CopyGate } from '@quorate/rafthttp';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { dialSlackMs } from '../instance/ask-instance.ts';
-import { findTwin, type TwinSearchDeps } from './find-twin.ts';
+import { findTwin, glanceForTwin, type TwinSearchDeps } from './find-twin.ts';
 import { HeldNetwork } from './held-network.ts';
 
 export interface CopyCheckDeps extends TwinSearchDeps {
@@ -18,6 +18,7 @@ export interface CopyCheckOptions {
   readonly electionMs: number;
   /** It is empty if the member has no fixed peer port. */
   readonly advertisedUrls: readonly string[];
+  readonly listenUrls: readonly string[];
   readonly clientUrls: readonly string[];
 }
 
@@ -25,7 +26,8 @@ export interface CopyCheckOptions {
  * Holds back the raft messages of a starting member while its id may be in use elsewhere. A copy of a directory would
  * acknowledge entries and vote in the name of the original (docs/spec/start.md#a-new-address).
  *
- * The check runs if the member's own list has another address, and if another member knows it at another address.
+ * The check runs if the member's own list has another address, and if another member knows it at another address. It
+ * takes only a short look if the advertised address may lead to another machine, as after a clone with unchanged flags.
  */
 export class CopyCheck implements CopyGate {
   /** The first check draws this number, by which the process recognizes its own responses. */
@@ -42,7 +44,7 @@ export class CopyCheck implements CopyGate {
     this.deps = deps;
     this.options = options;
     if (options.advertisedUrls.length > 0) this.checked = new Set([...options.advertisedUrls, ...this.listedUrls]);
-    if (this.isMoved) this.running = {};
+    if (this.isMoved || this.isIndirect) this.running = {};
   }
 
   /** Returns the network that the member must use. */
@@ -125,6 +127,12 @@ export class CopyCheck implements CopyGate {
     return differs && this.deps.cluster.members.length > 1;
   }
 
+  /** A member that listens at its advertised URLs has them for itself. */
+  private get isIndirect(): boolean {
+    const { advertisedUrls, listenUrls } = this.options;
+    return advertisedUrls.some((url) => !listenUrls.includes(url)) && this.deps.cluster.members.length > 1;
+  }
+
   private release(): void {
     this.running = undefined;
     this.network?.release();
@@ -145,11 +153,11 @@ export class CopyCheck implements CopyGate {
       graceMs: electionMs / 4,
     };
     const warnings = new RateLimitedLogger(deps.clock, deps.logger);
-    for (let round = 0; isDemanded || this.isMoved; round++) {
+    for (let round = 0; isDemanded || this.isMoved || this.isIndirect; round++) {
       const urls = running.demandedUrls ?? this.listedUrls;
-      const finding = await findTwin(deps, { ...search, urls });
+      const finding = await (isDemanded || this.isMoved ? findTwin : glanceForTwin)(deps, { ...search, urls });
       if (this.checked === undefined) return;
-      if (finding.kind === 'twin') return deps.onFatal(copyError([finding.url]));
+      if (finding.kind === 'twin') return deps.onFatal(copyError([finding.url], finding.evidence));
       if (this.running !== running) return;
       if (finding.kind === 'none') {
         this.checked = new Set([...this.checked, ...finding.askedUrls]);

@@ -35,31 +35,50 @@ type Answer = { readonly url: string } & (
 /** A twin is another process with the member id and the instance id of this member, whose log is not older. */
 type Finding = { readonly askedUrls: readonly string[] } & (
   | { readonly kind: 'none' }
-  | { readonly kind: 'twin'; readonly url: string }
+  | { readonly kind: 'twin'; readonly url: string; readonly evidence: string }
   | { readonly kind: 'doubt'; readonly reason: string; readonly advice: string }
 );
 
 const stopOther = 'To move the member, stop its other process. To add a member, start it with an empty directory.';
 const useOther =
   'Start the member with its newer directory. If that is lost, remove the member, and add it again with an empty directory.';
+const keepDirectory =
+  'If this directory has served as the member, keep it: it may have writes that the other process lacks.';
 const startOthers =
   'Start the other members. If all members have new addresses, they need the steps for a lost majority.';
 
 /** Asks at the known URLs, and asks the other members, which may reach a process that this machine does not. */
 export async function findTwin(deps: TwinSearchDeps, search: TwinSearch): Promise<Finding> {
   const { answers, askedUrls } = await survey(deps, search);
-  const twin = answers.flatMap((one) => (one.kind === 'twin' ? one : []))[0];
-  if (twin !== undefined) {
-    const own = deps.lastEntry();
-    const { last = own } = twin.report;
-    if ((last.term - own.term || last.index - own.index) >= 0) return { kind: 'twin', url: twin.url, askedUrls };
-    // A member with an old list has accepted the old machine of this member.
-    if (search.isDemanded) return { kind: 'none', askedUrls };
-    const reason = `a process with this id runs at ${twin.url}, and its log is older: it ends at index ${last.index} of term ${last.term}, and this log at index ${own.index} of term ${own.term}`;
-    return { kind: 'doubt', reason, advice: stopOther, askedUrls };
-  }
+  const found = judgeTwin(deps, search, answers);
+  if (found !== undefined) return { ...found, askedUrls };
   const doubt = leadHere(search.urls, answers) ? undefined : findDoubt(deps, search, answers);
   return doubt === undefined ? { kind: 'none', askedUrls } : { kind: 'doubt', ...doubt, askedUrls };
+}
+
+/** Asks only at the known URLs, and gives them little time. Many members cannot reach their own address. */
+export async function glanceForTwin(deps: TwinSearchDeps, search: TwinSearch): Promise<Finding> {
+  const short = { ...search, timeoutMs: search.graceMs };
+  const answers = await Promise.all(search.urls.map((url) => ask(deps, short, url)));
+  return { kind: 'none', ...judgeTwin(deps, search, answers), askedUrls: search.urls };
+}
+
+/** Returns undefined if no process with the id of this member responds. */
+function judgeTwin(deps: TwinSearchDeps, { isDemanded }: TwinSearch, answers: readonly Answer[]) {
+  const [twin] = answers.flatMap((one) => (one.kind === 'twin' ? one : []));
+  if (twin === undefined) return undefined;
+  const own = deps.lastEntry();
+  const { last = own } = twin.report;
+  const ends = `Its log ends with entry ${last.index} of term ${last.term}, and this log with entry ${own.index} of term ${own.term}.`;
+  if ((last.term - own.term || last.index - own.index) >= 0) {
+    // Only within one term does the longer log contain the shorter one.
+    const evidence = last.term === own.term ? ends : `${ends} ${keepDirectory}`;
+    return { kind: 'twin', url: twin.url, evidence } as const;
+  }
+  // A member with an old list has accepted the old machine of this member.
+  if (isDemanded) return { kind: 'none' } as const;
+  const reason = `a process with this id and an older log runs at ${twin.url}. ${ends}`;
+  return { kind: 'doubt', reason, advice: stopOther } as const;
 }
 
 const leadHere = (urls: readonly string[], answers: readonly Answer[]): boolean =>

@@ -48,7 +48,7 @@ function describeReport(own: ComparingMember, report: InstanceReport): string {
   if (report.clusterId !== own.clusterId || !areCompatible(own.instance.current, instance))
     return `${facts} of another history (${describeInstance(instance)}), which may have writes that this member lacks`;
   // After a swap of addresses, this member responds at the listed URL of another.
-  if (report.memberId === own.memberId) return 'has the id of this member';
+  if (report.memberId === own.memberId) return 'has the id of this member, and may be this process';
   if (last === undefined) return facts;
   const { index, term } = own.lastEntry();
   const order = last.term - term || last.index - index;
