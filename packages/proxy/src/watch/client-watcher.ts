@@ -34,6 +34,8 @@ export class ClientWatcher implements Receiver {
   private readonly session: WatcherSession;
   private readonly parameters: WatchParameters;
   private readonly watchIdField: Uint8Array;
+  /** The watch ends a response before all its receivers have the last fragment, so each keeps its own state. */
+  private isBetweenFragments = false;
 
   constructor(session: WatcherSession, id: WatchId, watch: SharedWatch, start: WatcherStart) {
     this.session = session;
@@ -57,9 +59,16 @@ export class ClientWatcher implements Receiver {
     this.watch = undefined;
   }
 
+  /** Tells whether the client has all events up to this revision, and no later event. */
+  isAt(revision: number): boolean {
+    const { fromRevision, watch } = this;
+    return fromRevision === revision + 1 || (fromRevision <= revision && (watch?.deliveredRevision ?? -1) >= revision);
+  }
+
   onEvents(response: etcdserverpb.WatchResponse, body: Uint8Array): void {
     const { fromRevision, session } = this;
     this.header = response.header;
+    this.isBetweenFragments = response.fragment;
     const includesAll = revisionOf(response.events[0]) >= fromRevision;
     const events = includesAll ? response.events : response.events.filter((event) => revisionOf(event) >= fromRevision);
     if (includesAll) session.send(this.watchIdField, body);
@@ -86,7 +95,7 @@ export class ClientWatcher implements Receiver {
 
   /** Leaves the watch while the client does not read, because its events would only be buffered here. */
   pause(): void {
-    if (this.watch === undefined || this.watch.isBetweenFragments) return;
+    if (this.watch === undefined || this.isBetweenFragments) return;
     this.detach();
   }
 
@@ -96,8 +105,9 @@ export class ClientWatcher implements Receiver {
     this.watch = watch;
     watch.join(this);
     watch.whenCreated((created) => {
-      if (this.watch !== watch) return;
-      if ('rejection' in created) this.onCancelled({ ...created.rejection, created: false });
+      // The watcher may have left meanwhile, and this callback has kept the watch open.
+      if (this.watch !== watch) watch.endIfUnused();
+      else if ('rejection' in created) this.onCancelled({ ...created.rejection, created: false });
       else this.joinIfCaughtUp();
     });
   }
@@ -113,7 +123,7 @@ export class ClientWatcher implements Receiver {
   /** Leaves a private watch for the shared one when both have delivered the same events. */
   private joinIfCaughtUp(): void {
     const { watch } = this;
-    if (watch === undefined || watch.isBetweenFragments) return;
+    if (watch === undefined || this.isBetweenFragments) return;
     const shared = this.session.findShared(this.parameters);
     if (shared === undefined || shared === watch || shared.isBetweenFragments || shared.deliveredRevision < 0) return;
     if (this.fromRevision <= shared.deliveredRevision) return;

@@ -181,8 +181,8 @@ export class WatchSession {
         if (minHeader === undefined || header.revision < minHeader.revision) minHeader = header;
         if (--pendingCount > 0 || this.isClosed || this.isBlocked) return;
         assert(minHeader !== undefined, 'a progress notice has a header');
-        if ([...this.watchers.values()].some((watcher) => watcher.fromRevision > (minHeader?.revision ?? 0) + 1))
-          return;
+        // Meanwhile a watcher may have got later events, or a new one may have begun in the past.
+        for (const watcher of this.watchers.values()) if (!watcher.isAt(minHeader.revision)) return;
         this.sendResponse(AnyIdWatchResponse.create({ header: minHeader, watchId: -1 }));
       });
     }
