@@ -100,7 +100,11 @@ export class CheckedCluster {
   }
 
   /** Starts a cluster with the users, roles and keys of the auth generator. */
-  static async start(settings: ClusterSettings, attempts = START_ATTEMPTS_MAX): Promise<CheckedCluster> {
+  static async start(
+    settings: ClusterSettings,
+    onRepeat: (reason: string) => void,
+    attempts = START_ATTEMPTS_MAX,
+  ): Promise<CheckedCluster> {
     const { kinds, smallQuota } = settings;
     const directory = scratchDir('agreement');
     const quotaOf = (kind: ServerKind): string[] =>
@@ -119,8 +123,9 @@ export class CheckedCluster {
       // On a busy machine, an election can interrupt a request.
       const mayRetry = error instanceof NoResponse && checked.exited.length === 0 && attempts > 1;
       await checked.close();
-      if (mayRetry) return CheckedCluster.start(settings, attempts - 1);
-      throw new Error(detail);
+      if (!mayRetry) throw new Error(detail);
+      onRepeat(errorText(error));
+      return CheckedCluster.start(settings, onRepeat, attempts - 1);
     }
   }
 

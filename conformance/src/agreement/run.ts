@@ -74,7 +74,8 @@ export class Lane {
   async cluster(settings: Omit<ClusterSettings, 'kinds' | 'keep' | 'leader'>): Promise<CheckedCluster> {
     if (this.current !== undefined) return this.current;
     this.run.clusterCount++;
-    this.current = await CheckedCluster.start({ ...this.run.settings, ...settings, leader: this.leader });
+    const onRepeat = (reason: string) => this.run.report.repeatSetup(this.run.name, reason);
+    this.current = await CheckedCluster.start({ ...this.run.settings, ...settings, leader: this.leader }, onRepeat);
     return this.current;
   }
 

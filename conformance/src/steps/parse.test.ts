@@ -79,4 +79,5 @@ test('the parser reads clusters and actions on members', () => {
 test('a syntax error contains the line number', () => {
   assert.throws(() => parseSteps('x.txt', '\netcdctl get foo\n'), /x\.txt:2: invalid step/);
   assert.throws(() => parseSteps('x.txt', '$ etcdctl get foo\n  nonsense 1\n'), /x\.txt:1: unknown detail/);
+  assert.throws(() => parseSteps('x.txt', '$ etcdctl get foo\n  retry\n'), /x\.txt:1: retry needs the text/);
 });

@@ -28,8 +28,7 @@ import { errorText } from '../support/text.ts';
 //     capture NAME regex         stores group 1 of the output as ${NAME}, and masks it in all following output
 //     mask regex => text         adds a mask for the output of this step
 //     only 3.7                   runs the step only with this client version
-//     retry                      repeats the command until it ends as `$` or `!` requires, for at most 30 seconds
-//     retry TEXT                 also repeats it while its error has this text
+//     retry TEXT                 repeats the command while it fails with this text, for at most 30 seconds
 //     sort                       compares the output in any order of its lines and of the elements of JSON arrays
 //
 // Spaces separate words. '…' is literal, and "…" supports \n \t \x41 \" \\. ${NAME} is replaced, and so are
@@ -61,7 +60,7 @@ export interface RunStep extends StepCommon {
   readonly kind: 'run';
   readonly words: readonly string[];
   readonly mustFail: boolean;
-  /** The text of a temporary error, which may be empty. Without it, the command runs once. */
+  /** The text of a temporary error. Without it, the command runs once. */
   readonly retry: string | undefined;
   readonly sort: boolean;
   readonly stdin: string;
@@ -219,6 +218,7 @@ function readDetail(details: Details, text: string): void {
       details.only = clientVersion(argument);
       return;
     case 'retry':
+      if (argument === '') throw new Error('retry needs the text of the temporary error');
       details.retry = argument;
       return;
     case 'sort':

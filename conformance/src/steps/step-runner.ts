@@ -163,9 +163,12 @@ export class StepRunner {
   async run(step: RunStep): Promise<Outcome> {
     const deadline = Date.now() + RETRY_MS_MAX;
     let result = await this.runOnce(step);
-    const { retry, mustFail } = step;
-    const isEarly = () => (result.exit !== 0) !== mustFail || (!!retry && result.stderr.includes(retry));
-    while (retry !== undefined && isEarly() && Date.now() < deadline) {
+    while (
+      step.retry !== undefined &&
+      result.exit !== 0 &&
+      result.stderr.includes(step.retry) &&
+      Date.now() < deadline
+    ) {
       await sleep(RETRY_EVERY_MS);
       result = await this.runOnce(step);
     }

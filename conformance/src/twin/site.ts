@@ -88,12 +88,13 @@ export class Site {
       ends.push(await beginFault(fault, { cluster, network, volumeOf, ranked, repairsItself }));
     await sleep(step.durationMs);
     await Promise.all(ends.map((end) => end()));
-    const exits = await this.recover();
+    const { exits, problems } = await this.recover();
     const tally = await this.settle();
     const names = ranked.map(({ name, kind }) => (this.isMixed ? `${name} (${kind})` : name)).join(', ');
     return {
       ...tally,
       causes: { [`ranks: ${names}`]: 1, ...tally.causes, ...exits },
+      problems: [...tally.problems, ...problems],
       elections: (await this.term()) - term,
     };
   }
@@ -105,13 +106,16 @@ export class Site {
 
   /**
    * Waits until all members vote and serve. Like a supervisor, it starts members that exit, and returns their exits.
+   * Each fault restarts the members that it has ended, so an exit of Quorate is a problem.
    */
-  private async recover(): Promise<Record<string, number>> {
+  private async recover(): Promise<{ exits: Record<string, number>; problems: string[] }> {
     const exits: Record<string, number> = {};
+    const problems: string[] = [];
     const isRecovered = async (): Promise<boolean> => {
       for (const member of this.members.filter(({ isRunning }) => !isRunning)) {
         const exit = `${member.name} exits: ${member.server?.logTail(1).slice(0, 300)}`;
         exits[exit] = (exits[exit] ?? 0) + 1;
+        if (member.kind === 'quorate') problems.push(`${member.name} has exited by itself:\n${member.logTail()}`);
         member.start();
       }
       const statuses = await Promise.all(this.members.map((member) => member.status()));
@@ -120,7 +124,7 @@ export class Site {
     };
     await waitUntil('all members to serve again', RECOVERY_TIMEOUT_MS, isRecovered, 200);
     await this.cluster.updateIds();
-    return exits;
+    return { exits, problems };
   }
 
   private async settle(): Promise<Omit<Outcome, 'elections'>> {
