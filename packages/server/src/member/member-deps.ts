@@ -3,6 +3,7 @@ import type { JoinToken } from '@quorate/autopilot';
 import type { Clock, Disk, Logger, Random, Refusals, SliceScheduler } from '@quorate/base';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
 import type { GuardedDisk } from '@quorate/replica/core';
+import type { WatchHubOptions } from '@quorate/state-machine';
 import type { WalOptions } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { Passwords } from '../auth/passwords.ts';
@@ -76,6 +77,8 @@ export interface MemberDeps {
   readonly caches?: Pick<MemoryBudget, 'pageCacheBytes' | 'recordCacheSlots'> | undefined;
   /** The least size of the window of proposals. Simulations set this value, because their writes are small. */
   readonly windowBytesMin?: number | undefined;
+  /** Changes the limits of watches. Simulations set them, because their revisions and responses are small. */
+  readonly watchLimits?: WatchHubOptions | undefined;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */
   readonly onApplied?: AppliedObserver;
 }

@@ -397,6 +397,7 @@ function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): Wat
       revisionBytesMax: streamBytes,
       heldBytesMax: heldEventBytes,
       watcherBytesMax: watchBytes,
+      ...deps.watchLimits,
     },
   );
   state.store.setObserver(hub);

@@ -4,7 +4,8 @@ import { concatBytes, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
-import { createRequest, decodeResponse, nameOf } from './testing/watch-response.ts';
+import { WatchChecker } from './testing/watch-checker.ts';
+import { createRequest, decodeResponse, nameOf, TestOutput } from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
 
 const batchBytesMax = 30_000;
@@ -96,4 +97,42 @@ test('a stream that is full between two responses of a batch continues with the 
   watch.drain();
   watch.settle();
   assert.deepEqual(watch.responses.slice(2), [['k2@4']]);
+});
+
+/** Returns the events of each response, by watcher. The client reads only when catch-up has nothing left to do. */
+function readSlowly(store: NaiveStore, watcherCount: number, capacity: number): string[][][] {
+  const clock = new ManualClock();
+  const writeHeader = makeHeaderWriter(1n, 2n, () => 3);
+  const hub = new WatchHub({ history: store, clock, random: new SeededRandom(1), writeHeader });
+  const output = new TestOutput(capacity);
+  const stream = hub.openStream(output);
+  const received = Array.from({ length: watcherCount }, (): string[][] => []);
+  for (const _ of received) stream.create(createRequest({ key: '\0', rangeEnd: '\0', startRevision: 2 }));
+  // The limit ends the test if a watcher receives a revision again and again.
+  for (let round = 0; round < 8 * watcherCount; round++) {
+    clock.settle();
+    for (const { watchId, events } of output.read())
+      if (events.length > 0) received[watchId]?.push(events.map(({ keyValue }) => nameOf(keyValue)));
+  }
+  return received;
+}
+
+test('each watcher receives a long revision once and whole, wherever its stream becomes full', () => {
+  const keys = Array.from({ length: 1500 }, (_, i) => `long${i}`);
+  const store = storeWith(10);
+  store.write(keys.map((put) => ({ put, value: '' })));
+  store.put('last');
+  const expected = [['k0@2'], keys.map((key) => `${key}@3`), ['last@4']];
+  for (const watcherCount of [1, 2]) {
+    for (let capacity = 1; capacity <= 4 * watcherCount; capacity++) {
+      for (const responses of readSlowly(store, watcherCount, capacity))
+        assert.deepEqual(responses, expected, `${watcherCount} watchers, full after ${capacity} responses`);
+    }
+  }
+});
+
+// `random-watches.long.test.ts` runs further seeds.
+test('random watchers on small streams receive short and long revisions exactly once', async () => {
+  for (let seed = 1; seed <= 10; seed++)
+    await assert.doesNotReject(new WatchChecker(seed, false).run(400), `seed ${seed}`);
 });

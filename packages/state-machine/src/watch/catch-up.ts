@@ -36,6 +36,7 @@ export interface CatchUpOptions extends ScanPlannerOptions {
   readonly revisionsPerBatchMax: number;
   readonly batchBytesMax: number;
   readonly changesPerSliceMax: number;
+  readonly changesPerStepMax: number;
   readonly revisionBytesMax: number;
 }
 
@@ -44,12 +45,7 @@ export interface CatchUpOptions extends ScanPlannerOptions {
  * to a group are one visit each.
  */
 const visitsPerClockCheck = 64;
-/**
- * A revision with more changes is read and encoded in steps of this size. As in etcd, each watcher still receives the
- * whole revision in one response.
- */
-const changesPerStep = 1024;
-/** A step also ends after this size of key-values, including the previous ones. */
+/** A step of a long revision also ends after this size of key-values, including the previous ones. */
 const bytesPerStep = 4 * 1024 * 1024;
 /** Limits the size of all batches of a scan. When they exceed it, the scan sends them early. */
 const scanBytesMax = 8 * 1024 * 1024;
@@ -253,7 +249,7 @@ export class CatchUp {
         changes = 0;
         bytes = 0;
       }
-      if (++changes > changesPerStep || bytes > bytesPerStep) {
+      if (++changes > this.options.changesPerStepMax || bytes > bytesPerStep) {
         stoppedAt = revision;
         scan.longRevision = 'reading';
         return false;
@@ -296,7 +292,7 @@ export class CatchUp {
     let bytes = 0;
     let next = 0;
     const visit = (revision: number, event: StoreEvent, sub: number) => {
-      if (changes++ === changesPerStep || bytes > bytesPerStep) {
+      if (changes++ === this.options.changesPerStepMax || bytes > bytesPerStep) {
         next = sub;
         return false;
       }

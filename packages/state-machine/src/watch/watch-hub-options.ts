@@ -11,6 +11,11 @@ export interface WatchHubOptions {
    * does not advance.
    */
   readonly changesPerSliceMax?: number;
+  /**
+   * A revision with more changes is long: catch-up reads and encodes it in steps of this size. As in etcd, each watcher
+   * still receives the whole revision in one response.
+   */
+  readonly changesPerStepMax?: number;
   /** One response of catch-up has at most this many revisions. */
   readonly revisionsPerBatchMax?: number;
   /**

@@ -43,6 +43,7 @@ const defaults: Required<WatchHubOptions> = {
   fragmentBytes: 2 * 1024 * 1024,
   progressIntervalMs: 10 * 60 * 1000,
   changesPerSliceMax: 8192,
+  changesPerStepMax: 1024,
   revisionsPerBatchMax: 1000,
   batchBytesMax: 64 * 1024,
   nearRevisions: 1000,

@@ -69,6 +69,7 @@ export class WatchChecker {
         batchBytesMax: 600,
         progressIntervalMs: 1000,
         changesPerSliceMax: 2 + this.below(30),
+        changesPerStepMax: 1 + (seed % 5),
         nearRevisions: this.below(20),
         heldBytesMax: (seed % 2) * 16_000,
       },
