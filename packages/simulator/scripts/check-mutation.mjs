@@ -23,11 +23,12 @@ export async function checkMutation(mutation, { from, operations, scenario, out 
   const all = Array.from({ length: mutation.seeds }, (_, i) => first + i);
   // The seed that has detected a mutation before usually does so again, which saves the search.
   const recorded = scenario === undefined ? all.filter((seed) => seed === mutation.detectedAt) : [];
+  const requests = mutation.hasAllRequests ? 'all' : 'basic';
   const model = scenario === undefined ? mutation.model : undefined;
   /** @param {Pick<import('./search-seeds.mjs').Search, 'seeds' | 'out'>} options */
   const searchOf = (options) => ({
     module: pathOf('search-seeds.mjs'),
-    options: { model, scenario, draw: { operations, script, slow, limits }, ...options },
+    options: { model, scenario, draw: { operations, script, slow, limits, requests }, ...options },
   });
   const seeds = [...new Set([...recorded, ...all])];
   const search = searchOf({ seeds, out: out === undefined ? undefined : { folder: out, name, why } });

@@ -3,6 +3,7 @@
 //
 // `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has
 // changed and the mutation needs an update.
+import { allRequests } from './mutations/all-requests.mjs';
 import { autopilotModel } from './mutations/autopilot-model.mjs';
 import { backupModel } from './mutations/backup-model.mjs';
 import { client } from './mutations/client.mjs';
@@ -44,4 +45,5 @@ export const mutations = [
   ...backupModel,
   ...slowMembers,
   ...disks,
+  ...allRequests,
 ];

@@ -1,7 +1,12 @@
 import { type etcdserverpb, services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { sourceOf } from '@quorate/simulated-io';
+import { AdminClient } from './all-requests/admin-client.ts';
+import { ElectionObserver } from './all-requests/election-observer.ts';
+import { FinalAdministration } from './all-requests/final-administration.ts';
+import { SharedStreamClient } from './all-requests/shared-stream-client.ts';
 import { checkAlarms } from './checkers/alarms.ts';
+import { checkCalls } from './checkers/calls.ts';
 import { checkHistory } from './checkers/check-history.ts';
 import { DurableMessages } from './checkers/durable-messages.ts';
 import { checkExclusion } from './checkers/exclusion.ts';
@@ -26,6 +31,7 @@ import { Nemesis } from './faults/nemesis.ts';
 import { hasQuota, maintainQuota } from './faults/quota.ts';
 import { hasResolved } from './has-resolved.ts';
 import type {
+  CallRecord,
   GuardedWrite,
   History,
   LeaseRecord,
@@ -50,6 +56,9 @@ export interface RunResult {
   readonly traceHash: string;
   readonly traceLines: number;
   readonly history: History;
+  readonly calls: readonly CallRecord[];
+  /** The paths of the methods to which a member has sent a successful response. */
+  readonly answeredMethods: ReadonlySet<string>;
   readonly violations: readonly Violation[];
   /** The simulated duration. */
   readonly durationMs: number;
@@ -95,6 +104,7 @@ class Run {
   private readonly users: Users;
   private readonly workerLogin: Login | undefined;
   private readonly operations: Operation[] = [];
+  private readonly calls: CallRecord[] = [];
   private readonly watches: WatchRecord[] = [];
   private readonly leases: LeaseRecord[] = [];
   private readonly guardedWrites: GuardedWrite[] = [];
@@ -128,6 +138,7 @@ class Run {
       ...Array.from({ length: scenario.mirrors }, (_, i) => `r${i}`),
       ...Array.from({ length: scenario.applications }, (_, i) => `a${i}`),
       ...(scenario.limits?.bursts ?? []).map((_, i) => `b${i}`),
+      ...(scenario.hasAllRequests ? ['shared', 'observer', 'operator'] : []),
     ];
     this.users = new Users(this.cluster);
     this.nemesis = new Nemesis(this.cluster, this.users, scenario, names, {
@@ -157,6 +168,7 @@ class Run {
     trace.add('simulator', 'clients start');
     this.startClients();
     this.startUserClients();
+    this.startFurtherClients();
     this.startQuotaAdmin();
     nemesis.start();
     await this.until(() => this.activeClients === 0 && nemesis.isOver, workLimitMs, 'clients did not finish');
@@ -171,6 +183,7 @@ class Run {
     await this.checkFinalState();
     this.checkLimits();
     await this.runLeaseSoak();
+    await this.runFinalAdministration();
     await this.restore();
     return this.result();
   }
@@ -205,6 +218,7 @@ class Run {
         writeProfile: scenario.writeProfile,
         shortTimeouts: scenario.shortTimeouts,
         rotatesMembers: scenario.rotateMembers === true,
+        hasAllRequests: scenario.hasAllRequests,
       };
       const client = new KeyValueClient({ ...deps, ...behavior, nextId }, i);
       this.activeClients++;
@@ -221,8 +235,11 @@ class Run {
       );
     for (let i = 0; i < scenario.mirrors; i++)
       this.startBackgroundClient(new MirrorClient(this.clientDeps(`r${i}`, this.views), i));
-    for (let i = 0; i < scenario.lockClients; i++)
-      this.startBackgroundClient(new LockClient(this.clientDeps(`x${i}`, this.guardedWrites), i));
+    for (let i = 0; i < scenario.lockClients; i++) {
+      const recordCall = (call: CallRecord) => void this.calls.push(call);
+      const deps = { ...this.clientDeps(`x${i}`, this.guardedWrites), recordCall };
+      this.startBackgroundClient(new LockClient({ ...deps, hasAllRequests: scenario.hasAllRequests }, i));
+    }
     for (const i of scenario.limits?.bursts.keys() ?? [])
       this.startBackgroundClient(new BurstClient(this.clientDeps(`b${i}`, this.bursts), i));
     this.startApplications();
@@ -251,6 +268,17 @@ class Run {
     if (!hasTokenUser(this.scenario)) return;
     this.startBackgroundClient(
       new TokenClient(this.clientDeps('staff', this.tokenUses), () => this.users.tokenUserLogin),
+    );
+  }
+
+  private startFurtherClients(): void {
+    const { hasAllRequests, hasUsers, watchers } = this.scenario;
+    if (!hasAllRequests) return;
+    const watchDeps = { ...this.clientDeps('shared', this.watches), nextId: () => this.ids++ };
+    this.startBackgroundClient(new SharedStreamClient(watchDeps, watchers));
+    this.startBackgroundClient(new ElectionObserver(this.clientDeps('observer', this.calls)));
+    this.startBackgroundClient(
+      new AdminClient(this.clientDeps('operator', this.calls, hasUsers ? rootLogin : undefined)),
     );
   }
 
@@ -333,6 +361,15 @@ class Run {
     await this.until(() => cluster.isSettled(), healLimitMs, 'no healthy cluster');
   }
 
+  /** A restore excludes this phase, because the restore needs the logins of the run. */
+  private async runFinalAdministration(): Promise<void> {
+    const { hasAllRequests, hasUsers, restore, seed } = this.scenario;
+    if (this.hasViolation || !hasAllRequests || restore !== undefined) return;
+    const login = hasUsers ? rootLogin : undefined;
+    const administration = new FinalAdministration(this.cluster, sourceOf(seed, 'final administration'), login);
+    await this.until(hasResolved(administration.run()), healLimitMs, 'the final administration did not finish');
+  }
+
   /**
    * Restores a new cluster from the first saved snapshot, or from one that is saved now. The old cluster is stopped
    * before.
@@ -392,6 +429,7 @@ class Run {
       ...checkLeases([...leases, ...this.soakLeases], log, electionMsOf(scenario)),
       ...checkLeaseSoak(this.soakLeases, log, scenario.leaseSoak?.hasCheckpoints === true),
       ...checkAlarms(operations, log, causes),
+      ...checkCalls(this.calls, log),
       ...checkExclusion(this.guardedWrites),
       ...checkPermissions(this.restrictedOperations, this.users.changes),
       ...checkTokens(this.tokenUses, this.users.tokenUserChanges),
@@ -402,6 +440,8 @@ class Run {
       traceHash: trace.finish(),
       traceLines: trace.lines,
       history,
+      calls: this.calls,
+      answeredMethods: new Set(cluster.nodes.flatMap(({ answeredMethods }) => [...answeredMethods])),
       violations,
       durationMs: scheduler.nowMs,
       events: scheduler.events,

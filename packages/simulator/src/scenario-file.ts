@@ -26,6 +26,7 @@ export function defaultScenario(members: number): Omit<Scenario, 'seed' | 'membe
   return {
     waitsForLeader: true,
     hasUsers: false,
+    hasAllRequests: false,
     shortTimeouts: false,
     clients: 2,
     watchers: 0,
@@ -41,6 +42,7 @@ export function defaultScenario(members: number): Omit<Scenario, 'seed' | 'membe
     clockRates: each(1),
     walSegmentBytes: each(65_536),
     compactEveryEntries: each(1_000),
+    watchLimits: each({}),
     flags: each([]),
     faults: [],
   };

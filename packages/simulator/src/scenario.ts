@@ -1,5 +1,6 @@
 import type { CrashMode } from '@quorate/base';
 import type { CutKind, DiskSpeed, NetworkQuality } from '@quorate/simulated-io';
+import type { WatchHubOptions } from '@quorate/state-machine';
 
 /** A message that starts a waiting fault: a granted vote, or a snapshot that a leader sends to a running member. */
 export type Trigger = 'vote' | 'snapshot';
@@ -251,6 +252,8 @@ export interface Scenario {
   readonly applications: number;
   /** Tells whether authentication is enabled. One user then has changing permissions. */
   readonly hasUsers: boolean;
+  /** Tells whether clients send every kind of request. Otherwise they send only the most common kinds. */
+  readonly hasAllRequests: boolean;
   /** The total number of operations of all clients. */
   readonly operations: number;
   /** The kind of writes: mostly small values, many values of several pages, or many transactions with several puts. */
@@ -269,6 +272,8 @@ export interface Scenario {
    * snapshot.
    */
   readonly compactEveryEntries: readonly number[];
+  /** The limits of watches that each node changes. */
+  readonly watchLimits: readonly WatchHubOptions[];
   /** The flags of each member. */
   readonly flags: readonly (readonly string[])[];
   /** The faults, sorted by time. */

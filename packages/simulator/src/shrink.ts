@@ -52,6 +52,7 @@ export async function shrink(failing: Scenario, checker: string, run: RunScenari
   for (const kind of ['watchers', 'mirrors', 'lockClients', 'leaseClients', 'applications'] as const) {
     if (current()[kind] > 0) await fails({ ...current(), [kind]: 0 });
   }
+  if (current().hasAllRequests) await fails({ ...current(), hasAllRequests: false });
   // Without the removed faults fewer operations may suffice.
   await halveOperations();
   return { ...(best as Shrunk), runs };

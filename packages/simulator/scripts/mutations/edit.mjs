@@ -3,12 +3,14 @@ import { edit } from '../../../../scripts/mutations/edit.mjs';
 export { edit };
 
 /**
- * `seeds` limits the search, which begins with `detectedAt`, the seed that has detected the bug before.
- * `script` names the only fault script that the scenarios have, for a bug that others hardly ever show. `isSlow`
- * selects the scenarios of `--slow`, and `hasLimits` those of `--limits`. `model` names the model test that runs
- * instead of scenarios, and `test` a file of unit tests below `packages` that runs instead of both.
+ * `seeds` limits the search, which begins with `detectedAt`, the seed that has detected the bug before. `script` names
+ * the only fault script that the scenarios have, for a bug that others hardly ever show. `isSlow` selects the scenarios
+ * of `--slow`, and `hasLimits` those of `--limits`. The scenarios have the basic requests, or all requests with
+ * `hasAllRequests`. `model` names the model test that runs instead of scenarios, and `test` a file of unit tests below
+ * `packages` that runs instead of both.
  * @typedef {{ name: string, why: string, seeds: number, detectedAt?: number, script?: ScriptName, isSlow?: boolean,
- *   hasLimits?: boolean, model?: string | undefined, test?: string | undefined, edits: Edit[] }} Mutation
+ *   hasLimits?: boolean, hasAllRequests?: boolean, model?: string | undefined, test?: string | undefined,
+ *   edits: Edit[] }} Mutation
  */
 /** @typedef {import('../../dist/faults/named-scripts.js').ScriptName} ScriptName */
 /** @typedef {import('../../../../scripts/mutations/edit.mjs').Edit} Edit */

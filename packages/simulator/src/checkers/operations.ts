@@ -74,8 +74,9 @@ export function nameOfRequest(request: KeyValueRequest): string {
     case 'put':
       return `put ${formatBytes(request.message.key)}`;
     case 'range':
+      return `range ${request.isStream === true ? 'stream ' : ''}${nameOfInterval(request.message)}`;
     case 'delete':
-      return `${request.method} ${nameOfInterval(request.message)}`;
+      return `delete ${nameOfInterval(request.message)}`;
     case 'txn':
       return `txn of ${request.message.success.length}/${request.message.failure.length}`;
     case 'compact':

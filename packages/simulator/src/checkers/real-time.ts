@@ -1,5 +1,5 @@
 import { errors } from '@quorate/api';
-import type { History, Operation, Violation } from '../history/history.ts';
+import type { History, KeyValueRequest, Operation, Violation } from '../history/history.ts';
 import { contentOf, hasChanged, inOrderOfInvocation, isRead, isSerializable, nameOf } from './operations.ts';
 import type { Replay } from './replay.ts';
 import { type KnownValue, knownRevisions, RunningMaximum, revisionOf } from './running-maximum.ts';
@@ -59,11 +59,22 @@ function knownCompactions(operations: readonly Operation[]): KnownValue[] {
   return known;
 }
 
+/** Returns the revisions that a request names, in either branch of a transaction. */
+function requestedRevisions(request: KeyValueRequest): number[] {
+  if (request.method === 'range' || request.method === 'compact') return [request.message.revision];
+  if (request.method !== 'txn') return [];
+  return [...request.message.success, ...request.message.failure].flatMap(({ requestRange, requestTxn }) =>
+    requestTxn === undefined
+      ? (requestRange?.revision ?? [])
+      : requestedRevisions({ method: 'txn', message: requestTxn }),
+  );
+}
+
 function checkRevision(operation: Operation, largest: KnownValue, contents: RequestContents): string | undefined {
   const { request, outcome } = operation;
   if (outcome.kind === 'rejected') {
-    const wanted = request.method === 'range' || request.method === 'compact' ? request.message.revision : 0;
-    const isFutureRevision = outcome.text === errors.ErrGRPCFutureRev.message && !isSerializable(request) && wanted > 0;
+    const wanted = Math.max(0, ...requestedRevisions(request));
+    const isFutureRevision = outcome.text === errors.ErrGRPCFutureRev.message && !isSerializable(request);
     if (!isFutureRevision || wanted > largest.value) return undefined;
     return `failed with a future revision, but ${largest.value} was known before it began (${largest.from})`;
   }
@@ -115,14 +126,14 @@ class RequestContents {
 }
 
 function checkCompaction({ request, outcome }: Operation, largest: KnownValue, replay: Replay): string | undefined {
-  if (request.method !== 'range' && request.method !== 'compact') return undefined;
-  const { revision } = request.message;
   if (outcome.kind === 'rejected' && outcome.text === errors.ErrGRPCCompacted.message) {
-    const isRight =
-      request.method === 'compact' ? revision <= replay.compactRevision : revision < replay.compactRevision;
+    const oldest = Math.min(...requestedRevisions(request));
+    const isRight = request.method === 'compact' ? oldest <= replay.compactRevision : oldest < replay.compactRevision;
     return isRight ? undefined : `failed as compacted, but the last compaction is at ${replay.compactRevision}`;
   }
+  if (request.method !== 'range' && request.method !== 'compact') return undefined;
   if (outcome.kind !== 'ok' || isSerializable(request)) return undefined;
+  const { revision } = request.message;
   const isDone = request.method === 'compact' ? revision <= largest.value : revision > 0 && revision < largest.value;
   if (!isDone || largest.value === 0) return undefined;
   return `returned ${revision}, but that was compacted before it began (${largest.from})`;

@@ -25,6 +25,15 @@ export class Replay {
   /** The revisions of successful compactions. */
   readonly compactions = new Set<number>();
 
+  /** Skips entries that do not concern keys, users or roles (empty entries, membership changes). */
+  addEntry({ index, data }: AppliedEntry): void {
+    if (data.length === 0) return;
+    const entry = etcdserverpb.InternalRaftRequest.decode(data);
+    const request = requestOf(entry);
+    if (request === undefined) this.auth.apply(entry, entry.header ?? noCaller);
+    else this.add(index, request, entry.header);
+  }
+
   add(index: number, request: ModelRequest, caller: Caller = noCaller): void {
     const { model } = this;
     const error = this.auth.authorizationError(request, caller, model.state);
@@ -60,19 +69,10 @@ export class Replay {
   }
 }
 
-/**
- * Replays a log with the model. Skips entries that do not concern keys, users or roles (empty entries, membership
- * changes).
- */
+/** Replays a log with the model. */
 export function replayLog(log: readonly AppliedEntry[]): Replay {
   const replay = new Replay();
-  for (const { index, data } of log) {
-    if (data.length === 0) continue;
-    const entry = etcdserverpb.InternalRaftRequest.decode(data);
-    const request = requestOf(entry);
-    if (request === undefined) replay.auth.apply(entry, entry.header ?? noCaller);
-    else replay.add(index, request, entry.header);
-  }
+  for (const entry of log) replay.addEntry(entry);
   return replay;
 }
 

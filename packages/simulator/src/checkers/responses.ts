@@ -39,6 +39,9 @@ function checkRead({ operation, response, revision }: CompletedOperation, replay
   if (expected.error !== undefined) {
     return `returned revision ${revision}, but should have failed: ${errors[expected.error].message}`;
   }
+  const parts = response.method === 'range' ? (response.parts ?? []) : [];
+  const early = parts.slice(0, -1).findIndex(({ header, count, more }) => header !== undefined || count > 0 || more);
+  if (early >= 0) return `has a header, count or more in message ${early + 1} of ${parts.length}`;
   const difference = findDifference(response.message, expected.response?.message);
   return difference && `does not return the state of revision ${revision}: ${difference}`;
 }

@@ -21,7 +21,7 @@ export class ClientStream<Request, Response> {
   private readonly handlers: StreamHandlers<Response>;
   private serverStream: LocalStream | undefined;
   /** The process of the node that the server's end belongs to. */
-  private processNumber = 0;
+  processNumber = 0;
   private stopListening = (): void => {};
   private isOver = false;
   /** A message was lost, so the connection delivers nothing more. */
@@ -65,6 +65,7 @@ export class ClientStream<Request, Response> {
     this.processNumber = node.processNumber;
     stream.onMessage((message) => {
       const bytes = message.slice();
+      node.answeredMethods.add(method.path);
       this.sendToClient(() => this.handlers.message(method.response.decode(bytes)));
     });
     stream.onEnd((status) => this.sendToClient(() => this.end(status.code, status.message)));

@@ -59,7 +59,7 @@ function drawPut(random: Random, known: ClientKnowledge): etcdserverpb.PutReques
   });
 }
 
-function drawRange(random: Random, known: ClientKnowledge, mayReadPast: boolean): etcdserverpb.RangeRequest {
+export function drawRange(random: Random, known: ClientKnowledge, mayReadPast: boolean): etcdserverpb.RangeRequest {
   const isPrefix = chance(random, 0.3);
   const readsPast = mayReadPast && chance(random, 0.15);
   return RangeRequest.create({
@@ -134,7 +134,7 @@ function drawOperation(random: Random, known: ClientKnowledge, keys: readonly st
 /**
  * Draws a range for a transaction. Some have a compacted or future revision, which makes the whole transaction fail.
  */
-function drawInnerRange(random: Random, known: ClientKnowledge): etcdserverpb.RangeRequest {
+export function drawInnerRange(random: Random, known: ClientKnowledge): etcdserverpb.RangeRequest {
   const range = drawRange(random, known, true);
   return chance(random, 0.1) ? { ...range, revision: known.revision + nextBelow(random, 5) } : range;
 }

@@ -1,10 +1,11 @@
-import type { etcdserverpb } from '@quorate/api';
+import { etcdserverpb, services } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
+import { drawComplexRead, drawComplexRequest } from '../all-requests/draw-complex-request.ts';
 import { methodOf } from '../checkers/operations.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { KeyValueResponse, Operation } from '../history/history.ts';
+import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';
 import type { WriteProfile } from '../scenario.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { drawRead, drawRequest } from './draw-request.ts';
@@ -16,6 +17,7 @@ export interface KeyValueClientDeps extends ClientDeps<Operation> {
   readonly shortTimeouts: boolean;
   /** Tells whether the client sends every request to another member. */
   readonly rotatesMembers: boolean;
+  readonly hasAllRequests: boolean;
   readonly nextId: () => number;
 }
 
@@ -27,6 +29,12 @@ const shortTimeoutsMs = [50, 100, 200];
 
 /** The share of clients that only read. */
 const readerRate = 0.25;
+/** The share of complex requests in a scenario with all requests. */
+const complexRate = 0.4;
+/** The mean time for which a slow reader of a RangeStream pauses. */
+const readPauseMs = 100;
+
+const { RangeStream } = services.KV.methods;
 
 /** Sends one request after the other to changing members, and remembers the revisions that it receives. */
 export class KeyValueClient {
@@ -66,7 +74,9 @@ export class KeyValueClient {
   private async sendRequest(): Promise<boolean> {
     const { random, rpc, network, nextId, record } = this.deps;
     const { scheduler } = network;
-    const draw = this.isReader ? drawRead : drawRequest;
+    const isComplex = this.deps.hasAllRequests && chance(random, complexRate);
+    const [read, any] = isComplex ? [drawComplexRead, drawComplexRequest] : [drawRead, drawRequest];
+    const draw = this.isReader ? read : any;
     const request = draw(random, {
       revision: this.revision,
       writeProfile: this.deps.writeProfile,
@@ -78,9 +88,16 @@ export class KeyValueClient {
     const invokedMs = scheduler.nowMs;
     const timeoutMs = pick(random, this.deps.shortTimeouts ? shortTimeoutsMs : timeoutsMs);
 
-    const outcome = await rpc.call(node, methodOf(request), request.message, { timeoutMs });
-    const isOk = outcome.kind === 'ok';
-    if (isOk) this.remember({ method: request.method, message: outcome.response } as KeyValueResponse);
+    const parts: etcdserverpb.RangeStreamResponse[] = [];
+    const isStream = request.method === 'range' && request.isStream === true;
+    const result = await (isStream
+      ? rpc.stream(node, RangeStream, request.message, { timeoutMs, readPauseMs: this.drawReadPause() }, parts)
+      : rpc.call(node, methodOf(request), request.message, { timeoutMs }));
+    const outcome: CallOutcome<KeyValueResponse> =
+      result.kind === 'ok'
+        ? { ...result, response: isStream ? joinParts(parts) : responseOf(request, result.response) }
+        : result;
+    if (outcome.kind === 'ok') this.remember(outcome.response);
     if (outcome.kind === 'rejected' && outcome.code === GrpcStatus.unavailable) {
       this.node = this.drawNode();
       return false;
@@ -93,13 +110,16 @@ export class KeyValueClient {
       request,
       invokedMs,
       returnedMs: outcome.kind === 'unknown' ? Number.POSITIVE_INFINITY : scheduler.nowMs,
-      outcome: isOk
-        ? { kind: 'ok', response: { method: request.method, message: outcome.response } as KeyValueResponse }
-        : outcome,
+      outcome: outcome.kind === 'ok' ? { kind: 'ok', response: outcome.response } : outcome,
     });
     const changesMember = this.deps.rotatesMembers || outcome.kind === 'unknown' || chance(random, 0.05);
     if (changesMember) this.node = this.drawNode();
     return true;
+  }
+
+  private drawReadPause(): number {
+    const { random } = this.deps;
+    return chance(random, 0.3) ? exponential(random, readPauseMs) : 0;
   }
 
   private remember({ method, message }: KeyValueResponse): void {
@@ -113,8 +133,19 @@ export class KeyValueClient {
   }
 }
 
-function describeOutcome(outcome: CallOutcome<object>): string {
+function responseOf({ method }: KeyValueRequest, message: object): KeyValueResponse {
+  return { method, message } as KeyValueResponse;
+}
+
+function joinParts(responses: readonly etcdserverpb.RangeStreamResponse[]): KeyValueResponse {
+  const { RangeResponse } = etcdserverpb;
+  const parts = responses.map(({ rangeResponse }) => rangeResponse ?? RangeResponse.create({}));
+  const message = RangeResponse.create({ ...parts.at(-1), kvs: parts.flatMap(({ kvs }) => kvs) });
+  return { method: 'range', message, parts };
+}
+
+function describeOutcome(outcome: CallOutcome<KeyValueResponse>): string {
   if (outcome.kind !== 'ok') return `${outcome.kind} ${outcome.code} ${outcome.text}`;
-  const { header } = outcome.response as { header?: { revision: number; raftTerm: number } };
+  const { header } = outcome.response.message;
   return `ok revision ${header?.revision} term ${header?.raftTerm}`;
 }

@@ -1,8 +1,15 @@
-import { etcdserverpb, type Method, services } from '@quorate/api';
+import { etcdserverpb, type Method, services, type v3electionpb } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
-import type { GuardedWrite } from '../history/history.ts';
+import type { CallRecord, GuardedWrite } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
+import { recordedCall } from './recorded-call.ts';
+
+export interface LockClientDeps extends ClientDeps<GuardedWrite> {
+  readonly recordCall: (call: CallRecord) => void;
+  /** Tells whether the client also repeats calls, and makes calls for a candidacy that has ended. */
+  readonly hasAllRequests: boolean;
+}
 
 /** A lock or leadership that the client holds, as far as it knows. */
 interface HeldKey {
@@ -17,7 +24,7 @@ const queueTimeoutMs = 6_000;
 const pauseMs = 200;
 
 const lockName = utf8ToBytes('x/lock');
-const electionName = utf8ToBytes('x/election');
+export const electionName = utf8ToBytes('x/election');
 const ownerKey = utf8ToBytes('x/owner');
 
 const { KV, Lease, Lock, Election } = services;
@@ -28,11 +35,11 @@ const { Compare, CompareResult, CompareTarget, PutRequest, RangeRequest, Request
  * guarded writes, as docs/locks.md describes.
  */
 export class LockClient {
-  private readonly deps: ClientDeps<GuardedWrite>;
+  private readonly deps: LockClientDeps;
   private readonly number: number;
   private writes = 0;
 
-  constructor(deps: ClientDeps<GuardedWrite>, number: number) {
+  constructor(deps: LockClientDeps, number: number) {
     this.deps = deps;
     this.number = number;
   }
@@ -56,15 +63,18 @@ export class LockClient {
   }
 
   private async useLock(lease: bigint): Promise<void> {
-    const locked = await this.call(Lock.methods.Lock, { name: lockName, lease }, queueTimeoutMs);
+    const locked = await this.checkedCall(Lock.methods.Lock, { name: lockName, lease }, queueTimeoutMs);
     if (locked === undefined) return;
+    if (this.triesUnusualCall()) await this.checkedCall(Lock.methods.Lock, { name: lockName, lease });
     const { key } = locked;
     const found = await this.call(KV.methods.Range, RangeRequest.create({ key }));
     const token = found?.kvs[0]?.createRevision;
     if (token === undefined) return;
     this.trace(`holds the lock with token ${token}`);
     await this.writeRepeatedly(() => this.writeGuarded({ key, token, lease }));
-    if (chance(this.deps.random, 0.5)) await this.call(Lock.methods.Unlock, { key });
+    // An abandoned lock stops the queue until its lease ends, which leaves little time for other calls.
+    if (chance(this.deps.random, this.deps.hasAllRequests ? 0.8 : 0.5))
+      await this.checkedCall(Lock.methods.Unlock, { key });
   }
 
   private async writeGuarded({ key, token }: HeldKey): Promise<void> {
@@ -81,16 +91,38 @@ export class LockClient {
   }
 
   private async useElection(lease: bigint): Promise<void> {
-    const { random } = this.deps;
-    const request = { name: electionName, lease, value: this.value(0) };
-    const leader = (await this.call(Election.methods.Campaign, request, queueTimeoutMs))?.leader;
+    const leader = await this.campaign(lease);
     if (leader === undefined) return;
     this.trace(`leads with token ${leader.rev}`);
-    await this.writeRepeatedly(async () => {
-      const proclaimed = await this.call(Election.methods.Proclaim, { leader, value: this.value(leader.rev) });
-      if (proclaimed !== undefined) this.record('election', leader.rev, proclaimed.header?.revision);
-    });
-    if (chance(random, 0.5)) await this.call(Election.methods.Resign, { leader });
+    await this.writeRepeatedly(() => this.proclaim(leader));
+    if (this.triesUnusualCall()) await this.useEndedCandidacy(leader);
+    else if (chance(this.deps.random, 0.5)) await this.checkedCall(Election.methods.Resign, { leader });
+  }
+
+  /** The second candidacy has the same key. The calls for the first candidacy must not change that key. */
+  private async useEndedCandidacy(ended: v3electionpb.LeaderKey): Promise<void> {
+    const { Resign } = Election.methods;
+    if ((await this.checkedCall(Resign, { leader: ended })) === undefined) return;
+    const leader = await this.campaign(ended.lease);
+    if (leader === undefined) return;
+    await this.proclaim(ended);
+    await this.checkedCall(Resign, { leader: ended });
+    await this.proclaim(leader);
+    await this.checkedCall(Resign, { leader });
+  }
+
+  private async campaign(lease: bigint): Promise<v3electionpb.LeaderKey | undefined> {
+    const request = { name: electionName, lease, value: this.value(0) };
+    return (await this.checkedCall(Election.methods.Campaign, request, queueTimeoutMs))?.leader;
+  }
+
+  private async proclaim(leader: v3electionpb.LeaderKey): Promise<void> {
+    const proclaimed = await this.checkedCall(Election.methods.Proclaim, { leader, value: this.value(leader.rev) });
+    if (proclaimed !== undefined) this.record('election', leader.rev, proclaimed.header?.revision);
+  }
+
+  private triesUnusualCall(): boolean {
+    return this.deps.hasAllRequests && chance(this.deps.random, 0.5);
   }
 
   /** Makes some writes with pauses. This may take longer than the TTL of the lease. */
@@ -111,13 +143,20 @@ export class LockClient {
     return utf8ToBytes(`x${this.number}-${this.writes++} ${token}`);
   }
 
-  private async call<Request, Response>(
+  private checkedCall<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     waitMs = timeoutMs,
   ): Promise<Response | undefined> {
+    return recordedCall({ ...this.deps, record: this.deps.recordCall }, method, request, { timeoutMs: waitMs });
+  }
+
+  private async call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Response | undefined> {
     const { rpc, random, nodes } = this.deps;
-    const outcome = await rpc.call(pick(random, nodes), method, request, { timeoutMs: waitMs });
+    const outcome = await rpc.call(pick(random, nodes), method, request, { timeoutMs });
     return outcome.kind === 'ok' ? outcome.response : undefined;
   }
 

@@ -3,6 +3,7 @@ import type { Timer } from '@quorate/base';
 import type { Network } from '@quorate/simulated-io';
 import { GrpcStatus, GrpcStatusError, type Peer } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { ClientStream } from './client-stream.ts';
 
 /** The result of a call, as far as its client can know. */
 export type CallOutcome<Response> =
@@ -24,6 +25,11 @@ export function memberOf(node: SimulatedNode, outcome: CallOutcome<unknown>): st
 
 export interface CallSettings {
   readonly timeoutMs: number;
+}
+
+export interface StreamSettings extends CallSettings {
+  /** The client reads nothing for this time after the first response. */
+  readonly readPauseMs?: number;
 }
 
 export interface Login {
@@ -85,6 +91,39 @@ export class RpcClient {
     return another === undefined ? noToken : this.callOnce(node, method, request, settings, another);
   }
 
+  /**
+   * Makes a call with one request and a stream of responses. Resolves when the stream ends or its timeout expires.
+   * @param responses receives each response, also if the call fails later
+   */
+  async stream<Request, Response>(
+    node: SimulatedNode,
+    method: Method<Request, Response>,
+    request: Request,
+    { timeoutMs, readPauseMs = 0 }: StreamSettings,
+    responses: Response[],
+  ): Promise<CallOutcome<readonly Response[]>> {
+    const { network, name } = this;
+    const token = await this.tokenAt(node);
+    if (token === undefined && this.login !== undefined) return noToken;
+    return new Promise((resolve) => {
+      const timer = network.scheduler.after(timeoutMs, () => {
+        stream.cancel();
+        resolve(failureOf(GrpcStatus.deadlineExceeded, 'timed out'));
+      });
+      const message = (response: Response) => {
+        if (responses.push(response) === 1 && readPauseMs > 0) stream.pauseReading(readPauseMs);
+      };
+      const end = (code: number, text: string) => {
+        timer.cancel();
+        if (isTokenError(code, text)) this.forgetToken(node);
+        if (code === GrpcStatus.ok) resolve({ kind: 'ok', response: responses, processNumber: stream.processNumber });
+        else resolve(stream.processNumber === 0 ? { kind: 'rejected', code, text } : failureOf(code, text));
+      };
+      const stream = new ClientStream(network, name, node, method, { message, end }, token);
+      stream.send(request);
+    });
+  }
+
   /** Returns the client's token for a member; undefined without a login, or when the member issues none now. */
   async tokenAt(node: SimulatedNode): Promise<string | undefined> {
     const { login } = this;
@@ -118,12 +157,12 @@ export class RpcClient {
       const end = (outcome: CallOutcome<Response>) => {
         if (isOver) return;
         isOver = true;
+        if (outcome.kind === 'ok') node.answeredMethods.add(method.path);
         timer.cancel();
         stopListening();
         resolve(outcome);
       };
-      const fail = (code: number, text: string) =>
-        end({ kind: rejectionCodes.has(code) ? 'rejected' : 'unknown', code, text });
+      const fail = (code: number, text: string) => end(failureOf(code, text));
       const timer: Timer = scheduler.after(settings.timeoutMs, () => fail(GrpcStatus.deadlineExceeded, 'timed out'));
       const respond = (action: () => void) => void network.sendSegment(node.name, name, action);
       network.sendSegment(name, node.name, () => {
@@ -148,6 +187,10 @@ export class RpcClient {
       });
     });
   }
+}
+
+function failureOf(code: number, text: string): CallOutcome<never> {
+  return { kind: rejectionCodes.has(code) ? 'rejected' : 'unknown', code, text };
 }
 
 function isTokenError(code: number, text: string): boolean {

@@ -1,5 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { nextBelow, utf8ToBytes } from '@quorate/base';
+import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { WatchRecord } from '../history/history.ts';
@@ -46,7 +46,7 @@ export class WatchClient {
   }
 
   start(): void {
-    this.open(this.drawRequest(0));
+    this.open(drawWatchRequest(this.deps.random, 0));
   }
 
   /** From now on the client keeps its watch open. */
@@ -77,20 +77,6 @@ export class WatchClient {
 
   requestProgress(): void {
     this.current?.stream.send(WatchRequest.create({ progressRequest: etcdserverpb.WatchProgressRequest.create({}) }));
-  }
-
-  private drawRequest(startRevision: number): etcdserverpb.WatchCreateRequest {
-    const { random } = this.deps;
-    const isPrefix = chance(random, 0.7);
-    return WatchCreateRequest.create({
-      key: isPrefix ? keyPrefix : utf8ToBytes(pick(random, allKeys)),
-      rangeEnd: isPrefix ? keyPrefixEnd : new Uint8Array(0),
-      startRevision: chance(random, 0.1) ? startRevision + nextBelow(random, 40) : startRevision,
-      prevKv: chance(random, 0.5),
-      progressNotify: chance(random, 0.3),
-      fragment: chance(random, 0.2),
-      filters: chance(random, 0.1) ? [nextBelow(random, 2)] : [],
-    });
   }
 
   private open(request: etcdserverpb.WatchCreateRequest): void {
@@ -163,7 +149,7 @@ export class WatchClient {
     if (!canceled) return;
     this.close(open);
     open.stream.cancel();
-    const next = compactRevision > 0 ? this.drawRequest(compactRevision + 1) : this.nextRequest(open);
+    const next = compactRevision > 0 ? drawWatchRequest(this.deps.random, compactRevision + 1) : this.nextRequest(open);
     this.runAfter(reopenMs, () => this.open(next));
   }
 
@@ -173,7 +159,8 @@ export class WatchClient {
     const resumesAfter = this.number % 2 === 0 ? completeHeaderOf : completeRevisionOf;
     let complete = 0;
     for (const { message } of responses) complete = Math.max(complete, resumesAfter(message));
-    if (complete === 0 || chance(random, 0.2)) return chance(random, 0.5) ? this.drawRequest(complete) : record.request;
+    if (complete === 0 || chance(random, 0.2))
+      return chance(random, 0.5) ? drawWatchRequest(random, complete) : record.request;
     return WatchCreateRequest.create({ ...record.request, startRevision: complete + 1 });
   }
 
@@ -189,6 +176,19 @@ export class WatchClient {
       if (!this.isStopped) action();
     });
   }
+}
+
+export function drawWatchRequest(random: Random, startRevision: number): etcdserverpb.WatchCreateRequest {
+  const isPrefix = chance(random, 0.7);
+  return WatchCreateRequest.create({
+    key: isPrefix ? keyPrefix : utf8ToBytes(pick(random, allKeys)),
+    rangeEnd: isPrefix ? keyPrefixEnd : new Uint8Array(0),
+    startRevision: chance(random, 0.1) ? startRevision + nextBelow(random, 40) : startRevision,
+    prevKv: chance(random, 0.5),
+    progressNotify: chance(random, 0.3),
+    fragment: chance(random, 0.2),
+    filters: chance(random, 0.1) ? [nextBelow(random, 2)] : [],
+  });
 }
 
 /** Returns the revision up to which a response is complete for a client that trusts the header, like `etcd3`. */

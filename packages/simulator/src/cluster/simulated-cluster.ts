@@ -154,6 +154,7 @@ export class SimulatedCluster {
           walShape: { segmentBytes: scenario.walSegmentBytes[index] ?? 65_536 },
           compactEveryEntries: scenario.compactEveryEntries[index] ?? 1_000,
           windowBytesMin: scenario.limits?.windowBytesMin,
+          watchLimits: scenario.watchLimits[index],
           shrinkSlackBytes: 32_768,
           sha1: deps.sha1,
           sha256: deps.sha256,

@@ -94,6 +94,8 @@ export class SimulatedNode implements ProcessScheduler {
   private running: RunningMember | undefined;
   private isExpected = false;
   private readonly downListeners = new Set<() => void>();
+  /** The paths of the methods to which the node has sent a successful response. */
+  readonly answeredMethods = new Set<string>();
   /** The time at which the current process started. */
   upSinceMs = 0;
   /** Tells whether the member serves peers and clients. */

@@ -1,6 +1,7 @@
 import { type CrashMode, nextBelow, type Random } from '@quorate/base';
 import type { CutKind } from '@quorate/simulated-io';
 import { between, chance, exponential, pick, sourceOf } from '@quorate/simulated-io';
+import { withAllRequests } from '../all-requests/draw-all-requests.ts';
 import { withLimits } from '../limits/draw-limits.ts';
 import type { Fault, Scenario } from '../scenario.ts';
 import { drawSlowScenario } from '../slow-members/draw-slow-scenario.ts';
@@ -24,6 +25,8 @@ export interface ScenarioLimits {
   readonly limits?: boolean;
   /** Makes the reports of the peer network inexact in the scenario of the seed. */
   readonly inexact?: boolean;
+  /** Chooses whether clients send all kinds of requests or the basic ones. By default the seed chooses. */
+  readonly requests?: 'all' | 'basic' | undefined;
 }
 
 /** The number of heartbeat intervals in an election timeout. */
@@ -34,6 +37,8 @@ const sendCrashRate = 0.15;
 const refusalRate = 0.15;
 /** The share of disks with the rules of Windows. */
 const windowsRate = 0.25;
+/** The share of scenarios with all kinds of requests. */
+const allRequestsRate = 0.5;
 /** The defaults of {@link ScenarioLimits}. */
 const defaults: ScenarioLimits = { operations: 400 };
 
@@ -42,8 +47,10 @@ export function drawScenario(seed: number, options: Partial<ScenarioLimits> = {}
   if (options.inexact === true)
     return { ...drawScenario(seed, { ...options, inexact: false }), hasInexactReports: true };
   if (options.limits === true) return withLimits(drawScenario(seed, { ...options, limits: false }));
-  const { operations, script, slow } = { ...defaults, ...options };
+  const { operations, script, slow, requests } = { ...defaults, ...options };
   if (slow === true) return drawSlowScenario(seed);
+  if (requests === 'all' || (requests === undefined && chance(sourceOf(seed, 'all requests'), allRequestsRate)))
+    return withAllRequests(drawScenario(seed, { ...options, requests: 'basic' }));
   const random = sourceOf(seed, 'scenario');
   const members = Math.max(script === undefined ? 1 : 3, pick(random, [1, 3, 3, 3, 3, 5]));
   const clients = 2 + nextBelow(random, 6);
@@ -60,6 +67,7 @@ export function drawScenario(seed: number, options: Partial<ScenarioLimits> = {}
     thinkMs,
     waitsForLeader: hasUsers || chance(random, 0.8),
     hasUsers,
+    hasAllRequests: false,
     writeProfile: 'default',
     shortTimeouts: false,
     watchers: 1 + nextBelow(random, 4),
@@ -74,6 +82,7 @@ export function drawScenario(seed: number, options: Partial<ScenarioLimits> = {}
     })),
     walSegmentBytes: Array.from({ length: members }, () => pick(random, [16_384, 65_536, 1_000_000])),
     compactEveryEntries: Array.from({ length: members }, () => pick(random, [5, 20, 1_000])),
+    watchLimits: Array.from({ length: members }, () => ({})),
     clockRates: Array.from({ length: members }, () => (chance(random, 0.3) ? between(random, 0.98, 1.02) : 1)),
     flags: Array.from({ length: members }, () => [...shared, ...drawOwnFlags(random)]),
     faults: drawFaults(random, members, durationMs, hasUsers),

@@ -3,14 +3,20 @@ import type { etcdserverpb } from '@quorate/api';
 /** A decoded request of the KV service. */
 export type KeyValueRequest =
   | { readonly method: 'put'; readonly message: etcdserverpb.PutRequest }
-  | { readonly method: 'range'; readonly message: etcdserverpb.RangeRequest }
+  /** With `isStream`, the client calls RangeStream. */
+  | { readonly method: 'range'; readonly message: etcdserverpb.RangeRequest; readonly isStream?: boolean }
   | { readonly method: 'delete'; readonly message: etcdserverpb.DeleteRangeRequest }
   | { readonly method: 'txn'; readonly message: etcdserverpb.TxnRequest }
   | { readonly method: 'compact'; readonly message: etcdserverpb.CompactionRequest };
 
 export type KeyValueResponse =
   | { readonly method: 'put'; readonly message: etcdserverpb.PutResponse }
-  | { readonly method: 'range'; readonly message: etcdserverpb.RangeResponse }
+  /** The `message` of a RangeStream is the sum of its `parts`. */
+  | {
+      readonly method: 'range';
+      readonly message: etcdserverpb.RangeResponse;
+      readonly parts?: readonly etcdserverpb.RangeResponse[];
+    }
   | { readonly method: 'delete'; readonly message: etcdserverpb.DeleteRangeResponse }
   | { readonly method: 'txn'; readonly message: etcdserverpb.TxnResponse }
   | { readonly method: 'compact'; readonly message: etcdserverpb.CompactionResponse };
@@ -39,6 +45,21 @@ export interface Operation {
   /** The time of the response; Infinity for an unknown outcome. */
   readonly returnedMs: number;
   readonly outcome: Outcome;
+}
+
+/** A call of a lock, an election or an administrator. Times are those of the simulation, in milliseconds. */
+export interface CallRecord<Request = unknown, Response = unknown> {
+  readonly client: string;
+  readonly member: string;
+  /** The gRPC path of the method. */
+  readonly path: string;
+  readonly request: Request;
+  /** A unary call has one response or an error. A stream may have both. */
+  readonly responses: readonly Response[];
+  readonly error: string | undefined;
+  readonly invokedMs: number;
+  /** The time of the last response, of the error or of the timeout. */
+  readonly returnedMs: number;
 }
 
 /** A watch from its creation to its end, on one stream to one member. */

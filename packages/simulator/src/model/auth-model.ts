@@ -14,10 +14,19 @@ export interface Caller {
 
 type Access = 'read' | 'write';
 
-interface Grant {
+export interface Grant {
   readonly key: string;
   readonly rangeEnd: string;
   readonly type: authpb.PermissionType;
+}
+
+/** A copy of the state of the model. */
+export interface AuthState {
+  readonly isEnabled: boolean;
+  readonly revision: number;
+  /** Maps each user to its roles. */
+  readonly users: ReadonlyMap<string, readonly string[]>;
+  readonly roles: ReadonlyMap<string, readonly Grant[]>;
 }
 
 /**
@@ -30,6 +39,11 @@ export class AuthModel {
   /** Maps each user to its roles. */
   private readonly users = new Map<string, Set<string>>();
   private readonly roles = new Map<string, readonly Grant[]>();
+
+  get state(): AuthState {
+    const users = new Map([...this.users].map(([name, roles]) => [name, [...roles]]));
+    return { isEnabled: this.isEnabled, revision: this.revision, users, roles: new Map(this.roles) };
+  }
 
   /** Applies a log entry that changes users or roles. Only the state shows whether the change was rejected. */
   apply(request: etcdserverpb.InternalRaftRequest, caller: Caller): void {

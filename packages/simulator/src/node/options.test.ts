@@ -38,3 +38,10 @@ const wrong: readonly [args: string[], message: RegExp][] = [
 test('invalid options are rejected with a clear message', () => {
   for (const [args, message] of wrong) assert.throws(() => readOptions(args), { message }, args.join(' '));
 });
+
+test('--requests takes all or basic, and only for drawn scenarios', () => {
+  assert.equal(readOptions([]).requests, undefined);
+  assert.equal(readOptions(['--requests', 'all', '--limits']).requests, 'all');
+  assert.throws(() => readOptions(['--requests', 'some']), /requires all or basic/);
+  assert.throws(() => readOptions(['--requests', 'all', '--slow']), /cannot be used with/);
+});

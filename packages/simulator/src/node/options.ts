@@ -10,6 +10,7 @@ export const usage = `npm run sim -- [options]
   --slow           runs short scenarios with slow and dead members, and checks their times
   --limits         adds write limits and a small window of proposals to the scenarios
   --inexact        lets members learn late, never or wrongly of lost messages and connections
+  --requests KIND  all: clients send every kind of request; basic: only the common kinds (the seed chooses)
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -36,6 +37,7 @@ const options = {
   slow: { type: 'boolean', default: false },
   limits: { type: 'boolean', default: false },
   inexact: { type: 'boolean', default: false },
+  requests: { type: 'string' },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
   minutes: { type: 'string' },
@@ -63,7 +65,7 @@ export function readOptions(args: readonly string[]) {
     );
   if (values.slow && (isModel || (scenario ?? values.script) !== undefined))
     throw new Error('--slow cannot be used with a model test, --scenario or --script');
-  for (const name of ['limits', 'inexact'] as const) {
+  for (const name of ['limits', 'inexact', 'requests'] as const) {
     if (values[name] && (isModel || values.slow || scenario !== undefined))
       throw new Error(`--${name} cannot be used with a model test, --slow or --scenario`);
   }
@@ -79,6 +81,7 @@ export function readOptions(args: readonly string[]) {
     operations: count('operations', values.operations, 1),
     jobs: count('jobs', values.jobs, 1),
     everyCrash: everyCrash === undefined ? undefined : count('every-crash', everyCrash, 1),
+    requests: values.requests === undefined ? undefined : requestsOf(values.requests),
     script: values.script === undefined ? undefined : scriptOf(values.script),
     seed: seed === undefined ? undefined : count('seed', seed, 0),
     minutes: minutes === undefined ? undefined : duration(minutes),
@@ -90,6 +93,11 @@ function count(name: string, text: string, min: number): number {
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < min)
     throw new Error(`--${name} requires an integer of at least ${min}, not '${text}'`);
   return value;
+}
+
+function requestsOf(text: string): 'all' | 'basic' {
+  if (text !== 'all' && text !== 'basic') throw new Error(`--requests requires all or basic, not '${text}'`);
+  return text;
 }
 
 function scriptOf(text: string): ScriptName {
