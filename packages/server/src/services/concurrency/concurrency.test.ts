@@ -116,6 +116,42 @@ test('candidates win an election in order, and only the leader changes its value
   assert.equal(await valueNow(), 'other');
 });
 
+test('the calls of an ended candidacy do not touch a later candidacy with the same key', async (t) => {
+  const client = await startWithLeases(t, 1n);
+  const { leader: ended } = await client.call(Campaign, { name, lease: 1n, value: utf8ToBytes('old') });
+  await client.call(Resign, { leader: ended });
+  const { leader } = await client.call(Campaign, { name, lease: 1n, value: utf8ToBytes('new') });
+  assert.ok(leader !== undefined);
+  assert.deepEqual(leader.key, ended?.key);
+  const { kv } = await client.call(Leader, { name });
+  for (const wrong of [ended, { ...leader, rev: leader.rev + 1 }, { ...leader, rev: 0 }]) {
+    assert.equal(await errorOf(client.call(Proclaim, { leader: wrong, value: name })), 'Unknown: election: not leader');
+    await client.call(Resign, { leader: wrong });
+    assert.deepEqual((await client.call(Leader, { name })).kv, kv);
+  }
+});
+
+test('a leader keeps its lease when it proclaims, and can resign afterwards', async (t) => {
+  const client = await startWithLeases(t, 1n);
+  const { leader } = await client.call(Campaign, { name, lease: 1n });
+  for (const value of ['one', 'two']) await client.call(Proclaim, { leader, value: utf8ToBytes(value) });
+  assert.equal((await client.call(Leader, { name })).kv?.lease, 1n);
+  await client.call(Resign, { leader });
+  assert.deepEqual(await client.keys(), []);
+});
+
+test('an unlock deletes only its own key, also when it is repeated after the next client has got the lock', async (t) => {
+  // The key of the first lease is a prefix of the key of the second lease.
+  const client = await startWithLeases(t, 0x1n, 0x10n);
+  const { key } = await client.call(Lock, { name, lease: 0x1n });
+  const next = client.call(Lock, { name, lease: 0x10n });
+  await client.queued(2);
+  await client.call(Unlock, { key });
+  await next;
+  await client.call(Unlock, { key });
+  assert.deepEqual(await client.keys(), ['q/10']);
+});
+
 test('an observer receives the leader, its new values and the next leaders', async (t) => {
   const client = await startWithLeases(t, 1n, 2n);
   const received: string[] = [];
