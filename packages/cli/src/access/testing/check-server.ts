@@ -29,22 +29,26 @@ export async function checkServer(
   const proxy = await startProxy(config, silentLogger);
   const ofRoot = connectGrpc(address);
   const users = new Users(ofRoot);
-  const check = (name: string, connection: Connection, differences: readonly Difference[]): Promise<void> =>
-    t.test(name, async () => {
-      const problems = await runTable(connection, users, differences).finally(() => connection.close());
-      assert.deepEqual(problems, []);
-    });
+  const proxied = [...ofProxy, ...byGrpc];
+  const runs: [string, Connection, readonly Difference[]][] = [
+    ['by gRPC', connectGrpc(address), byGrpc],
+    ['by JSON', connectJson(address), byJson],
+    ['through the proxy, with the metadata token', connectGrpc(proxy.address), proxied],
+    ['through the proxy, with the metadata authorization', connectGrpc(proxy.address, 'authorization'), proxied],
+  ];
+  const disconnect = (): void => {
+    ofRoot.close();
+    for (const [, connection] of runs) connection.close();
+  };
+  // A handler that throws never responds, so the test would otherwise wait until its timeout.
+  process.on('uncaughtExceptionMonitor', disconnect);
   try {
     await users.create();
-    await check('by gRPC', connectGrpc(address), byGrpc);
-    await check('by JSON', connectJson(address), byJson);
-    for (const name of ['token', 'authorization'] as const)
-      await check(`through the proxy, with the metadata ${name}`, connectGrpc(proxy.address, name), [
-        ...ofProxy,
-        ...byGrpc,
-      ]);
+    for (const [name, connection, differences] of runs)
+      await t.test(name, async () => assert.deepEqual(await runTable(connection, users, differences), []));
   } finally {
-    ofRoot.close();
+    process.off('uncaughtExceptionMonitor', disconnect);
+    disconnect();
     await proxy.stop();
   }
 }
