@@ -45,8 +45,7 @@ export async function runTable(
       }
       const context = await prepare(row);
       const { hash } = await users.asRoot(Hash, {});
-      const refused = callers.filter((caller) => !row.permitted.includes(caller));
-      await Promise.all(refused.map((caller) => check(row, path, { ...context, caller })));
+      for (const caller of callers) if (!row.permitted.includes(caller)) await check(row, path, { ...context, caller });
       if ((await users.asRoot(Hash, {})).hash !== hash) problems.push(`${row.name}: a refused call has changed data`);
       connection.cancelStreams();
     }

@@ -6,7 +6,7 @@
 //     reader   may read the prefix app/ and the key `single`
 //     writer   may write the prefix app/, but may not read it
 //     editor   has the roles of the reader and of the writer
-//     other    may read and write the prefix other/
+//     other    may read and write the prefix other/, and may read all keys from x on
 //     root     has the role root
 import { authpb, etcdserverpb, loadMethods, services } from '@quorate/api';
 import {
@@ -50,6 +50,7 @@ const { Campaign, Proclaim, Leader, Observe, Resign } = services.Election.method
 const Auth = services.Auth.methods;
 const Health = services.Health.methods;
 const { ACTIVATE, DEACTIVATE, GET } = etcdserverpb.AlarmAction;
+const { READ } = authpb.PermissionType;
 
 const noLease = withLeases();
 const emptyLease = withLeases([]);
@@ -87,7 +88,10 @@ const guest = { name: 'guest' };
 const guestRole = { role: 'guest' };
 const guestLogin = { ...guest, password };
 const roleOfGuest = { user: 'guest', ...guestRole };
-const readKey = { ...guest, perm: permission(authpb.PermissionType.READ, 'app/a') };
+const readKey = { ...guest, perm: permission(READ, 'app/a') };
+const noKey = { ...guest, perm: permission(READ, '') };
+const noRange = { ...guest, perm: permission(READ, 'app/a', 'app/a') };
+const badGrant: RowOptions = { ...withGuest(), fails: 'InvalidArgument: etcdserver: invalid auth management' };
 const withRole = withGuest((users) => users.asRoot(Auth.UserGrantRole, roleOfGuest));
 const withGrant = withGuest((users) => users.asRoot(Auth.RoleGrantPermission, readKey));
 const self = ({ caller }: Context) => ({ name: caller, password });
@@ -111,6 +115,9 @@ export const table: readonly Row[] = [
   row('-      -      -      -      -      -     yes', Range, 'of the key before the prefix', keys('app.')),
   row('-      -      -      -      -      -     yes', Range, 'of the key at the end of the prefix', keys('app0')),
   row('-      -      -      -      -      -     yes', Range, 'from a key on', fromKey),
+  row('-      -      -      -      -      yes   yes', Range, 'from x on', keys('x', '\0')),
+  row('-      -      yes    -      yes    -     yes', Range, 'that is empty', keys('app/b', 'app/b')),
+  row('-      -      yes    -      yes    -     yes', Range, 'that is inverted', keys('app/c', 'app/b')),
   row('-      -      -      -      -      -     yes', Range, 'of all keys', keys('\0', '\0')),
   row('-      -      yes    -      yes    -     yes', Range, 'of the single key', { key: singleKey }),
   row('-      -      -      -      -      -     yes', Range, 'of a longer key than the single key', keys('single\0')),
@@ -164,6 +171,7 @@ export const table: readonly Row[] = [
   row('-      -      yes    -      yes    -     yes', Watch, 'of the prefix', watch(prefix)),
   row('-      -      -      -      -      -     yes', Watch, 'past the prefix', watch(pastPrefix)),
   row('-      -      -      -      -      -     yes', Watch, 'from a key on', watch(fromKey)),
+  row('-      -      -      -      -      yes   yes', Watch, 'from x on', watch(keys('x', '\0'))),
   row('-      -      -      -      -      yes   yes', Watch, 'of another key', watch({ key: otherKey })),
 
   //   nobody forger reader writer editor other root
@@ -238,5 +246,7 @@ export const table: readonly Row[] = [
   row('-      -      -      -      -      -     yes', Auth.RoleList),
   row('-      -      -      -      -      -     yes', Auth.RoleDelete, '', guestRole, withGuest()),
   row('-      -      -      -      -      -     yes', Auth.RoleGrantPermission, '', readKey, withGuest()),
+  row('-      -      -      -      -      -     yes', Auth.RoleGrantPermission, 'without a key', noKey, badGrant),
+  row('-      -      -      -      -      -     yes', Auth.RoleGrantPermission, 'of an empty range', noRange, badGrant),
   row('-      -      -      -      -      -     yes', Auth.RoleRevokePermission, '', { ...guestRole, key }, withGrant),
 ];

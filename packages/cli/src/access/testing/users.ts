@@ -22,7 +22,7 @@ const permissionsOfRoles: Readonly<Record<string, readonly authpb.Permission[]>>
   root: [],
   read: [permission(READ, 'app/', 'app/m'), permission(READ, 'app/m', 'app0'), permission(READ, 'single')],
   write: [permission(WRITE, 'app/', 'app0')],
-  other: [permission(READWRITE, 'other/', 'other0')],
+  other: [permission(READWRITE, 'other/', 'other0'), permission(READ, 'x', '\0')],
 };
 
 const rolesOfUsers: Readonly<Record<Exclude<Caller, 'nobody' | 'forger'>, readonly string[]>> = {
