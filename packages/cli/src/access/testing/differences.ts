@@ -1,6 +1,7 @@
 // These are all the cells in which a server does not return the result of the table.
 import type { Difference } from './run-table.ts';
 
+/** Only a member of Quorate has this service (docs/spec/semantics.md#small-differences-from-etcd). */
 const unknownLoad: Difference = { rows: /^Load\./, result: 'Unimplemented: unknown service quorate.Load' };
 
 /** etcd ends a refused Observe without an error, while Quorate tells the caller why it gets no leader. */
@@ -10,9 +11,15 @@ const silentObserve: Difference = {
   result: 'no response',
 };
 
-/** Only Quorate has the service `quorate.Load` (docs/spec/semantics.md#small-differences-from-etcd). */
-export const ofEtcd: readonly Difference[] = [unknownLoad, silentObserve];
-export const ofEtcdByJson: readonly Difference[] = [{ ...unknownLoad, result: 'NotFound: Not Found' }, silentObserve];
+/** etcd has no limit for the requests that it proposes and then refuses (docs/spec/overload.md#requests). */
+const loggedRefusals: Difference = { rows: / a long (value|name)$/, isLogged: true };
+
+export const ofEtcd: readonly Difference[] = [unknownLoad, silentObserve, loggedRefusals];
+export const ofEtcdByJson: readonly Difference[] = [
+  { ...unknownLoad, result: 'NotFound: Not Found' },
+  silentObserve,
+  loggedRefusals,
+];
 
 /** Like the proxy of etcd, the proxy does not forward these methods. */
 export const ofProxy: readonly Difference[] = [

@@ -20,6 +20,8 @@ export interface RowOptions {
   readonly after?: Step;
   /** A permitted call fails with this status, which a server returns only after it has checked the permission. */
   readonly fails?: string;
+  /** The member refuses these callers before it proposes the request, so that they cannot fill the log. */
+  readonly unlogged?: readonly Caller[];
 }
 
 export interface Row extends RowOptions {

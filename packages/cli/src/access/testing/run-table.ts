@@ -4,7 +4,7 @@ import type { Context, Row } from './row.ts';
 import { table } from './table.ts';
 import { type Caller, callers, type Users } from './users.ts';
 
-const { Hash } = services.Maintenance.methods;
+const { Hash, Status } = services.Maintenance.methods;
 
 /** Describes cells whose result is not the one in the table. */
 export interface Difference {
@@ -12,7 +12,9 @@ export interface Difference {
   readonly rows: RegExp;
   /** By default, the difference concerns all callers. */
   readonly callers?: readonly Caller[];
-  readonly result: string;
+  readonly result?: string;
+  /** The server writes a refused request to its log, although the row forbids that. */
+  readonly isLogged?: true;
 }
 
 /** Runs all rows over a connection, and returns a line for each wrong result. */
@@ -25,16 +27,21 @@ export async function runTable(
   const problems: string[] = [];
   const prepare = async (row: Row): Promise<Omit<Context, 'caller'>> => {
     await row.before?.(users);
-    const status = row.before && (await users.asRoot(services.Maintenance.methods.Status, {}));
+    const status = row.before && (await users.asRoot(Status, {}));
     return { memberId: member.id, peerUrls: member.peerUrls, revision: status?.header?.revision ?? 0 };
   };
   const check = async (row: Row, path: string, context: Context): Promise<string> => {
     const { caller } = context;
     const call = { method: row.method, request: row.request(context), token: users.tokenOf(caller) };
+    const logIndex = async (): Promise<number> =>
+      row.unlogged?.includes(caller) ? (await users.asRoot(Status, {})).raftIndex : 0;
+    const indexBefore = await logIndex();
     const result = resultOf(await connection.send(path, call));
+    const isLogged = (await logIndex()) > indexBefore;
     const difference = differences.find((one) => one.rows.test(row.name) && (one.callers ?? callers).includes(caller));
     const expected = difference?.result ?? expectedResult(row, caller);
     if (result !== expected) problems.push(`${row.name}, as ${caller}: "${result}" instead of "${expected}"`);
+    if (isLogged && !difference?.isLogged) problems.push(`${row.name}, as ${caller}: the log has the request`);
     return result;
   };
   for (const row of table) {

@@ -65,6 +65,7 @@ const listKeys = { id, keys: true };
 const serializable = { key, serializable: true };
 const prevKv = { key, prevKv: true };
 const longPut = { key, value: longValue };
+const needsUser: RowOptions = { unlogged: ['nobody', 'forger'] };
 const comparedPut = { ...ifExists({ key }), ...txn(put({ key })) };
 const putsOfBoth = txn(put({ key }), put({ key: otherKey }));
 const leasedPut = txn(put({ key, lease }));
@@ -94,6 +95,11 @@ const noRange = { ...guest, perm: permission(READ, 'app/a', 'app/a') };
 const badGrant: RowOptions = { ...withGuest(), fails: 'InvalidArgument: etcdserver: invalid auth management' };
 const withRole = withGuest((users) => users.asRoot(Auth.UserGrantRole, roleOfGuest));
 const withGrant = withGuest((users) => users.asRoot(Auth.RoleGrantPermission, readKey));
+const longName = { name: 'n'.repeat(70_000) };
+const needsRoot: RowOptions = {
+  fails: 'FailedPrecondition: etcdserver: user name not found',
+  unlogged: ['nobody', 'forger', 'reader', 'writer', 'editor', 'other'],
+};
 const self = ({ caller }: Context) => ({ name: caller, password });
 const selfAsRoot = ({ caller }: Context) => ({ user: caller, role: 'root' });
 const disablesAuth: RowOptions = { after: (users) => users.enableAuth() };
@@ -125,7 +131,7 @@ export const table: readonly Row[] = [
   row('-      -      yes    -      yes    -     yes', RangeStream, 'of the prefix', prefix),
   row('-      -      -      -      -      -     yes', RangeStream, 'past the prefix', pastPrefix),
   row('-      -      -      yes    yes    -     yes', Put, 'of a key', { key }),
-  row('-      -      -      yes    yes    -     yes', Put, 'of a long value', longPut),
+  row('-      -      -      yes    yes    -     yes', Put, 'of a long value', longPut, needsUser),
   row('-      -      -      yes    yes    -     yes', Put, 'that keeps the value', { key, ignoreValue: true }, withKey),
   row('-      -      -      -      yes    -     yes', Put, 'with prev_kv', prevKv),
   row('-      -      -      -      -      -     yes', Put, 'of the single key', { key: singleKey }),
@@ -148,7 +154,7 @@ export const table: readonly Row[] = [
   row('-      -      -      -      -      -     yes', Txn, 'that reads past the prefix', txn(get(pastPrefix))),
   row('-      -      yes    -      yes    -     yes', Txn, 'that would read', orElse(get({ key }))),
   row('-      -      -      yes    yes    -     yes', Txn, 'that puts', txn(put({ key }))),
-  row('-      -      -      yes    yes    -     yes', Txn, 'that puts a long value', txn(put(longPut))),
+  row('-      -      -      yes    yes    -     yes', Txn, 'with a long value', txn(put(longPut)), needsUser),
   row('-      -      -      yes    yes    -     yes', Txn, 'that would put', orElse(put({ key }))),
   row('-      -      -      -      yes    -     yes', Txn, 'that puts with prev_kv', txn(put(prevKv))),
   row('-      -      -      yes    yes    -     yes', Txn, 'that deletes', txn(remove(prefix)), withKey),
@@ -233,6 +239,7 @@ export const table: readonly Row[] = [
   row('-      -      -      -      -      -     yes', Auth.UserAdd, '', guestLogin, withoutGuest),
   row('-      -      -      -      -      -     yes', Auth.UserGet, 'of a guest', guest, withGuest()),
   row('-      -      yes    yes    yes    yes   yes', Auth.UserGet, 'of the caller', self),
+  row('-      -      -      -      -      -     yes', Auth.UserGet, 'of a long name', longName, needsRoot),
   row('-      -      -      -      -      -     yes', Auth.UserList),
   row('-      -      -      -      -      -     yes', Auth.UserDelete, '', guest, withGuest()),
   row('-      -      -      -      -      -     yes', Auth.UserChangePassword, 'of a guest', guestLogin, withGuest()),
