@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { silentLogger } from '@quorate/base';
+import { waitUntil } from '@quorate/testing/network';
+import { readProxyFlags } from '../../grpc-proxy/proxy-flags.ts';
+import { startProxy } from '../../grpc-proxy/start-proxy.ts';
+import { type Connection, connectGrpc, connectJson, readPage } from './connections.ts';
+import { ofProxy } from './differences.ts';
+import { type Difference, runTable } from './run-table.ts';
+import { Users } from './users.ts';
+
+/**
+ * Runs the table against a new cluster with one member: by gRPC, by JSON, and through Quorate's proxy. The proxy of
+ * etcd is no reference, because it returns cached ranges to any caller and loses the codes of errors.
+ */
+export async function checkServer(
+  t: TestContext,
+  address: string,
+  {
+    byGrpc = [],
+    byJson = [],
+  }: { readonly byGrpc?: readonly Difference[]; readonly byJson?: readonly Difference[] } = {},
+): Promise<void> {
+  // The member stores the cluster version by itself, which would look like the effect of a refused call.
+  const hasVersion = async (): Promise<boolean> => !(await readPage(address, '/version')).includes('not_decided');
+  await waitUntil('the cluster version', Number.POSITIVE_INFINITY, hasVersion);
+  const config = readProxyFlags(['start', `--endpoints=${address}`, '--listen-addr=127.0.0.1:0']);
+  assert.ok(!('text' in config));
+  const proxy = await startProxy(config, silentLogger);
+  const ofRoot = connectGrpc(address);
+  const users = new Users(ofRoot);
+  const proxied = [...ofProxy, ...byGrpc];
+  const runs: [string, Connection, readonly Difference[]][] = [
+    ['by gRPC', connectGrpc(address), byGrpc],
+    ['by JSON', connectJson(address), byJson],
+    ['through the proxy, with the metadata token', connectGrpc(proxy.address), proxied],
+    ['through the proxy, with the metadata authorization', connectGrpc(proxy.address, 'authorization'), proxied],
+  ];
+  const disconnect = (): void => {
+    ofRoot.close();
+    for (const [, connection] of runs) connection.close();
+  };
+  // A handler that throws never responds, so the test would otherwise wait until its timeout.
+  process.on('uncaughtExceptionMonitor', disconnect);
+  try {
+    await users.create();
+    for (const [name, connection, differences] of runs)
+      await t.test(name, async () => assert.deepEqual(await runTable(connection, users, differences), []));
+  } finally {
+    process.off('uncaughtExceptionMonitor', disconnect);
+    disconnect();
+    await proxy.stop();
+  }
+}
