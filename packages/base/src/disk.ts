@@ -10,6 +10,13 @@ export type DiskErrorCode = 'disk/not-found' | 'disk/exists' | 'disk/no-space' |
 export const isUnreadable = (error: unknown): boolean =>
   ['io/EIO', 'io/EBADMSG', 'io/EILSEQ'].some((code) => hasCode(error, code));
 
+/** Is the data of the error of an operation that changes a file or a directory. */
+export const failedChange = 'failed-change';
+
+/** Tells whether the disk has refused a write, a sync or another change. That says nothing about the existing data. */
+export const isFailedChange = (error: unknown): boolean =>
+  error instanceof CodedError && (error.data === failedChange || isFailedChange(error.cause));
+
 const failedSync = 'failed-sync';
 
 /** Returns the error of a sync that has found no space. Data of earlier writes may be lost. */

@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 import { allocateUnsafe, concatBytes } from './bytes.ts';
 import type { Disk, DiskFile, OpenOptions } from './disk.ts';
-import { noSpaceInSync } from './disk.ts';
+import { failedChange, noSpaceInSync } from './disk.ts';
 import { CodedError } from './errors.ts';
 import { type InspectedFile, MemoryContent } from './memory-disk-content.ts';
 import { nextBelow, type Random } from './random.ts';
@@ -350,7 +350,10 @@ export class MemoryDisk implements Disk {
     this.checkRunning(incarnation);
     this.counts.set(operation, this.operations(operation) + 1);
     const fault = this.onOperation?.(operation, path);
-    if (fault === 'fail') throw new CodedError('io/EIO', `${operation} ${path}: injected failure`);
+    if (fault === 'fail') {
+      const isChange = !['open', 'read', 'list', 'lock', 'close'].includes(operation);
+      throw new CodedError('io/EIO', `${operation} ${path}: injected failure`, isChange ? { data: failedChange } : {});
+    }
     if (fault === 'no-space' || (fault === 'no-more-blocks' && operation !== 'write')) throw noSpace(operation, path);
     return fault;
   }

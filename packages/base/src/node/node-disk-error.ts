@@ -1,4 +1,4 @@
-import { CodedError, hasCode, messageOf, noSpaceInSync } from '@quorate/base';
+import { CodedError, failedChange, hasCode, messageOf, noSpaceInSync } from '@quorate/base';
 
 const codes: Readonly<Record<string, string>> = {
   ENOENT: 'disk/not-found',
@@ -13,9 +13,13 @@ const codes: Readonly<Record<string, string>> = {
  */
 export function diskError(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
-  const { code, message } = error as { code?: unknown; message?: unknown };
+  const { code, message, syscall } = error as { code?: unknown; message?: unknown; syscall?: unknown };
   const name = typeof code === 'string' ? code : 'UNKNOWN';
-  return new CodedError(codes[name] ?? `io/${name}`, String(message), { cause: error });
+  const isChange = /write|sync|truncate|rename|link|mkdir|rmdir/.test(String(syscall));
+  return new CodedError(codes[name] ?? `io/${name}`, String(message), {
+    cause: error,
+    ...(isChange && { data: failedChange }),
+  });
 }
 
 /** Converts the error of a sync. */

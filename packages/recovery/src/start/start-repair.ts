@@ -1,4 +1,4 @@
-import { CodedError, findDamage, isUnreadable, messageOf } from '@quorate/base';
+import { CodedError, findDamage, isFailedChange, isUnreadable, messageOf } from '@quorate/base';
 import { type DataDirectoryLayout, damagedPageIn, hasMemberData, hasSeparateLog } from '@quorate/storage';
 import { recoverAdvice } from '../directory/advice.ts';
 import { sizeOf } from '../directory/check-space.ts';
@@ -68,8 +68,12 @@ export class StartRepair {
     const [cause, examine] = [findDamage(failure)?.text ?? messageOf(failure), () => this.examine(damage)];
     const mayHaveBits = damagedPageIn(failure) !== undefined && !this.done.hasRestoredBits;
     const first = { ...(await examine()), bits: mayHaveBits ? ('untried' as const) : undefined };
-    // After other damage, the autopilot waits for the other members.
-    const may = { ...options, replaces: options.replaces && mayHaveBits };
+    // After other damage, the autopilot waits for the other members. A failed write is no reason to drop the history.
+    const may = {
+      ...options,
+      replaces: options.replaces && mayHaveBits,
+      ...(isFailedChange(failure) && { onlyHeals: true }),
+    };
     const { plan, findings } = await driveRepair(first, may, {
       askMembers: deps.askMembers,
       restoreBits: deps.restoreBits,

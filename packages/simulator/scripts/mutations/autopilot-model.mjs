@@ -98,7 +98,7 @@ export const autopilotModel = [
     name: 'a moved member sends at once',
     why: 'A copy of a directory acknowledges entries in the name of its original.',
     detectedAt: 4,
-    edits: [edit('address/copy-check.js', 'if (this.isMoved)', 'if (false)')],
+    edits: [edit('address/copy-check.js', 'if (this.isMoved || this.isIndirect)', 'if (false)')],
   },
   {
     name: 'a moved member needs no witness',
