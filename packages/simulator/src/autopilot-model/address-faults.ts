@@ -60,9 +60,9 @@ export class AddressFaults {
       applied() {},
       opened() {},
     };
-    cluster.onReceived = (from, to) => {
+    cluster.onReceived = (from, to, senderOpenedMs) => {
       checkSilence(from !== copy.disk, 'delivers');
-      onReceived(from, to);
+      onReceived(from, to, senderOpenedMs);
     };
     // The copy replays entries that its database already has.
     piloted.history.agreement.passed(copy.name, Number.MAX_SAFE_INTEGER);

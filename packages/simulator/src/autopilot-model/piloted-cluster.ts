@@ -29,6 +29,8 @@ export class PilotedCluster {
   isCalm = false;
   private readonly commonFlags: readonly string[];
   private readonly histories = new WeakMap<SimulatedDisk, History>();
+  /** A message of an earlier process can arrive after its disk has begun another history. */
+  private readonly formerHistories = new WeakMap<SimulatedDisk, { history: History; endedMs: number }>();
 
   constructor(seed: number, deps: SimulationDeps) {
     const random = sourceOf(seed, 'autopilot');
@@ -41,8 +43,10 @@ export class PilotedCluster {
     this.cluster = new SimulatedCluster(scenario, deps);
     this.history = new History('the first cluster', this.cluster.violations);
     this.cluster.checkersOf = ({ disk }) => this.historyOf(disk);
-    this.cluster.onReceived = (from, to) => {
-      const [sender, receiver] = [this.historyOf(from), this.historyOf(to)];
+    this.cluster.onReceived = (from, to, senderOpenedMs) => {
+      const former = this.formerHistories.get(from);
+      const sender = former !== undefined && senderOpenedMs < former.endedMs ? former.history : this.historyOf(from);
+      const receiver = this.historyOf(to);
       if (sender !== receiver) this.check('two clusters', false, `a member of ${sender.name} acts in ${receiver.name}`);
     };
     this.founders = this.cluster.nodes.slice(0, pick(random, [1, 2, 3, 3, 3, 3, 4]));
@@ -77,6 +81,7 @@ export class PilotedCluster {
 
   /** Lets the disk of a node begin another history. */
   assign({ disk }: SimulatedNode, history: History): void {
+    this.formerHistories.set(disk, { history: this.historyOf(disk), endedMs: this.cluster.scheduler.nowMs });
     this.histories.set(disk, history);
   }
 

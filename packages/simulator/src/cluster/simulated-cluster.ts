@@ -4,6 +4,7 @@ import {
   Network,
   type RunSteps,
   Scheduler,
+  type SimulatedDisk,
   sourceOf,
   Trace,
   type TraceDigest,
@@ -14,13 +15,7 @@ import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';
 import type { Violation } from '../history/history.ts';
 import { InexactReports } from '../network/inexact-reports.ts';
-import {
-  type PeerNetworks,
-  type PeerObserver,
-  peerClientOf,
-  redialMs,
-  SimulatedPeerNetwork,
-} from '../network/simulated-peer-network.ts';
+import { type PeerNetworks, peerClientOf, redialMs, SimulatedPeerNetwork } from '../network/simulated-peer-network.ts';
 import type { Scenario } from '../scenario.ts';
 import { type DownCause, SimulatedNode } from './simulated-node.ts';
 import { SuspectNodes } from './suspect-nodes.ts';
@@ -91,7 +86,7 @@ export class SimulatedCluster {
   /** The cluster calls it with every message between members, before it sends the message. */
   onSent: (message: Message) => void = () => {};
   /** The cluster calls it with the disks of the two members whenever one accepts a raft message of the other. */
-  onReceived: PeerObserver['received'] = () => {};
+  onReceived: (from: SimulatedDisk, to: SimulatedDisk, senderOpenedMs: number) => void = () => {};
   onHealing: (node: SimulatedNode) => void = () => {};
   /** Returns the checkers for the member of a node. They differ where the nodes run several clusters. */
   checkersOf: (node: SimulatedNode) => Pick<SimulatedCluster, 'agreement' | 'elections'> = () => this;
@@ -134,8 +129,9 @@ export class SimulatedCluster {
         trace: this.trace,
         seed: scenario.seed,
         memberDepsOf: (node, clock, random) => ({
-          connect: (source) =>
-            new SimulatedPeerNetwork(
+          connect: (source) => {
+            const openedMs = this.scheduler.nowMs;
+            return new SimulatedPeerNetwork(
               network,
               node,
               source,
@@ -143,10 +139,11 @@ export class SimulatedCluster {
               this.peerNetworks,
               {
                 maySend: (message) => this.checkMessage(node, message),
-                received: (from, to) => this.onReceived(from, to),
+                received: (from, to) => this.onReceived(from, to, openedMs),
               },
               scenario.hasInexactReports === true ? new InexactReports(clock, random) : undefined,
-            ),
+            );
+          },
           peerClient: peerClientOf(network, node, nodeAt, scenario.trial?.name.startsWith('etcd-') === true),
           resolver: { resolve: (host) => Promise.reject(new CodedError('dns/not-found', `no such host: ${host}`)) },
           tokens: new SimpleTokens({ clock, random }, tokenTtlMs),
