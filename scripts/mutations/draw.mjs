@@ -1,101 +1,107 @@
-// Draws mutations at random from the code that decides about data, access and leases, and prints how many of them the
-// tests detect. A seed draws the same mutations as long as that code is unchanged.
+// Draws mutations at random from the code that handles data or access, and prints how many of them the tests detect. A
+// seed draws the same mutations as long as that code is unchanged.
 //
-//     npm run mutations -- --count 50 --seed 2
+//     npm run mutations -- --count 50 --seed 2          the score of `npm test`
+//     npm run mutations -- --count 50 --seed 2 --slow   also that of the long tests and the short suites
 //     npm run mutations -- --count 50 --seed 2 7 31     runs only these two of them
-import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { nextBelow, SeededRandom } from '@quorate/base';
+import { groupBy, nextBelow, SeededRandom } from '@quorate/base';
 import { root } from '../checkout.mjs';
 import { isLongTest, testFiles } from '../test-files.mjs';
-import { candidatesOf } from './candidates.mjs';
+import { MutatedCopy, testCommand } from './mutated-copy.mjs';
 import { Controls, describeOutcome, runMutant } from './run-mutant.mjs';
+import { mutationsIn } from './scope.mjs';
+import { sift } from './sift.mjs';
 
-/** Each folder has a pattern for its modules, and the tests that run after those beside the module. */
-const areas = {
-  'state-machine/src/auth': [/./, 'state-machine/src/auth', 'state-machine/src/apply', 'server/src/services'],
-  'state-machine/src/lease': [/./, 'state-machine/src/lease', 'state-machine/src/apply', 'server/src/services'],
-  'state-machine/src/apply': [
-    /^(applier|entry-checks|quota|alarm-store)\./,
-    'state-machine/src/apply',
-    'server/src/services',
-  ],
-  'state-machine/src/mvcc': [/^(txn|compactor)\./, 'state-machine/src/mvcc', 'state-machine/src/apply'],
-  'server/src/auth': [/^(initial-auth|\w+-tokens)\./, 'server/src/auth', 'server/src/start/initial-auth'],
-  'recovery/src/plan': [/^plan-/],
-  'recovery/src/healing': [/^plan-/, 'server/src/healing/healing'],
-  'autopilot/src/start': [/^(decide|prove)-/, 'autopilot/src/start'],
-  'backup/src/job': [/^retention\./],
-  'client/src/locks': [/^(task-guard|guarded-leadership|run-locked)\./, 'client/src/locks'],
+const goals = { quick: 0.75, slow: 0.92 };
+const groupSizeMax = 16;
+/** These are the suites of `.ci/run` that measure no times. */
+const shortSuites = 'grpc watch auth proxy gateway kill tls mixed agreement autopilot backup damage full-disk';
+const suiteCommand = (/** @type {string} */ name) => ({
+  args: ['conformance/dist/main.js', '--suite', name, '--quick'],
+  silenceMsMax: 300_000,
+});
+const commands = {
+  quick: [testCommand([], 90_000)],
+  slow: [testCommand(['--long'], 300_000), ...shortSuites.split(' ').map(suiteCommand)],
 };
-const goal = 0.9;
-const processorMsMax = 60_000;
 
 const { values, positionals } = parseArgs({
-  options: { count: { type: 'string', default: '50' }, seed: { type: 'string', default: '1' } },
+  options: {
+    count: { type: 'string', default: '50' },
+    seed: { type: 'string', default: '1' },
+    slow: { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 });
-const packages = join(root, 'packages');
-
-const candidates = Object.entries(areas).flatMap(([folder, [pattern, ...tested]]) =>
-  readdirSync(join(packages, folder))
-    .filter((name) => /^[\w-]+\.ts$/.test(name) && /** @type {RegExp} */ (pattern).test(name))
-    .sort()
-    .flatMap((name) => {
-      const file = `${folder.replace('/src/', '/dist/')}/${name.replace(/ts$/, 'js')}`;
-      const paths = [`${folder}/${name}`, ...tested.map(String)];
-      return candidatesOf(file, readFileSync(join(packages, file), 'utf8')).map((one) => ({ ...one, paths }));
-    }),
-);
-
-/** Returns the test files for each process: the quick tests of each path, and then each long test. */
-function runsOf(/** @type {string[]} */ paths) {
-  const groups = paths.map((path) => testFiles(root, join(packages, path)));
-  const quick = groups.map((files, i) =>
-    files.filter((file) => !isLongTest(file) && !groups.slice(0, i).flat().includes(file)),
-  );
-  return [...quick, ...[...new Set(groups.flat().filter(isLongTest))].map((file) => [file])].filter(
-    ({ length }) => length > 0,
-  );
-}
-
-const controls = new Controls();
-
-/** @param {(typeof candidates)[number]} mutation */
-async function check({ file, from, to, paths }) {
-  /** @type {import('./run-mutant.mjs').Outcome} */
-  let result = { kind: 'passed', runs: 0 };
-  for (const tests of runsOf(paths)) {
-    const checks = { tests, processorMsMax, silenceMsMax: 90_000 };
-    const outcome = await controls.confirm(await runMutant({ ...checks, edits: [{ file, from, to }] }), checks);
-    if (outcome.kind === 'detected' || 'throws' in outcome) return outcome;
-    // A test that does not load the module says nothing about it.
-    if (outcome.kind === 'inconclusive') result = outcome;
-  }
-  return result;
-}
-
-const random = new SeededRandom(Number(values.seed));
+const [candidates, random] = [mutationsIn(root), new SeededRandom(Number(values.seed))];
+console.log(`drawing ${values.count} of ${candidates.length} mutations`);
 const drawn = Array.from({ length: Number(values.count) }, (_, i) => ({
   number: i + 1,
-  mutation: candidates.splice(nextBelow(random, candidates.length), 1)[0],
+  ...candidates.splice(nextBelow(random, candidates.length), 1)[0],
 })).filter(({ number }) => positionals.length === 0 || positionals.includes(String(number)));
 
-const queue = drawn.values();
-let detected = 0;
-/** A mutation that throws in its own line is too easy to detect, and does not count. */
-let counted = drawn.length;
-async function work() {
-  for (const { number, mutation } of queue) {
-    const outcome = await check(mutation);
-    if (outcome.kind === 'detected') detected++;
-    if ('throws' in outcome) counted--;
-    const change = outcome.kind === 'detected' ? '' : `\n    - ${mutation.line}\n    + ${mutation.changed}`;
-    console.log(`${number} ${mutation.file}: ${describeOutcome(outcome)}${change}`);
-  }
+/** @typedef {(typeof drawn)[number]} Drawn */
+/** A mutation that throws in its own line is too easy to detect. It is `broken`, and does not count. */
+const results = /** @type {Map<Drawn, 'quick' | 'slow' | 'broken'>} */ (new Map());
+const survivors = () => drawn.filter((one) => !results.has(one));
+
+/** @param {Drawn} mutation @param {'quick' | 'slow' | 'broken'} result @param {string} text */
+function record(mutation, result, text) {
+  results.set(mutation, result);
+  console.log(`${mutation.number} ${mutation.source}: ${text}`);
 }
-await Promise.all(Array.from({ length: availableParallelism() }, work));
-console.log(`the tests have detected ${detected} of ${counted} mutations`);
-process.exitCode = detected >= goal * counted ? 0 : 1;
+
+/** The quick tests in the folder of a module detect many mutations, and need no new build. */
+async function runNearTests() {
+  const [controls, queue] = [new Controls(), drawn.values()];
+  async function work() {
+    for (const mutation of queue) {
+      const tests = testFiles(root, join(root, 'packages', dirname(mutation.source))).filter((one) => !isLongTest(one));
+      if (tests.length === 0) continue;
+      const checks = { tests, processorMsMax: 30_000, silenceMsMax: 30_000 };
+      const outcome = await controls.confirm(await runMutant({ ...checks, edits: [mutation] }), checks);
+      if ('throws' in outcome) record(mutation, 'broken', describeOutcome(outcome));
+      else if (outcome.kind === 'detected') record(mutation, 'quick', describeOutcome(outcome));
+    }
+  }
+  await Promise.all(Array.from({ length: availableParallelism() }, work));
+}
+
+/** Two mutations of one module could hide each other, so they get different groups. @param {Drawn[]} mutations */
+function groupsOf(mutations) {
+  /** @type {Drawn[][]} */
+  const groups = [];
+  for (const one of mutations) {
+    const group = groups.find((all) => all.length < groupSizeMax && all.every(({ file }) => file !== one.file));
+    if (group === undefined) groups.push([one]);
+    else group.push(one);
+  }
+  return groups;
+}
+
+/** @param {string} name @param {Drawn[]} mutations */
+function printScore(name, mutations) {
+  const count = (/** @type {string} */ result) => mutations.filter((one) => results.get(one) === result).length;
+  const all = values.slow ? `, and all tests ${count('quick') + count('slow')}` : '';
+  console.log(`${name}: of ${mutations.length - count('broken')} mutations, npm test detects ${count('quick')}${all}`);
+}
+
+await runNearTests();
+const copy = new MutatedCopy(root);
+process.on('exit', () => copy.close());
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+for (const tier of /** @type {('quick' | 'slow')[]} */ (values.slow ? ['quick', 'slow'] : ['quick']))
+  for (const command of commands[tier])
+    for (const group of groupsOf(survivors()))
+      for (const [mutation, text] of await sift(group, command, (...run) => copy.run(...run)))
+        record(mutation, tier, `${tier} tests: ${text}`);
+
+for (const { number, source, line, changed } of survivors())
+  console.log(`${number} ${source}: NOT DETECTED\n    - ${line}\n    + ${changed}`);
+for (const [name, own] of groupBy(drawn, ({ source }) => source.split('/')[0])) printScore(name, own);
+printScore('total', drawn);
+const counted = drawn.filter((one) => results.get(one) !== 'broken').length;
+process.exitCode = survivors().length <= (1 - goals[values.slow ? 'slow' : 'quick']) * counted ? 0 : 1;

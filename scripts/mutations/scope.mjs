@@ -1,0 +1,38 @@
+// Names the code from which random mutations are drawn. A new file of these packages is included by default.
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { candidatesOf } from './candidates.mjs';
+
+const packages = [
+  ...['server', 'state-machine', 'replica', 'storage', 'bbolt', 'transport', 'gateway', 'proxy', 'tls'],
+  ...['recovery', 'autopilot', 'backup', 'client'],
+];
+
+/** These files handle neither data nor access. */
+const leftOut = {
+  'tests and their helpers': /\.test\.ts$|\/(?:testing|simulation)\//,
+  declarations: /\.d\.ts$/,
+  'help texts': /\/help\.ts$/,
+  'metrics, traces and profiles': /metrics[/.-]|\/tracing[/-]|\/profile-pages\.ts$/,
+};
+
+/**
+ * `file` is the compiled module and `source` is its source, both relative to `packages`.
+ * @typedef {ReturnType<typeof candidatesOf>[number] & { source: string }} Mutation
+ */
+
+/** Returns the sources in the scope, relative to `packages`. @param {string} root the checkout */
+export const sourcesIn = (root) =>
+  packages.flatMap((name) =>
+    readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
+      .map((path) => `${name}/src/${path.replaceAll('\\', '/')}`)
+      .filter((path) => path.endsWith('.ts') && !Object.values(leftOut).some((pattern) => pattern.test(path)))
+      .sort(),
+  );
+
+/** @param {string} root a built checkout @returns {Mutation[]} */
+export const mutationsIn = (root) =>
+  sourcesIn(root).flatMap((source) => {
+    const file = source.replace('/src/', '/dist/').replace(/ts$/, 'js');
+    return candidatesOf(file, readFileSync(join(root, 'packages', file), 'utf8')).map((one) => ({ ...one, source }));
+  });
