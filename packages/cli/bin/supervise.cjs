@@ -34,7 +34,7 @@ exports.supervise = async ({ variables, wrapper }, argv0, args) => {
   const input = /** @type {import('node:stream').Readable} */ (child.stdio[4]);
   if (notifies) createInterface({ input }).on('line', notify);
   // A message fails only if the child has ended.
-  for (const signal of ['SIGINT', 'SIGTERM'])
+  for (const signal of ['SIGINT', 'SIGTERM', ...(process.listenerCount('SIGHUP') > 0 ? ['SIGHUP'] : [])])
     process.on(signal, () => setTimeout(() => child.send(signal, () => {}), forwardDelayMs));
   child.on('exit', (code, signal) => {
     if (signal === null) process.exit(code ?? 1);

@@ -4,6 +4,8 @@ function followParent() {
   let forwarded = 0;
   process.on('newListener', (event) => handled.add(event));
   process.on('message', (/** @type {NodeJS.Signals} */ signal) => {
+    // This signal is only logged.
+    if (signal === 'SIGHUP') return void process.emit(signal, signal);
     forwarded += 1;
     if (process.emit(signal, signal)) return;
     // The command removes its handlers when it begins to stop. This process has then received the first signal itself.
