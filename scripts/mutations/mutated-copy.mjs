@@ -1,6 +1,6 @@
 // Runs whole commands on mutations. Unlike run-mutant.mjs, it also changes the programs that the tests start.
 import { execFileSync, spawn } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -29,6 +29,8 @@ export class MutatedCopy {
   /** @param {string} root */
   constructor(root) {
     this.#root = root;
+    // Some tests run programs as another user.
+    chmodSync(this.#folder, 0o1777);
     const filter = (/** @type {string} */ path) => path !== join(root, '.build');
     cpSync(root, this.#path(), { recursive: true, verbatimSymlinks: true, preserveTimestamps: true, filter });
   }
