@@ -31,7 +31,9 @@ export class MutatedCopy {
     this.#root = root;
     // Some tests run programs as another user.
     chmodSync(this.#folder, 0o1777);
-    const filter = (/** @type {string} */ path) => path !== join(root, '.build');
+    // These tests compare the text of the build, so they would detect a mutation without running it.
+    const textTests = /scripts[\\/]mutation[\w-]*\.test\.mjs$/;
+    const filter = (/** @type {string} */ path) => path !== join(root, '.build') && !textTests.test(path);
     cpSync(root, this.#path(), { recursive: true, verbatimSymlinks: true, preserveTimestamps: true, filter });
   }
 
