@@ -1,6 +1,6 @@
 // Finds test files by their sources. `npm test` leaves out `NAME.long.test.ts` and `NAME.nightly.test.ts`.
 import { readdirSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative, sep } from 'node:path';
 import { builtOf, sourceOf } from './portable.mjs';
 
 /** @param {string} path */
@@ -49,6 +49,18 @@ export function testFiles(root, path) {
   const isProgram = stats !== undefined && (isTest(source) || basename(dirname(source)) === 'testing');
   return (beside.length === 0 && isProgram ? [source] : beside).map((one) => builtOf(root, one));
 }
+
+/** Returns all test files of a tier. @param {string} root the checkout @param {string} tier */
+export const testsOfTier = (root, tier) =>
+  ['packages', 'examples', 'bench', 'conformance/src', 'fuzz', 'scripts']
+    .flatMap((name) => testFiles(root, join(root, name)))
+    .filter((path) => tierOf(path) === tier);
+
+/** Returns the name of a package, or a folder of the root. @param {string} root the checkout @param {string} path */
+export const packageOf = (root, path) =>
+  relative(root, path)
+    .split(sep)
+    .find((part) => part !== 'packages');
 
 /** A test or a test file that hangs fails after this time. */
 export const testTimeoutMs = 15 * 60_000;

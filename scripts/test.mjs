@@ -7,10 +7,10 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join, relative, resolve, sep } from 'node:path';
+import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './checkout.mjs';
-import { isLongTest, testFiles, testTimeoutMs, tierOf } from './test-files.mjs';
+import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.mjs';
 
 const batchFilesMax = 30;
 const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
@@ -27,9 +27,7 @@ function batchesOf(files, folder) {
   const alone = [];
   const packages = new Map();
   for (const path of files) {
-    const name = relative(root, path)
-      .split(sep)
-      .find((part) => part !== 'packages');
+    const name = packageOf(root, path);
     if (isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);
     else packages.set(name, [...(packages.get(name) ?? []), path]);
   }
@@ -62,11 +60,7 @@ const words = process.argv.slice(2).flatMap((word, i, all) => {
 const names = words.filter((word) => !word.startsWith('-'));
 const tier = ['long', 'nightly'].find((name) => words.includes(`--${name}`)) ?? 'quick';
 const options = words.filter((word) => word.startsWith('-') && word !== `--${tier}`);
-const workspace = ['packages', 'examples', 'bench', 'conformance/src', 'fuzz', 'scripts'];
-const files =
-  names.length > 0
-    ? [...new Set(names.flatMap(testsNamed))]
-    : workspace.flatMap((name) => testFiles(root, join(root, name))).filter((path) => tierOf(path) === tier);
+const files = names.length > 0 ? [...new Set(names.flatMap(testsNamed))] : testsOfTier(root, tier);
 mkdirSync(join(root, '.build'), { recursive: true });
 const batchFolder = mkdtempSync(join(root, '.build', 'tests-'));
 const hasReporter = options.some((option) => option.startsWith('--test-reporter='));

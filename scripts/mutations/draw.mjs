@@ -4,41 +4,55 @@
 //     npm run mutations -- --count 50 --seed 2          the score of `npm test`
 //     npm run mutations -- --count 50 --seed 2 --slow   also that of the long tests and the short suites
 //     npm run mutations -- --count 50 --seed 2 7 31     runs only these two of them
+//     npm run mutations -- --in proxy/src/watch         draws only from this folder or file
+//     npm run mutations -- --in proxy/src/watch --tests packages/proxy/src/watch   runs only these tests, in seconds
 import { availableParallelism } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { groupBy, nextBelow, SeededRandom } from '@quorate/base';
 import { root } from '../checkout.mjs';
-import { isLongTest, testFiles } from '../test-files.mjs';
+import { isLongTest, packageOf, testFiles, testsOfTier } from '../test-files.mjs';
 import { MutatedCopy, testCommand } from './mutated-copy.mjs';
 import { Controls, describeOutcome, runMutant } from './run-mutant.mjs';
 import { mutationsIn } from './scope.mjs';
 import { sift } from './sift.mjs';
 
 const goals = { quick: 0.75, slow: 0.92 };
-const groupSizeMax = 16;
+const groupSizeMax = 64;
 /** These are the suites of `.ci/run` that measure no times. */
 const shortSuites = 'grpc watch auth proxy gateway kill tls mixed agreement autopilot backup damage full-disk';
 const suiteCommand = (/** @type {string} */ name) => ({
   args: ['conformance/dist/main.js', '--suite', name, '--quick'],
   silenceMsMax: 300_000,
 });
+/** These tests compare the text of the build, so they would detect a mutation without running it. */
+const textTests = /scripts[\\/]mutation[\w-]*\.test\.mjs$/;
+/** Each package has its own command, because a command runs again after each detection. */
+const testCommands = (/** @type {string} */ tier, /** @type {number} */ silenceMsMax) => {
+  const files = testsOfTier(root, tier).filter((path) => !textTests.test(path));
+  return [...groupBy(files, (path) => packageOf(root, path)).values()].map((own) =>
+    testCommand(own.map((path) => relative(root, path)), silenceMsMax),
+  );
+};
 const commands = {
-  quick: [testCommand([], 90_000)],
-  slow: [testCommand(['--long'], 300_000), ...shortSuites.split(' ').map(suiteCommand)],
+  quick: testCommands('quick', 40_000),
+  slow: [...testCommands('long', 200_000), ...shortSuites.split(' ').map(suiteCommand)],
 };
 
 const { values, positionals } = parseArgs({
   options: {
     count: { type: 'string', default: '50' },
     seed: { type: 'string', default: '1' },
+    in: { type: 'string' },
+    tests: { type: 'string', multiple: true },
     slow: { type: 'boolean', default: false },
   },
   allowPositionals: true,
 });
-const [candidates, random] = [mutationsIn(root), new SeededRandom(Number(values.seed))];
-console.log(`drawing ${values.count} of ${candidates.length} mutations`);
-const drawn = Array.from({ length: Number(values.count) }, (_, i) => ({
+const [candidates, random] = [mutationsIn(root, values.in), new SeededRandom(Number(values.seed))];
+const length = Math.min(Number(values.count), candidates.length);
+console.log(`drawing ${length} of ${candidates.length} mutations`);
+const drawn = Array.from({ length }, (_, i) => ({
   number: i + 1,
   ...candidates.splice(nextBelow(random, candidates.length), 1)[0],
 })).filter(({ number }) => positionals.length === 0 || positionals.includes(String(number)));
@@ -59,7 +73,9 @@ async function runNearTests() {
   const [controls, queue] = [new Controls(), drawn.values()];
   async function work() {
     for (const mutation of queue) {
-      const tests = testFiles(root, join(root, 'packages', dirname(mutation.source))).filter((one) => !isLongTest(one));
+      const tests = (values.tests ?? [`packages/${dirname(mutation.source)}`])
+        .flatMap((path) => testFiles(root, resolve(root, path)))
+        .filter((one) => !isLongTest(one));
       if (tests.length === 0) continue;
       const checks = { tests, processorMsMax: 30_000, silenceMsMax: 30_000 };
       const outcome = await controls.confirm(await runMutant({ ...checks, edits: [mutation] }), checks);
@@ -82,6 +98,19 @@ function groupsOf(mutations) {
   return groups;
 }
 
+async function runCommands() {
+  const copy = new MutatedCopy(root);
+  process.on('exit', () => copy.close());
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  for (const tier of /** @type {('quick' | 'slow')[]} */ (values.slow ? ['quick', 'slow'] : ['quick']))
+    for (const group of groupsOf(survivors()))
+      for (const command of commands[tier]) {
+        const rest = group.filter((one) => !results.has(one));
+        for (const [mutation, text] of await sift(rest, command, (...run) => copy.run(...run)))
+          record(mutation, tier, `${tier} tests: ${text}`);
+      }
+}
+
 /** @param {string} name @param {Drawn[]} mutations */
 function printScore(name, mutations) {
   const count = (/** @type {string} */ result) => mutations.filter((one) => results.get(one) === result).length;
@@ -90,14 +119,7 @@ function printScore(name, mutations) {
 }
 
 await runNearTests();
-const copy = new MutatedCopy(root);
-process.on('exit', () => copy.close());
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
-for (const tier of /** @type {('quick' | 'slow')[]} */ (values.slow ? ['quick', 'slow'] : ['quick']))
-  for (const command of commands[tier])
-    for (const group of groupsOf(survivors()))
-      for (const [mutation, text] of await sift(group, command, (...run) => copy.run(...run)))
-        record(mutation, tier, `${tier} tests: ${text}`);
+if (values.tests === undefined) await runCommands();
 
 for (const { number, source, line, changed } of survivors())
   console.log(`${number} ${source}: NOT DETECTED\n    - ${line}\n    + ${changed}`);

@@ -4,6 +4,7 @@ import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { isDeepStrictEqual } from 'node:util';
 import { applyEdit } from './edit.mjs';
 import { killGroup } from './kill-group.mjs';
 
@@ -31,9 +32,7 @@ export class MutatedCopy {
     this.#root = root;
     // Some tests run programs as another user.
     chmodSync(this.#folder, 0o1777);
-    // These tests compare the text of the build, so they would detect a mutation without running it.
-    const textTests = /scripts[\\/]mutation[\w-]*\.test\.mjs$/;
-    const filter = (/** @type {string} */ path) => path !== join(root, '.build') && !textTests.test(path);
+    const filter = (/** @type {string} */ path) => path !== join(root, '.build');
     cpSync(root, this.#path(), { recursive: true, verbatimSymlinks: true, preserveTimestamps: true, filter });
   }
 
@@ -44,7 +43,7 @@ export class MutatedCopy {
    * @returns {Promise<import('./sift.mjs').Failure<Command> | undefined>}
    */
   run(mutations, command) {
-    this.#apply(mutations);
+    if (!isDeepStrictEqual(mutations, this.#applied)) this.#apply(mutations);
     const { args, silenceMsMax } = command;
     // The temporary files of a killed test go with the copy.
     const env = { ...process.env, TMPDIR: this.#folder, INIT_CWD: this.#path() };

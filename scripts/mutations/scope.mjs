@@ -22,17 +22,21 @@ const leftOut = {
  */
 
 /** Returns the sources in the scope, relative to `packages`. @param {string} root the checkout */
-export const sourcesIn = (root) =>
+export const sourcesIn = (root, prefix = '') =>
   packages.flatMap((name) =>
     readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
       .map((path) => `${name}/src/${path.replaceAll('\\', '/')}`)
       .filter((path) => path.endsWith('.ts') && !Object.values(leftOut).some((pattern) => pattern.test(path)))
+      .filter((path) => path.startsWith(prefix))
       .sort(),
   );
 
+/** Returns the compiled module of a source. @param {string} source */
+export const moduleOf = (source) => source.replace('/src/', '/dist/').replace(/ts$/, 'js');
+
 /** @param {string} root a built checkout @returns {Mutation[]} */
-export const mutationsIn = (root) =>
-  sourcesIn(root).flatMap((source) => {
-    const file = source.replace('/src/', '/dist/').replace(/ts$/, 'js');
+export const mutationsIn = (root, prefix = '') =>
+  sourcesIn(root, prefix).flatMap((source) => {
+    const file = moduleOf(source);
     return candidatesOf(file, readFileSync(join(root, 'packages', file), 'utf8')).map((one) => ({ ...one, source }));
   });
