@@ -31,7 +31,10 @@ const textTests = /scripts[\\/]mutation[\w-]*\.test\.mjs$/;
 const testCommands = (/** @type {string} */ tier, /** @type {number} */ silenceMsMax) => {
   const files = testsOfTier(root, tier).filter((path) => !textTests.test(path));
   return [...groupBy(files, (path) => packageOf(root, path)).values()].map((own) =>
-    testCommand(own.map((path) => relative(root, path)), silenceMsMax),
+    testCommand(
+      own.map((path) => relative(root, path)),
+      silenceMsMax,
+    ),
   );
 };
 const commands = {

@@ -19,10 +19,10 @@ const { values } = parseArgs({
 });
 
 const modules = sourcesIn(root, values.in).map((source) => {
-    const path = join(root, 'packages', moduleOf(source));
-    const text = readFileSync(path, 'utf8');
-    return { source, url: pathToFileURL(path).href, text, reached: new Uint8Array(text.length) };
-  });
+  const path = join(root, 'packages', moduleOf(source));
+  const text = readFileSync(path, 'utf8');
+  return { source, url: pathToFileURL(path).href, text, reached: new Uint8Array(text.length) };
+});
 
 /** Marks the characters that a process has run. @param {import('node:inspector').Profiler.ScriptCoverage} script */
 function addCoverage({ url, functions }) {
@@ -44,7 +44,7 @@ function unreachedLines({ text, reached }) {
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-coverage-'));
-// V8 does not count the blocks of a function from the cache.
+// V8 does not count the blocks of a function from the cache. So the test of that cache fails here.
 const env = { ...process.env, NODE_V8_COVERAGE: folder, NODE_DISABLE_COMPILE_CACHE: '1' };
 spawnSync(process.execPath, ['scripts/test.mjs', ...values.tests], { cwd: root, env, stdio: 'inherit' });
 for (const name of readdirSync(folder)) {
