@@ -131,6 +131,12 @@ export class RevisionHistory {
       }
       const newest = lastAtOrBelow(floats, word + 2, start, end, atMain);
       const keepFrom = this.firstKept(floats, ints, word, start, newest, atMain, keepNewest);
+      // If the revision deletes the key and creates it again, its tombstone may be the last entry of the older block.
+      if (keepFrom === start && this.findAt(previous, atMain) && this.foundTombstone && this.foundMain === atMain) {
+        newer = block;
+        block = previous;
+        continue;
+      }
       for (let i = start; i < keepFrom; i++) this.report(floats, ints, word, i, dropped);
       this.detach(previous);
       ints[word << 1] = 0;
