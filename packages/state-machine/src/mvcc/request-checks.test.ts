@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { deleteOp, putOp, txnOp } from '../apply/testing/test-machine.ts';
-import { checkTxnRequest } from './request-checks.ts';
+import { compare, deleteOp, putOp, rangeOp, txnOp } from '../apply/testing/test-machine.ts';
+import { checkRangeStreamRequest, checkTxnRequest, isReadOnlyTxn, isSerializableTxn } from './request-checks.ts';
+import { rangeOfAll } from './testing/test-store.ts';
 
 const { RequestOp, TxnRequest } = etcdserverpb;
 
@@ -55,4 +56,45 @@ test('a put that keeps its value is rejected if a delete without an end may have
   }
   assert.equal(check({ success: [txnOp({ success: [deleteAll], failure: [keep] })] }), undefined);
   assert.equal(check({ success: [deleteOp('c', '\0'), nested(keep)] }), undefined);
+});
+
+test('a range stream accepts only the order of the keys, and no filter', () => {
+  const rows: readonly [Partial<etcdserverpb.RangeRequest>, string | undefined][] = [
+    [{}, undefined],
+    [{ sortOrder: 1 }, undefined],
+    [{ sortTarget: 4 }, undefined],
+    [{ sortOrder: 2 }, 'RangeStreamSortOrder'],
+    [{ sortOrder: 1, sortTarget: 1 }, 'RangeStreamSortOrder'],
+    [{ maxModRevision: 1 }, 'RangeStreamRevisionFilter'],
+    [{ key: new Uint8Array(0) }, 'ErrGRPCEmptyKey'],
+    [{ sortOrder: 3 }, 'ErrGRPCInvalidSortOption'],
+    [{ sortOrder: -1 }, 'ErrGRPCInvalidSortOption'],
+    [{ sortTarget: 5 }, 'ErrGRPCInvalidSortOption'],
+  ];
+  for (const [init, expected] of rows) assert.equal(checkRangeStreamRequest(rangeOfAll(init)), expected);
+});
+
+test('a nested transaction may have as many operations as its outer transactions leave', () => {
+  const two = [rangeOp('a'), rangeOp('b')];
+  for (const branch of ['success', 'failure']) {
+    for (const inner of [{ success: two }, { failure: two }, { compare: [compare('a', {}), compare('b', {})] }]) {
+      const init = { [branch]: [txnOp(inner)] };
+      assert.deepEqual([check(init, 3), check(init, 2)], [undefined, 'ErrGRPCTooManyOps']);
+    }
+  }
+});
+
+test('a transaction is read-only or serializable only if each operation of both branches is', () => {
+  const [local, linearizable] = [rangeOp('a', { serializable: true }), rangeOp('a')];
+  for (const [other, ...expected] of [
+    [local, true, true],
+    [linearizable, true, false],
+    [putOp('a'), false, false],
+    [txnOp({}), false, false],
+  ] as const) {
+    for (const branch of ['success', 'failure']) {
+      const request = TxnRequest.create({ success: [local], failure: [local], [branch]: [local, other] });
+      assert.deepEqual([isReadOnlyTxn(request), isSerializableTxn(request)], expected);
+    }
+  }
 });

@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { etcdserverpb, mvccpb } from '@quorate/api';
+import { emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { ChunkedList } from './chunked-list.ts';
+import { PageCounts } from './page-counts.ts';
+import { isPlainGet, type RangeReader, type RangeResult } from './range-reader.ts';
+import type { MvccStore } from './store.ts';
+import { createStore, keyAt, numberedKeys, rangeOfAll } from './testing/test-store.ts';
+
+type Init = Partial<etcdserverpb.RangeRequest>;
+const { ASCEND, DESCEND } = etcdserverpb.SortOrder;
+const { CREATE, MOD, VALUE, VERSION } = etcdserverpb.SortTarget;
+
+const open = (store: MvccStore, init: Init = {}) => store.openRange(rangeOfAll(init)) as RangeReader;
+const keysOf = ({ kvs }: Pick<RangeResult, 'kvs'>) =>
+  kvs.map((one) => latin1FromBytes(mvccpb.KeyValue.decode(one).key));
+
+/** Returns the number of key-values that each step adds. */
+function countsOfSteps(reader: RangeReader, items: number): number[] {
+  const counts: number[] = [];
+  while (!reader.isDone) {
+    assert.equal(reader.step(items), reader.isDone);
+    counts.push(reader.drainKeyValues().length);
+  }
+  return counts;
+}
+
+test('filters include their bounds, and a limit applies after the filter and the sort', () => {
+  const { store, write } = createStore();
+  // The revisions of the creation and the last change are ka: 2 and 6, kb: 3 and 3, kc: 4 and 7.
+  for (const changes of [{ ka: '1' }, { kb: '3' }, { kc: '0' }, { ka: '0' }, { ka: '2' }, { kc: '1' }]) write(changes);
+  const rows: readonly [Init, string][] = [
+    [{ minModRevision: 6 }, 'ka,kc'],
+    [{ maxModRevision: 6 }, 'ka,kb'],
+    [{ minCreateRevision: 3 }, 'kb,kc'],
+    [{ maxCreateRevision: 3 }, 'ka,kb'],
+    [{ minCreateRevision: 3, limit: 1 }, 'kb and more'],
+    [{ minCreateRevision: 3, limit: 2 }, 'kb,kc'],
+    [{ maxModRevision: 6, limit: 1, sortOrder: DESCEND }, 'kb and more'],
+    [{ limit: 3 }, 'ka,kb,kc'],
+    [{ limit: -1, sortTarget: MOD }, 'kb,ka,kc'],
+    [{ limit: 1, sortTarget: VERSION, sortOrder: ASCEND }, 'kb and more'],
+    [{ limit: 2, sortTarget: CREATE, sortOrder: DESCEND }, 'kc,kb and more'],
+    [{ limit: 1, sortTarget: VALUE, sortOrder: ASCEND }, 'kc and more'],
+    // Without an order or a filter, etcd sorts only one key more than the limit.
+    [{ limit: 1, sortTarget: VALUE }, 'ka and more'],
+    [{ limit: 1, sortTarget: VALUE, minModRevision: 1 }, 'kc and more'],
+  ];
+  for (const [init, expected] of rows) {
+    const result = store.range(rangeOfAll(init)) as RangeResult;
+    assert.equal(`${keysOf(result)}${result.more ? ' and more' : ''}`, expected, JSON.stringify(init));
+    assert.equal(result.count, 3);
+  }
+});
+
+test('a step visits the requested number of keys, and counts each KiB that it reads as one more key', () => {
+  for (const [valueLength, expected] of [
+    [1, [9, 1]],
+    [2048, [3, 3, 3, 1]],
+  ] as const) {
+    const { store, write } = createStore();
+    write(numberedKeys(10, () => 'v'.repeat(valueLength)));
+    for (const init of [{}, { sortOrder: DESCEND }]) assert.deepEqual(countsOfSteps(open(store, init), 9), expected);
+    const filtered = countsOfSteps(open(store, { minModRevision: 1 }), 9);
+    assert.deepEqual(filtered, valueLength === 1 ? [0, 8, 2] : [0, 3, 3, 3, 1]);
+  }
+});
+
+test('a sort by value reads at most 16 short values in a step, and reports its memory', () => {
+  const { store, write } = createStore();
+  write(numberedKeys(40, (i) => (i < 16 ? 'v' : 'v'.repeat(3072))));
+  const reader = open(store, { sortTarget: VALUE, keysOnly: true });
+  const sizes = [100, 100, 4].map((items) => !reader.step(items) && reader.sortedBytes);
+  // A key takes 32 bytes, and the copy of its value 100 bytes more than the value.
+  assert.deepEqual(sizes, [16 * 133, 16 * 133 + 4 * 3204, 16 * 133 + 5 * 3204]);
+  assert.ok(Math.max(...countsOfSteps(reader, 20)) <= 17, 'a key of a long record counts as that record');
+  assert.ok(open(store, { sortTarget: VALUE }).step(Number.POSITIVE_INFINITY));
+});
+
+test('a sort takes many steps, and more if it must read its values for each comparison', () => {
+  const stepsOf = (sortTarget: number, sortedBytesMax: number) => {
+    const { store, write } = createStore({ sortedBytesMax });
+    const expected = Array.from({ length: 128 }, (_, i) => keyAt((i * 37) % 128));
+    for (const [i, key] of expected.entries()) write({ [key]: keyAt(i) });
+    const reader = open(store, { sortTarget });
+    let steps = 1;
+    while (!reader.step(16)) steps++;
+    assert.deepEqual(keysOf(reader.result), expected);
+    return steps;
+  };
+  // There are eight steps each for the scan, the runs, three merges and the result. Numbers are also copied.
+  const [numbers, values, stored] = [stepsOf(MOD, 0), stepsOf(VALUE, 1e9), stepsOf(VALUE, 0)];
+  assert.ok(values >= 47 && values <= 49 && numbers >= 54 && numbers <= 57, `${values} and ${numbers} steps`);
+  assert.ok(stored > 90 && stored < 150, `${stored} steps`);
+});
+
+test('a range at the current revision visits no key that its response does not need', (t) => {
+  const { store, write } = createStore();
+  write(numberedKeys(20));
+  write(numberedKeys(5, () => null));
+  const finds = t.mock.method(store.index, 'findAt').mock;
+  const rows: readonly [Init, count: number, visits: number][] = [
+    [{ countOnly: true }, 15, 0],
+    [{ rangeEnd: latin1ToBytes(keyAt(5)) }, 0, 0],
+    [{ limit: 2 }, 15, 7],
+    [{ limit: 2, sortOrder: DESCEND }, 15, 2],
+    [{ limit: 2, minModRevision: 1 }, 15, 10],
+    [{ limit: 2, revision: 2 }, 20, 20],
+    [{ limit: 2, revision: 2, minModRevision: 1 }, 20, 22],
+    [{ countOnly: true, revision: 2 }, 20, 20],
+  ];
+  for (const [init, ...expected] of rows) {
+    finds.resetCalls();
+    const { count } = store.range(rangeOfAll(init)) as RangeResult;
+    assert.deepEqual([count, finds.callCount()], expected, JSON.stringify(init));
+  }
+});
+
+test('a reader pins its revision between steps, shows progress, and releases only a pin of its own', (t) => {
+  const { store, write } = createStore();
+  write(numberedKeys(5));
+  write({ other: '' });
+  const adds = t.mock.method(store.pins, 'add').mock;
+  const [whole, finished, closed, broken, borrower] = [0, 1, 2, 3, 4].map(() => open(store, { revision: 2 }));
+  borrower?.pinWith(store.pins.add(1));
+  whole?.step(10);
+  for (const reader of [finished, closed, broken, borrower]) reader?.step(1);
+  for (const reader of [finished, borrower]) reader?.step(10);
+  closed?.close();
+  store.pins.breakAll();
+  const pins = adds.calls.map(({ result }) => [result?.revision, result?.isUsed, result?.isBroken]);
+  assert.deepEqual(pins, [
+    [1, true, true],
+    [2, true, false],
+    [2, false, false],
+    [2, false, true],
+  ]);
+  assert.deepEqual([broken?.step(10), broken?.error, broken?.result.kvs.length], [true, 'ResponseAborted', 1]);
+  assert.deepEqual([closed?.isDone, finished?.error], [true, undefined]);
+});
+
+test('the rest of a range is read in slices, which end when their time is over', async (t) => {
+  const { clock, store, write } = createStore();
+  write(numberedKeys(300));
+  const slices = t.mock.method(store.slices, 'run').mock;
+  for (const stepMs of [0, 10]) {
+    clock.stepMs = stepMs;
+    slices.resetCalls();
+    const reader = open(store);
+    assert.equal(await reader.finish(), undefined);
+    assert.deepEqual([reader.result.kvs.length, slices.callCount()], [300, stepMs === 0 ? 1 : 3]);
+  }
+});
+
+test('the count after a page is remembered only for an ascending list with a revision, a rest and short keys', () => {
+  const rows: readonly [Init, endLength: number, number | undefined][] = [
+    [{}, 4090, 3],
+    [{}, 4091, undefined],
+    [{ revision: 0 }, 1, undefined],
+    [{ sortOrder: DESCEND, limit: 4 }, 1, undefined],
+    [{ key: latin1ToBytes(keyAt(1)), limit: 1 }, 1, 3],
+  ];
+  for (const [init, endLength, expected] of rows) {
+    const { store, write } = createStore();
+    write(numberedKeys(5));
+    const request = rangeOfAll({ rangeEnd: latin1ToBytes('l'.repeat(endLength)), revision: 2, limit: 2, ...init });
+    store.range(request);
+    assert.equal(store.pageCounts.find({ ...request, key: latin1ToBytes(`${keyAt(1)}\0`) }), expected);
+  }
+});
+
+test('the counts of the last 32 pages are remembered', () => {
+  const counts = new PageCounts();
+  const restAt = (revision: number) => ({ revision, key: emptyBytes, rangeEnd: emptyBytes });
+  for (let revision = 1; revision <= 33; revision++) counts.add(restAt(revision), revision);
+  assert.deepEqual(
+    [1, 2, 33].map((revision) => counts.find(restAt(revision))),
+    [undefined, 2, 33],
+  );
+  assert.equal(counts.find({ ...restAt(2), key: Uint8Array.of(1) }), undefined);
+});
+
+test('only a request for one current key-value without further options is a plain get', () => {
+  const isPlain = (init: Init) => isPlainGet(rangeOfAll({ rangeEnd: emptyBytes, ...init }));
+  for (const init of [{}, { revision: -1 }, { limit: 1 }]) assert.equal(isPlain(init), true);
+  const others: Init[] = [{ rangeEnd: Uint8Array.of(0) }, { revision: 1 }, { countOnly: true }, { keysOnly: true }];
+  for (const bound of ['minMod', 'maxMod', 'minCreate', 'maxCreate']) others.push({ [`${bound}Revision`]: 1 });
+  for (const init of others) assert.equal(isPlain(init), false, JSON.stringify(init));
+});
+
+test('a chunked list keeps its elements beyond the first chunk', () => {
+  const list = new ChunkedList<number>();
+  for (let i = 0; i < 9000; i++) list.push(i);
+  for (const i of [0, 1, 4095, 4096, 4097, 8192, 8999]) assert.equal(list.at(i), i);
+});
