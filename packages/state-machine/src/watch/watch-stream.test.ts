@@ -11,6 +11,8 @@ import {
   type DecodedResponse,
   decodeResponse,
   nameOf,
+  received,
+  summarize,
   TestOutput,
 } from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
@@ -34,25 +36,6 @@ function start({ options = {}, stream: streamOptions = {}, capacity }: Setup = {
   const stream = hub.openStream(output, streamOptions);
   return { store, clock, hub, output, stream };
 }
-
-/**
- * Describes a response as `id@revision`, the fields that are set, and the events as `key@mod`, with `-` before deletes.
- */
-function summarize(response: DecodedResponse): string {
-  const parts = [`${response.watchId}@${response.revision}`];
-  if (response.created) parts.push('created');
-  if (response.canceled) parts.push('canceled');
-  if (response.compactRevision !== 0) parts.push(`compact=${response.compactRevision}`);
-  if (response.cancelReason !== '') parts.push(`"${response.cancelReason}"`);
-  if (response.fragment) parts.push('fragment');
-  for (const event of response.events) {
-    parts.push(`${event.type === 1 ? '-' : ''}${nameOf(event.keyValue)}`);
-    if (event.previous !== undefined) parts.push(`(was ${nameOf(event.previous)})`);
-  }
-  return parts.join(' ');
-}
-
-const received = (output: TestOutput) => output.read().map(summarize);
 
 const countEvents = (output: TestOutput) => output.read().reduce((sum, each) => sum + each.events.length, 0);
 

@@ -1,4 +1,4 @@
-import { latin1ToBytes, type Random, silentLogger } from '@quorate/base';
+import { finishSteps, latin1ToBytes, type Random, silentLogger } from '@quorate/base';
 import type { ManualClock } from '@quorate/base/testing';
 import { createMemoryBackend } from '@quorate/storage';
 import type { ChangeObserver, History } from '../../mvcc/contract.ts';
@@ -9,6 +9,8 @@ const put = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false }
 
 /** Writes to the real store, which the hub reads, and to the naive one, which has the expected events. */
 export class CombinedStore extends NaiveStore {
+  /** The transactions count as long, so that the watchers read them from the history. */
+  isSuspending = false;
   private readonly real: MvccStore;
 
   constructor(clock: ManualClock, random: Random) {
@@ -36,7 +38,10 @@ export class CombinedStore extends NaiveStore {
         this.real.putRequest({ ...put, key, value: latin1ToBytes(operation.value) });
       } else this.real.deleteRange(latin1ToBytes(operation.delete), new Uint8Array(0), false);
     }
-    this.real.end();
+    if (this.isSuspending) this.real.suspend();
+    this.real.resume();
+    const steps = this.real.end();
+    if (steps !== undefined) finishSteps(steps);
     if (this.real.currentRevision !== this.currentRevision) throw new Error('the stores disagree on the revision');
   }
 

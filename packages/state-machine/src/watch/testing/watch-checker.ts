@@ -1,4 +1,4 @@
-import { nextBelow, SeededRandom } from '@quorate/base';
+import { collectBytes, emptyBytes, finishSteps, nextBelow, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { EventType, type StoreEvent } from '../../mvcc/contract.ts';
 import { makeHeaderWriter } from '../response-header.ts';
@@ -44,14 +44,19 @@ export class WatchChecker {
   private readonly clock = new ManualClock();
   private store: NaiveStore;
   private readonly isReal: boolean;
+  private readonly lacksMemory: boolean;
   private readonly hub: WatchHub;
   private readonly streams: CheckedStream[] = [];
   readonly counts = { events: 0, progress: 0, compacted: 0, fragments: 0, batches: 0 };
+  /** Counts the responses that were read from the store while they were sent. */
+  largeCount = 0;
 
   /**
    * @param isReal uses the real store. Otherwise the hub reads the naive store, and the test also includes snapshots.
+   * @param lacksMemory the memory for an encoded revision has room for only a few events
    */
-  constructor(seed: number, isReal: boolean) {
+  constructor(seed: number, isReal: boolean, lacksMemory = false) {
+    this.lacksMemory = lacksMemory;
     this.random = new SeededRandom(seed);
     this.isReal = isReal;
     this.store = isReal ? new CombinedStore(this.clock, this.random) : new NaiveStore();
@@ -72,6 +77,7 @@ export class WatchChecker {
         changesPerStepMax: 1 + (seed % 5),
         nearRevisions: this.below(20),
         heldBytesMax: (seed % 2) * 16_000,
+        revisionBytesMax: lacksMemory ? 100 : Number.POSITIVE_INFINITY,
       },
     );
     this.store.setObserver(this.hub);
@@ -86,11 +92,14 @@ export class WatchChecker {
     for (const stream of this.streams) stream.output.capacity = Number.POSITIVE_INFINITY;
     for (let i = 0; i < 3; i++) {
       for (const stream of this.streams) this.read(stream, Number.POSITIVE_INFINITY);
-      this.clock.advance(200);
+      if (this.lacksMemory) await this.clock.advanceAsync(200);
+      else this.clock.advance(200);
     }
     check(this.isReal || !this.clock.hasDeferred, 'the catch-up comes to rest');
     for (const stream of this.streams) this.checkComplete(stream);
     this.hub.close();
+    const { hasWatchers, watcherBytes, heldBudget } = this.hub;
+    check(!hasWatchers && watcherBytes === 0 && heldBudget.bytes === 0, 'a closed hub holds nothing');
   }
 
   /** The real store compacts in batches, with promises and pauses between them. */
@@ -105,6 +114,17 @@ export class WatchChecker {
 
   private openStream(): void {
     const output = new TestOutput(this.below(3) === 0 ? 1 + this.below(4) : Number.POSITIVE_INFINITY);
+    if (this.lacksMemory) {
+      output.long = {
+        lacksMemory: () => false,
+        send: async (response) => {
+          this.largeCount++;
+          output.send(finishSteps(collectBytes(response)), emptyBytes);
+          return true;
+        },
+        fail: (error) => check(false, `a stream has failed: ${error}`),
+      };
+    }
     const stream = this.hub.openStream(output);
     this.streams.push({ stream, output, watchers: new Map() });
   }
@@ -137,6 +157,7 @@ export class WatchChecker {
     const operations: NaiveOperation[] = [...keys].map((key) =>
       this.below(4) === 0 ? { delete: key } : { put: key, value: 'x'.repeat(this.below(40)) },
     );
+    if (this.lacksMemory && this.store instanceof CombinedStore) this.store.isSuspending = count > 1;
     this.store.write(operations);
   }
 

@@ -1,6 +1,6 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { concatBytes, emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
-import type { WatchOutput } from '../watch-output.ts';
+import type { LongOutput, WatchOutput } from '../watch-output.ts';
 import type { WatchCreate } from '../watch-stream.ts';
 
 export interface DecodedEvent {
@@ -40,6 +40,7 @@ export const modRevisionOf = (keyValue: Uint8Array): number => mvccpb.KeyValue.d
 /** This output is full when it has `capacity` responses, until the test has read them all. */
 export class TestOutput implements WatchOutput {
   capacity: number;
+  long: LongOutput | undefined;
   /** It keeps the arrays as a transport does, so that a later change of them shows. */
   private readonly queue: Uint8Array[][] = [];
   private callback: (() => void) | undefined = undefined;
@@ -94,6 +95,25 @@ export class TestOutput implements WatchOutput {
     return responses;
   }
 }
+
+/**
+ * Describes a response as `id@revision`, the fields that are set, and the events as `key@mod`, with `-` before deletes.
+ */
+export function summarize(response: DecodedResponse): string {
+  const parts = [`${response.watchId}@${response.revision}`];
+  if (response.created) parts.push('created');
+  if (response.canceled) parts.push('canceled');
+  if (response.compactRevision !== 0) parts.push(`compact=${response.compactRevision}`);
+  if (response.cancelReason !== '') parts.push(`"${response.cancelReason}"`);
+  if (response.fragment) parts.push('fragment');
+  for (const event of response.events) {
+    parts.push(`${event.type === 1 ? '-' : ''}${nameOf(event.keyValue)}`);
+    if (event.previous !== undefined) parts.push(`(was ${nameOf(event.previous)})`);
+  }
+  return parts.join(' ');
+}
+
+export const received = (output: TestOutput): string[] => output.read().map(summarize);
 
 export type CreateFields = Partial<Omit<WatchCreate, 'key' | 'rangeEnd'>> & { key?: string; rangeEnd?: string };
 
