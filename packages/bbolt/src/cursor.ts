@@ -1,4 +1,5 @@
 import { assert } from '@quorate/base';
+import { Node } from './node.ts';
 import { childIndexOf, corruptPage, Page, type SpanVisitor } from './page.ts';
 import { childOf, depthMax, keyAt, type Pages, type Tree, valueAt } from './tree.ts';
 
@@ -23,6 +24,8 @@ export class Cursor {
   private changes = 0;
   private leaf: Tree | undefined;
   private index = 0;
+  /** The current key if its leaf is being changed, because a change may move or remove the element at `index`. */
+  private nodeKey: Uint8Array | undefined;
 
   constructor(source: CursorSource) {
     this.source = source;
@@ -90,7 +93,7 @@ export class Cursor {
   next(): boolean {
     if (this.leaf === undefined) return false;
     if (this.changes !== this.source.changes) {
-      const previous = this.key;
+      const previous = this.nodeKey ?? this.key;
       if (!this.seek(previous)) return false;
       if (compareKey(this, previous) !== 0) return true;
     }
@@ -113,7 +116,7 @@ export class Cursor {
 
   prev(): boolean {
     if (this.leaf === undefined) return false;
-    if (this.changes !== this.source.changes && !this.seek(this.key)) return this.last();
+    if (this.changes !== this.source.changes && !this.seek(this.nodeKey ?? this.key)) return this.last();
     this.index -= 1;
     return this.skipToPreviousElement();
   }
@@ -165,12 +168,19 @@ export class Cursor {
   /** Moves to the next element when the cursor is after the last element of a leaf. Leaves can be empty. */
   private skipToNextElement(): boolean {
     while (this.leaf !== undefined && this.index >= this.leaf.count) this.moveToLeaf(1);
-    return this.leaf !== undefined;
+    return this.notePosition();
   }
 
   private skipToPreviousElement(): boolean {
     while (this.leaf !== undefined && this.index < 0) this.moveToLeaf(-1);
-    return this.leaf !== undefined;
+    return this.notePosition();
+  }
+
+  /** Ends a move. @returns whether the cursor is at an element */
+  private notePosition(): boolean {
+    const { leaf } = this;
+    this.nodeKey = leaf instanceof Node ? keyAt(leaf, this.index) : undefined;
+    return leaf !== undefined;
   }
 
   private moveToLeaf(direction: 1 | -1): void {
