@@ -195,3 +195,22 @@ test('an unknown option is ignored with a warning, and without a token type no t
   });
   assert.equal(none.identify('a.1', 1), undefined);
 });
+
+test('a simple token lasts for --auth-token-ttl, or five minutes if that is 0', () => {
+  for (const [ttlSeconds, ttlMs] of [
+    [2, 2_000],
+    [0, 300_000],
+  ] as const) {
+    const clock = new ManualClock();
+    const tokens = makeTokenProvider(
+      { clock, random: new SeededRandom(1), logger: silentLogger },
+      'simple',
+      ttlSeconds,
+    );
+    for (const token of ['a.1', 'b.2']) tokens.granted('alice', token);
+    clock.skip(ttlMs - 1);
+    assert.ok(tokens.identify('a.1', 1));
+    clock.skip(1);
+    assert.equal(tokens.identify('b.2', 1), undefined);
+  }
+});

@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { authpb, etcdserverpb, GrpcStatus, type Init, type Method, prefixRangeEnd, services } from '@quorate/api';
 import { type LogFields, MemoryDisk, parseMetrics, silentLogger, utf8ToBytes } from '@quorate/base';
-import { createGrpcServer } from '@quorate/transport';
+import { type Call, createGrpcServer } from '@quorate/transport';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
+import { RequestField } from '../replica/proposals.ts';
 import { put as putUnchecked } from '../testing/local-cluster.ts';
 import { memberDeps } from '../testing/member-deps.ts';
 import { allowanceBytes } from './growth-allowance.ts';
+import { WriteLimits } from './write-limits.ts';
 
 const { KV, Auth, Lease, Lock } = services;
 const { PutRequest, RequestOp, TxnRequest, DeleteRangeRequest } = etcdserverpb;
@@ -187,6 +189,9 @@ test("a user's limit counts the keys that the user may write, and writes without
   assert.equal(metric('quorate_limit_usage')['ci keys'], 5);
   await assert.rejects(put('z/1', 1, ci), { code: GrpcStatus.PermissionDenied });
   await assert.rejects(put('z/1', 1, root), exceeded('closed', 'writes-per-second=0'));
+  const txn = (token: string) => call(KV.methods.Txn, { success: [putOp('z/1')] }, token);
+  await assert.rejects(txn(ci), { code: GrpcStatus.PermissionDenied });
+  await assert.rejects(txn(root), exceeded('closed', 'writes-per-second=0'));
   await call(KV.methods.DeleteRange, { key: utf8ToBytes('z/1') }, root);
 });
 
@@ -196,4 +201,44 @@ test('a member warns of a prefix that ends in *, and takes the * literally', asy
   assert.deepEqual(warnings, [{ advice: 'A prefix has no wildcards. Remove the *, unless your keys contain it.' }]);
   await put('a/1');
   await assert.rejects(put('a/*1'), { code: GrpcStatus.ResourceExhausted });
+});
+
+/** Checks puts against the store of a member, without proposing them. */
+function limitsOf(text: string, store: () => Member['store']) {
+  const configs = makeConfig(parseArguments([`--write-limits=${text}`])).writeLimits ?? [];
+  const limits = new WriteLimits({ ...memberDeps(new MemoryDisk()), auth: { revision: 1 } as never, store }, configs);
+  const failures: string[] = [];
+  const call = { peer: { address: '' }, fail() {} } as unknown as Call;
+  const outcome = { applied() {}, failed: (failure: string) => void failures.push(failure) };
+  const admit = (key: string, bytes = 1) =>
+    limits.admit(call, RequestField.put, PutRequest.encode(putOf(key, bytes)), outcome, undefined);
+  return { limits, admit, failures };
+}
+
+test('a write that is lost before it is applied gives its place to the next one', async (t) => {
+  const { member } = await startMember(t, '');
+  const { admit, failures } = limitsOf('name=a prefix=a/ keys=1 mode=enforce', () => member.store);
+  const lost = admit('a/1');
+  assert.equal(admit('a/2'), undefined);
+  lost?.failed('ErrGRPCTimeout');
+  assert.deepEqual([failures, admit('a/2') !== undefined], [['ErrGRPCTimeout'], true]);
+});
+
+test('after a snapshot from the leader, the keys of the new store count, with new allowances', async (t) => {
+  const [before, after] = [await startMember(t, ''), await startMember(t, '')];
+  await Promise.all([before.put('a/1', 1_000), after.put('a/1', 2_000), after.put('b/1')]);
+  let { store } = before.member;
+  const { limits, admit } = limitsOf(
+    'name=a prefix=a/ bytes=1 mode=enforce, name=b prefix=b/ keys=1 mode=enforce',
+    () => store,
+  );
+  const admits = (key: string, bytes?: number) => {
+    const outcome = admit(key, bytes);
+    outcome?.failed('ErrGRPCTimeout');
+    return outcome !== undefined;
+  };
+  assert.deepEqual([admits('a/1', 1_000 + allowanceBytes), admits('b/2')], [true, true]);
+  store = after.member.store;
+  limits.snapshotInstalled();
+  assert.deepEqual([admits('a/1', 2_000 + allowanceBytes), admits('b/2')], [true, false]);
 });
