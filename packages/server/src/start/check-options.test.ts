@@ -90,3 +90,62 @@ test('peer URLs work without a name and an initial cluster', async () => {
   assert.equal(member.member.serving.isServing(), true);
   await member.stop();
 });
+
+test('each option accepts its own type, and null counts as unset', () => {
+  const signal = new AbortController().signal;
+  const options = {
+    memoryLimit: 1,
+    predecessorWaitMs: 0,
+    signal,
+    inMemory: false,
+    dataDir: '/d',
+    disk: {},
+    worker: false,
+  };
+  const clientTls = { certFile: undefined, keyFile: null, cipherSuites: ['a'], minVersion: 'TLS1.3' };
+  assert.deepEqual(checkOptions(untyped({ ...options, clientTls, quiet: null, logger: undefined })), {
+    ...options,
+    clientTls: { cipherSuites: ['a'], minVersion: 'TLS1.3' },
+    flags: {},
+    warnings: [],
+  });
+  for (const [wrong, message] of [
+    [null, /^the argument of startQuorate must be an object/],
+    [{ memoryLimit: true }, /^memoryLimit must be a number or a size/],
+    [{ predecessorWaitMs: -1 }, /^predecessorWaitMs must be a number/],
+    [{ predecessorWaitMs: '5' }, /^predecessorWaitMs must be a number/],
+    [{ signal: {} }, /^signal must be an AbortSignal/],
+    [{ flags: 'a' }, /^flags must be an object/],
+    [{ peerTls: [] }, /^peerTls must be an object/],
+    [{ peerTls: 'a' }, /^peerTls must be an object/],
+    [{ peerTls: { cipherSuites: 'a' } }, /^peerTls.cipherSuites must be a list/],
+    [{ dataDir: new URL('http://a') }, /^dataDir must be a path/],
+    [{ worker: true, disk: {} }, /^a worker cannot use the disk/],
+  ] as const) {
+    assert.throws(() => checkOptions(untyped(wrong)), { code: 'embed/option', message });
+  }
+});
+
+test('a URL object gets its default port, and keeps a path for the error that follows', () => {
+  const clientUrls = ['http://a', 'https://a', 'http://a:1/path', 'unix://a:1/'].map((url) => new URL(url));
+  const expected = ['http://a:80', 'https://a:443', 'http://a:1/path', 'unix://a:1/'];
+  assert.deepEqual(checkOptions({ clientUrls }).clientUrls, expected);
+});
+
+test('each setting of TLS needs a secure URL, except the authority for connections to other members', async () => {
+  const clientUrls = ['http://127.0.0.1:0'];
+  for (const clientTls of [{ certFile: 'a' }, { keyFile: 'a' }, { clientCertAuth: true }, { autoTls: true }])
+    await assert.rejects(startQuorate({ inMemory: true, clientUrls, clientTls }), { code: 'embed/option' });
+  const peerTls = { trustedCaFile: '/no/such' };
+  await assert.rejects(startQuorate({ inMemory: true, peerUrls: clientUrls, peerTls }), { code: 'tls/config' });
+  await (await startQuorate({ inMemory: true, peerTls: files })).stop();
+});
+
+test('an unknown flag of a program is rejected with the nearest flag, without dashes', async () => {
+  for (const [flags, message] of [
+    [{ 'snapshot-cont': 1 }, 'there is no flag snapshot-cont; did you mean snapshot-count?'],
+    [{ nonsense: 1 }, 'there is no flag nonsense'],
+  ] as const) {
+    await assert.rejects(startQuorate({ inMemory: true, flags }), { message });
+  }
+});

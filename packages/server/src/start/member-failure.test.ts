@@ -26,3 +26,16 @@ test('the program gets only the first error, also if the logger and the closing 
   for (let i = 0; i < 3; i++) await clock.advanceAsync(1);
   assert.deepEqual(errors, ['first']);
 });
+
+test('a failure that is closed in time leaves no timer', async () => {
+  const { clock, errors, failure } = setUp();
+  failure.end('first', async () => {});
+  await clock.advanceAsync(0);
+  assert.deepEqual([errors, clock.timerCount], [['first'], 0]);
+});
+
+test('what the program throws at a failure is an uncaught exception, and not one of the member', () => {
+  const clock = new ManualClock();
+  new MemberFailure({ clock, logger: silentLogger, onFatal: () => assert.fail('the program') }).reportAtOnce('first');
+  assert.throws(() => clock.advance(0), /the program/);
+});

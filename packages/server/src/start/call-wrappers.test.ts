@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { HandlerWrapper } from '@quorate/transport';
+import { combineWrappers } from './call-wrappers.ts';
+
+test('the first wrapper sees a call first, and missing wrappers are skipped', () => {
+  let seen = '';
+  const wrapper = (name: string): HandlerWrapper => ({
+    unary: (handler) => (call, message) => {
+      seen += name;
+      handler(call, message);
+    },
+    stream: (handler) => (call) => {
+      seen += name.toUpperCase();
+      handler(call);
+    },
+  });
+  for (const [names, expected] of [
+    ['', ''],
+    ['--', ''],
+    ['-a', 'aA'],
+    ['a-bc', 'abcABC'],
+  ] as const) {
+    seen = '';
+    const combined = combineWrappers([...names].map((name) => (name === '-' ? undefined : wrapper(name))));
+    combined?.unary(() => {})(undefined as never, new Uint8Array());
+    combined?.stream(() => {})(undefined as never);
+    assert.equal(seen, expected);
+  }
+});
