@@ -61,3 +61,21 @@ test('the size of the file counts only before the first compaction', () => {
   assert.deepEqual(allows(900, { inUseBytes: 100, compactRevision: -1 } as object), [false, false]);
   assert.deepEqual(allows(6000, { inUseBytes: 100 }), [true, true]);
 });
+
+test('if the autopilot compacts, only live data counts, but requests fail at a file of twice the quota', () => {
+  const fits = (inUseBytes: number, liveBytes: number) => {
+    const deps = { ...new MaintenanceSetup(), metrics: new MetricsRegistry() };
+    const store = { backend: { sizeInUse: () => inUseBytes } } as MvccStore;
+    const config = { quotaBytes: 1000, autopilot: {} } as MemberConfig;
+    const { quota, applyQuota } = makeQuotas(deps, config, () => store, { liveBytes: () => liveBytes } as never);
+    return [quota.allows(1), applyQuota.allows(1)];
+  };
+  assert.deepEqual(
+    [fits(1900, 900), fits(2000, 900), fits(1100, 1000)],
+    [
+      [true, true],
+      [false, true],
+      [false, false],
+    ],
+  );
+});
