@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { etcdserverpb } from '@quorate/api';
 import { Slice, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import {
@@ -16,7 +17,7 @@ import {
 import { type Applier, type ApplyResult, Cluster, encodeMember } from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
 import { listed } from '../membership/bootstrap/testing/peers.ts';
-import { MemberStateMachine } from './member-state-machine.ts';
+import { MemberStateMachine, type MemberStateMachineDeps } from './member-state-machine.ts';
 
 /**
  * Starts a state machine whose database has the entries up to index 5. Records which nodes raft gets and which results
@@ -117,4 +118,74 @@ test('the time of a long entry on the event loop does not include the pauses bet
     clock.skip(100);
   }
   assert.deepEqual([machine.lastEntryMs, took], [6, [206]]);
+});
+
+/** Creates a state machine that records the events for the parts of its member. */
+function observe(applier: object, more: Partial<MemberStateMachineDeps> = {}) {
+  const clock = new ManualClock();
+  const events: unknown[][] = [];
+  const backend = createMemoryBackend({ clock });
+  const part = new Proxy({}, { get: (_, name) => (first: unknown) => events.push([name, first]) });
+  const machine = new MemberStateMachine({
+    ...{ clock, logger: silentLogger, stallMs: 1000, onBatchApplied() {} },
+    applier: Object.assign(applier, { advance() {} }) as unknown as Applier,
+    state: { cluster: new Cluster({ backend }), backend, prepare: () => assert.fail('no snapshots here') },
+    node: { applyConfChange: () => createConfState({}) } as unknown as RawNode,
+    onApplied: (_data, _tookMs, isSuccess) => events.push(['success', isSuccess]),
+    notify: (event) => event(part, undefined as never, undefined as never),
+    ...more,
+  });
+  return { clock, events, backend, machine };
+}
+
+test('the parts learn of late entries and of invalid text, and a repeated compaction counts as a success', () => {
+  const { InternalRaftRequest, AuthRoleAddRequest } = etcdserverpb;
+  const eventsOf = (result: object | undefined, { name = 'role', idLow = 0, hadValidText = true } = {}) => {
+    const applier = { hadValidText, apply: () => result && { idHigh: 0, idLow, result } };
+    const { clock, events, machine } = observe(applier, { isLate: (_, low) => low === 1 });
+    const data = InternalRaftRequest.encode(
+      InternalRaftRequest.create({ authRoleAdd: AuthRoleAddRequest.create({ name }) }),
+    );
+    machine.apply(createEntry(4, 6, EntryType.Normal, data), new Slice(clock, 1));
+    assert.deepEqual([machine.appliedTerm, machine.appliedBytes], [4, data.length]);
+    return events.map(([event, first]) => (first instanceof Uint8Array ? event : `${String(event)} ${first}`));
+  };
+  const [done, error] = [{ kind: 'done' }, (symbol: string) => ({ kind: 'error', symbol })];
+  for (const result of [undefined, done, error('ErrGRPCCompacted')])
+    assert.deepEqual(eventsOf(result), ['success true']);
+  assert.deepEqual(eventsOf(error('ErrGRPCNoSpace')), ['success false']);
+  assert.deepEqual(eventsOf(done, { idLow: 1 }), ['success true', 'lateEntryApplied']);
+  assert.deepEqual(eventsOf(done, { hadValidText: false }), ['success true']);
+  assert.deepEqual(eventsOf(done, { hadValidText: false, name: '\udcff' }), [
+    'success true',
+    'invalidTextApplied \udcff',
+  ]);
+});
+
+test('the parts learn of each change of the members, and of an update that old releases take for a change of the role', () => {
+  const { events, machine } = observe({});
+  machine.applyConfChange(addAt(1, 2n, 'http://b:1'));
+  for (const isLearner of [false, true]) {
+    const context = encodeMember({ ...listed(2n, 'http://c:1'), peerUrls: [`http://${isLearner}:1`], isLearner });
+    const change = createConfChange({ type: ConfChangeType.UpdateNode, nodeId: 2n, context });
+    machine.applyConfChange(createEntry(1, 2, EntryType.ConfChange, encodeConfChange(change)));
+  }
+  assert.deepEqual(
+    events.map(([event]) => event),
+    [...new Array(3).fill('membershipChanged'), 'entryDiverged'],
+  );
+});
+
+test('the disk counts as stalled only if a commit has taken too long and no further change has room', () => {
+  const { clock, backend, machine } = observe({});
+  clock.advance(3000);
+  const isStalled = (commitSinceMs: number | undefined, isFull: boolean) => {
+    for (const [name, value] of Object.entries({ commitSinceMs, isFull }))
+      Object.defineProperty(backend, name, { value, configurable: true });
+    return machine.isDiskStalled();
+  };
+  assert.deepEqual(
+    [isStalled(1999, true), isStalled(2000, true), isStalled(0, false), isStalled(undefined, true)],
+    [true, false, false, false],
+  );
 });

@@ -4,7 +4,7 @@ import { authpb, type etcdserverpb, type Init, type Method, services } from '@qu
 import { CodedError, hasCode, MemoryDisk, SeededRandom, utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { type Message, MessageType } from '@quorate/raft';
-import type { PeerClient, PeerLeaseResult, PeerVersion } from '@quorate/rafthttp';
+import type { PeerClient, PeerLeaseResult, PeerVersion, WaitingPeerSource } from '@quorate/rafthttp';
 import { noPeers } from '@quorate/replica/core';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { SimpleTokens } from '../../auth/simple-tokens.ts';
@@ -18,8 +18,9 @@ import {
 } from '../../services/testing/scripted-call.ts';
 import { memberDeps } from '../../testing/member-deps.ts';
 import { etcdVersion } from '../../version.ts';
-import { Member } from '../member.ts';
+import type { Member } from '../member.ts';
 import type { MemberDeps } from '../member-deps.ts';
+import { openPilotedMember, type PilotedMemberDeps } from '../open-piloted-member.ts';
 
 export interface TimedSettings {
   readonly size?: number;
@@ -37,6 +38,7 @@ export const peerUrlOf = (place: number): string => `http://localhost:${12_000 +
 /** A member of a {@link TimedCluster}, with its disk and its client port. */
 export class TimedMember {
   readonly place: number;
+  url: string;
   readonly disk = new MemoryDisk({ settle: (_, path) => this.diskWait(path) });
   readonly logger = recordingLogger();
   readonly failures: unknown[] = [];
@@ -45,6 +47,8 @@ export class TimedMember {
   /** The member neither sends nor receives anything. */
   isCutOff = false;
   isRunning = false;
+  /** Answers the other members until the member is open. */
+  waiting: WaitingPeerSource | undefined;
   member!: Member;
   server!: ScriptedServer;
   metrics!: MetricsRegistry;
@@ -53,6 +57,7 @@ export class TimedMember {
   constructor(cluster: TimedCluster, place: number) {
     this.cluster = cluster;
     this.place = place;
+    this.url = peerUrlOf(place);
   }
 
   get id(): bigint {
@@ -162,20 +167,27 @@ export class TimedCluster {
   }
 
   /** Opens the files of a member, and does not start it. */
-  async open(node: TimedMember, ...flags: string[]): Promise<void> {
+  open(node: TimedMember, ...flags: string[]): Promise<void> {
+    return this.wait(this.beginOpen(node, ...flags));
+  }
+
+  /** Does the same without letting the time pass, because a member with the autopilot waits for the others. */
+  async beginOpen(node: TimedMember, ...flags: string[]): Promise<void> {
     const { clock, settings } = this;
+    const founders = this.nodes.map(({ place }) => `m${place}=${peerUrlOf(place)}`);
     const config = makeConfig(
       parseArguments([
         `--name=m${node.place}`,
-        `--initial-cluster=${this.nodes.map(({ place }) => `m${place}=${peerUrlOf(place)}`)}`,
-        `--initial-advertise-peer-urls=${peerUrlOf(node.place)}`,
+        ...(flags.some((flag) => flag.startsWith('--join=')) ? [] : [`--initial-cluster=${founders}`]),
+        `--initial-advertise-peer-urls=${node.url}`,
+        `--listen-peer-urls=${node.url}`,
         ...(settings.flags ?? []),
         ...flags,
       ]),
     );
     const random = new SeededRandom(node.place + 1);
     node.metrics = new MetricsRegistry();
-    const deps: MemberDeps = {
+    const deps: PilotedMemberDeps = {
       ...memberDeps(node.disk, random),
       clock,
       tokens: new SimpleTokens({ clock, random }, 300_000),
@@ -191,9 +203,16 @@ export class TimedCluster {
       }),
       peerClient: this.peerClientOf(node),
       onFatal: (error) => void node.failures.push(error),
+      serveWaiting: (source) => {
+        node.waiting = source;
+      },
+      checkWanted() {},
+      joinToken: { sign: () => 'signed', verify: (_, signature) => signature === 'signed' },
       ...settings.deps,
     };
-    node.member = await this.wait(Member.open(deps, config));
+    node.member = await openPilotedMember(deps, config).finally(() => {
+      node.waiting = undefined;
+    });
     node.serve();
     node.isRunning = true;
   }
@@ -220,7 +239,7 @@ export class TimedCluster {
   }
 
   private reach(from: TimedMember, to: bigint | string): TimedMember | undefined {
-    const node = this.nodes.find((one) => one.isRunning && (one.id === to || peerUrlOf(one.place) === to));
+    const node = this.nodes.find((one) => one.isRunning && (one.id === to || one.url === to));
     return from.isCutOff || node?.isCutOff ? undefined : node;
   }
 
@@ -236,7 +255,7 @@ export class TimedCluster {
 
   private peerClientOf(from: TimedMember): PeerClient {
     const at = (url: string) => {
-      const node = this.reach(from, url.replace(/\/$/, ''));
+      const node = this.reach(from, url);
       if (node === undefined) throw new CodedError('peer/unreachable', 'no connection');
       return node.member.peerRequestHandler;
     };
@@ -257,6 +276,10 @@ export class TimedCluster {
       leaseTimeToLive: async (url, id, wantsKeys) => leaseOf(at(url).leaseTimeToLive(id, wantsKeys)),
       leaseTimes: async (url, request) => at(url).leaseTimes(request),
       instance: async (url, request) => at(url).instance.handle(request),
+      autopilot: async (url, request) => {
+        const waiting = this.nodes.find((one) => url === one.url)?.waiting;
+        return (waiting ?? at(url)).autopilot?.(request);
+      },
       load: async (url, request) => at(url).load(request),
     };
   }
@@ -266,8 +289,7 @@ export class TimedCluster {
 export async function startTimed(t: TestContext, settings: TimedSettings = {}) {
   const cluster = new TimedCluster(t, settings);
   const { clock, nodes } = cluster;
-  for (const node of nodes) await cluster.open(node);
-  await cluster.wait(Promise.all(nodes.map(({ member }) => member.start())));
+  await cluster.wait(Promise.all(nodes.map((node) => cluster.beginOpen(node).then(() => node.member.start()))));
   await cluster.until(() => nodes.every(({ member }) => (member.clusterVersion() ?? '3.0.0') !== '3.0.0'));
   const { leader } = cluster;
   const [follower, other] = nodes.filter((node) => node !== leader) as [TimedMember, TimedMember];
