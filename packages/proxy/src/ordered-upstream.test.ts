@@ -6,6 +6,7 @@ import { createGrpcServer } from '@quorate/transport';
 import { OrderedUpstream } from './ordered-upstream.ts';
 import { registerProxy } from './register-proxy.ts';
 import { FakeEtcd, upstreamOf } from './testing/fake-etcd.ts';
+import { RecordedUpstream } from './testing/recorded-upstream.ts';
 import type { Upstream } from './upstream.ts';
 
 const { RangeRequest, RangeResponse, TxnRequest, TxnResponse } = etcdserverpb;
@@ -80,4 +81,29 @@ test('a range stream is rejected', async () => {
   const stream = proxy.local.stream(RangeStream.path);
   const code = await new Promise((resolve) => stream.onEnd((status) => resolve(status.code)));
   assert.equal(code, 12);
+});
+
+test('other calls pass unchanged, a mixed transaction is not repeated, and a cancellation reaches the last attempt', () => {
+  const upstream = new RecordedUpstream();
+  const ordered = new OrderedUpstream(upstream, () => 1);
+  let responses = 0;
+  const send = (path: string, request: Uint8Array, revision: number) => {
+    const call = ordered.unary(path, request, { metadata: [] }, () => responses++);
+    const header = etcdserverpb.ResponseHeader.create({ revision });
+    upstream.calls.at(-1)?.respond(0, '', RangeResponse.encode(RangeResponse.create({ header })));
+    return call;
+  };
+  const { RequestOp, PutRequest } = etcdserverpb;
+  const success = [{ requestRange: RangeRequest.create() }, { requestPut: PutRequest.create() }].map((op) =>
+    RequestOp.create(op),
+  );
+  const empty = new Uint8Array(0);
+  send(services.KV.methods.Put.path, empty, 9);
+  send(Range.path, empty, 5);
+  send(Txn.path, TxnRequest.encode(TxnRequest.create({ success })), 4);
+  send(Range.path, empty, 4).cancel();
+  assert.deepEqual(
+    [responses, upstream.calls.map(({ isCancelled }) => isCancelled)],
+    [3, [false, false, false, false, true]],
+  );
 });

@@ -85,3 +85,22 @@ test('the least recently used entries are dropped first, and old or large respon
   assert.equal(cache.get('a', 11), undefined);
   assert.equal(cache.size, 1);
 });
+
+test('the responses and their keys take at most the allowed bytes, and dropped entries free theirs', () => {
+  const cache = new RangeCache({ entriesMax: 100, bytesMax: 1_600, maxAgeMs: 10 });
+  const rangeOf = (key: string) => ({ key: latin1ToBytes(key), rangeEnd: new Uint8Array(0) });
+  const store = (key: string, size: number) => cache.store(cache.begin(key, rangeOf(key)), new Uint8Array(size), 0);
+  // An entry takes its response, and two bytes for each character of its key.
+  const fill = () => {
+    for (const key of 'abcdefghijklmnop') store(key, 98);
+    return cache.size;
+  };
+  assert.deepEqual([fill(), fill()], [16, 16]);
+  cache.invalidate(rangeOf('p'));
+  store('q', 98);
+  assert.equal(cache.size, 16);
+  store('q', 100);
+  assert.deepEqual([cache.size, cache.get('a', 0), cache.get('q', 0)?.length], [15, undefined, 100]);
+  cache.clear();
+  assert.equal(fill(), 16);
+});
