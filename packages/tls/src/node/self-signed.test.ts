@@ -6,8 +6,9 @@ import { after, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { silentLogger } from '@quorate/base';
 import { CertificateFolder } from '../testing/authority.ts';
+import { tlsSettings } from '../testing/tls-settings.ts';
 import { alternativeNames } from './client-certificate.ts';
-import { selfSignedFiles } from './self-signed.ts';
+import { selfSignedFiles, withSelfSigned } from './self-signed.ts';
 
 const files = new CertificateFolder();
 after(() => files.remove());
@@ -49,3 +50,11 @@ test('a validity of 0 years is rejected', () =>
     code: 'tls/config',
     message: 'selfSignedCertValidity is invalid,it should be greater than 0',
   }));
+
+test('an automatic certificate turns off all checks of certificates, and keeps the versions and cipher suites', async () => {
+  const kept = { minVersion: 'TLS1.3', maxVersion: 'TLS1.3', cipherSuites: ['a'] } as const;
+  const options = { folder: join(files.path, 'automatic'), hosts: [], validityYears: 1 };
+  const settings = await withSelfSigned(silentLogger, tlsSettings({ ...kept, trustedCaFile: 'ca' }), options);
+  const pair = await selfSignedFiles(silentLogger, options);
+  assert.deepEqual(settings, tlsSettings({ ...kept, ...pair, autoTls: true, skipClientSanVerification: true }));
+});
