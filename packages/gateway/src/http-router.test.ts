@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { certificateHeader, certificateUserHeader } from '@quorate/api';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import type { Peer } from '@quorate/transport';
 import { cleanPath } from './clean-path.ts';
 import { DebugPages } from './debug-pages.ts';
 import { Health, type HealthSource } from './health.ts';
 import { HttpRouter, type HttpRouterDeps, type HttpRouterOptions, makeMetricsHandler } from './http-router.ts';
-import type { HttpRequest } from './http-types.ts';
+import type { HttpRequest, HttpResponse } from './http-types.ts';
 import type { JsonGateway } from './json/json-gateway.ts';
 import { MetricsPage } from './metrics-page.ts';
 import { StaticFiles } from './static-files.ts';
@@ -267,4 +269,67 @@ test('browsers get the dashboard with a strict policy, and programs the same 404
   assert.equal((await get('/dashboard/', { 'if-none-match': page.headers.ETag ?? '' })).status, 304);
   assert.equal((await get('/dashboard/', { 'accept-encoding': 'gzip, br' })).headers['Content-Encoding'], 'gzip');
   assert.equal((await get('/dashboard/other.js')).status, 404);
+});
+
+test('a request runs as the user of its certificate only if it asks for that, from its own origin and without a proxy', async () => {
+  const asks = { [certificateHeader]: '1', host: 'etcd:1' };
+  const proxied = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-real-ip'].map((name) => ({
+    [name]: 'a',
+  }));
+  const serve = (_: HttpRequest, response: HttpResponse, peer?: Peer) =>
+    response.send(200, [], JSON.stringify(peer ?? {}));
+  const post = (headers: Record<string, string>, commonName = 'a b') =>
+    serveExchange(new FakeExchange('POST', '/v3/kv/range', { ...asks, ...headers }, { secure: true, commonName }), {
+      deps: { usesCertificateNames: () => true, gateway: { serve } as JsonGateway },
+    });
+  for (const headers of [{}, { origin: 'https://etcd:1' }]) {
+    const accepted = await post(headers);
+    const { secure, certificate } = JSON.parse(accepted.body);
+    assert.deepEqual([secure, certificate.commonName, certificate.verified], [true, 'a b', true]);
+    // Without CORS headers no other page can read the response.
+    assert.deepEqual(accepted.headers, { [certificateUserHeader]: 'a%20b' });
+  }
+  for (const headers of [{ origin: 'https://other:1' }, { origin: 'http://etcd:1' }, ...proxied])
+    assert.equal((await post(headers)).status, 400, JSON.stringify(headers));
+  assert.equal((await post({}, '')).body, '{}');
+});
+
+test('each check reads with its own consistency, and only the alarm CORRUPT makes a member unready', async () => {
+  const checkRead = async (serializable: boolean) => assert.ok(serializable, 'no majority');
+  const statuses = (source: Partial<HealthSource>) =>
+    Promise.all(
+      ['/livez', '/readyz', '/health', '/health?serializable=true'].map(
+        async (path) => (await get(path, { source: { ...healthy, ...source } })).status,
+      ),
+    );
+  assert.deepEqual(await statuses({ checkRead }), [200, 503, 503, 200]);
+  assert.deepEqual(await statuses({ alarms: () => ['NOSPACE'] }), [200, 200, 503, 503]);
+  assert.deepEqual(await statuses({ alarms: () => ['CORRUPT'] }), [200, 503, 503, 503]);
+});
+
+test('a profile takes more than 0 and at most 300 seconds, and the folder lists the profiles', async () => {
+  const debug = new DebugPages({ ...debugSource, profileCpu: async (seconds) => `${seconds}` }, { profiles: true });
+  const results = [];
+  for (const query of ['', '?seconds=0', '?seconds=300', '?seconds=301', '?seconds=x']) {
+    const { status, body } = await get(`/debug/pprof/profile${query}`, { deps: { debug } });
+    results.push(status === 200 ? body : status);
+  }
+  assert.deepEqual(results, ['30', 400, '300', 400, 400]);
+  assert.match((await get('/debug/pprof/', { deps: { debug } })).body, /^cmdline\nheap/);
+  for (const path of ['/debug/other/cmdline', '/debug/requests'])
+    assert.equal((await get(path, { deps: { debug } })).status, 404);
+  assert.equal((await get('/debug/pprof')).status, 404);
+});
+
+test('the dashboard is only for GET, and is not found in a program without its files', async () => {
+  const setup = { deps: { dashboard: async () => undefined } };
+  for (const [method, path, status] of [
+    ['GET', '/dashboard', 302],
+    ['POST', '/dashboard', 404],
+    ['POST', '/dashboard/', 405],
+    ['GET', '/dashboard/', 404],
+    ['GET', '/version', 200],
+  ] as const)
+    assert.equal((await serveExchange(new FakeExchange(method, path, { accept: 'text/html' }), setup)).status, status);
+  assert.equal((await get('/dashboard/')).body, '404 page not found\n');
 });

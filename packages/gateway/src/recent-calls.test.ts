@@ -24,7 +24,7 @@ function setUp() {
     return { pending: pending.at(-1) as UnaryCall, response };
   };
   const list = (number: number) => recent.page('grpc.Recv.test.Service', number).split('<pre>')[1] ?? '';
-  return { clock, recent, call, list };
+  return { clock, server, recent, call, list };
 }
 
 test('active calls are listed with their age, and then with their status by duration', async () => {
@@ -63,4 +63,20 @@ test('the page is served only if it is enabled, and only to clients on the same 
   assert.deepEqual(serve('[::1]:1', recent), { isServed: true, status: 200 });
   assert.deepEqual(serve('10.0.0.1:1', recent), { isServed: true, status: 401 });
   assert.deepEqual(serve('127.0.0.1:1'), { isServed: false, status: 0 });
+});
+
+test('a stream is listed from its exact duration on, and a call that another call makes is not listed', async () => {
+  const { clock, server, recent, call, list } = setUp();
+  server.registerStream('/a.Other/Stream', (stream) => clock.setTimer(50, () => stream.end()));
+  await clock.advanceAsync(1_000);
+  const { pending: parent } = await call();
+  void server.local.unary(path, nothing, { parent });
+  for (const options of [{}, { parent }]) server.local.stream('/a.Other/Stream', options);
+  await clock.advanceAsync(50);
+  assert.deepEqual(list(-1).match(/[\d.]+ \/test/g), ['0.050000 /test']);
+  const links = [...recent.page('', -1).matchAll(/fam=grpc\.Recv\.([\w.]+)&amp;b=(-?\d)/g)].map(
+    ([, name, number]) => `${name} ${number}`,
+  );
+  assert.deepEqual(links, ['a.Other 0', 'a.Other 1', 'test.Service -1']);
+  assert.deepEqual(recent.page('grpc.Recv.a.Other', 1).match(/[\d.]+ \/a\./g), ['0.050000 /a.']);
 });
