@@ -1,152 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hasCode, noMetrics, silentLogger } from '@quorate/base';
+import { CodedError, findDamage } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import type { PeerClient } from '@quorate/rafthttp';
-import { ConfChangeKind, type MvccStore, type Quota } from '@quorate/state-machine';
-import { Autopilot } from './autopilot.ts';
-import type { PilotedMember } from './contract.ts';
-import { type ChangeRequest, decodeRequest, encodeMessage } from './protocol.ts';
-
-const electionMs = 1_000;
-const ownHash = 1;
-const revisions = { revision: 5, hashRevision: 5, compactRevision: 0 };
-const urlOf = (id: number): string => `http://m${id}:2380`;
-
-/** A store without work for the space keeper. Its hash is a stored one, so it needs no keys. */
-const store = {
-  currentRevision: revisions.revision,
-  compactRevision: revisions.compactRevision,
-  compactionHashes: { find: () => ({ ...revisions, hash: ownHash }) },
-  whenCompacted: async () => {},
-  superseded: { compactedBytes: 0 },
-  backend: { size: () => 0, sizeInUse: () => 0, shrink: async () => ({ bytesBefore: 0, bytesAfter: 0 }) },
-} as unknown as MvccStore;
-
-/** Runs the autopilot of member 1. The test sets what the others respond. */
-class Fixture {
-  readonly clock = new ManualClock();
-  readonly autopilot: Autopilot;
-  /** The hashes of the members 2 and 3. A member without one does not respond. */
-  hashes: readonly (number | undefined)[] = [];
-  /** This number of the next requests for a hash fails. */
-  lostRequests = 0;
-  /** The results of the next linearizable reads. Later ones succeed. */
-  reads: boolean[] = [];
-  /** These members are connected, but their disks hang, or they have lost their logs. */
-  failingIds: readonly bigint[] = [];
-  isUsable = false;
-  appliedIndex = 9;
-  readonly failures: unknown[] = [];
-  /** The kinds of the changes that this member has requested from the leader. */
-  readonly requests: string[] = [];
-  /** The types of the changes that this member has proposed as the leader. */
-  readonly proposals: number[] = [];
-  private readonly role: 'leader' | 'follower' | 'learner';
-  private members;
-
-  constructor(role: Fixture['role'] = 'follower', voters = 3, learners = 0) {
-    this.role = role;
-    this.members = Array.from({ length: voters + learners }, (_, i) => i + 1).map((id) => ({
-      id: BigInt(id),
-      name: `m${id}`,
-      isLearner: id > voters || (id === 1 && role === 'learner'),
-      peerUrls: [urlOf(id)],
-      clientUrls: ['client'],
-    }));
-    this.autopilot = new Autopilot(
-      {
-        clock: this.clock,
-        logger: silentLogger,
-        metrics: noMetrics,
-        quota: {} as Quota,
-        index: { inUseBytes: 0, historyBytes: 0, limitBytes: Number.POSITIVE_INFINITY },
-        history: undefined,
-        member: this.makeMember(),
-        peerClient: this.makePeerClient() as PeerClient,
-        onFatal: (error) => this.failures.push(error),
-      },
-      { electionMs, peerAccess: 'members', learnersMax: 1, clusterToken: 'a' },
-    );
-    this.autopilot.start();
-  }
-
-  get isInconsistent(): boolean {
-    return this.failures.some((error) => hasCode(error, 'member/inconsistent'));
-  }
-
-  getReady(): void {
-    void this.autopilot.whenUsable().then(() => {
-      this.isUsable = true;
-    });
-  }
-
-  advance(elections: number): Promise<void> {
-    return this.clock.advanceAsync(elections * electionMs);
-  }
-
-  private makeMember(): PilotedMember {
-    const members = () => this.members;
-    const isLeader = this.role === 'leader';
-    return {
-      memberId: 1n,
-      clusterId: 7n,
-      raft: { leader: isLeader ? 1n : 2n, isLeader, term: 1 },
-      cluster: {
-        get members() {
-          return members();
-        },
-        get voters() {
-          return members().filter(({ isLearner }) => !isLearner);
-        },
-        member: (id) => members().find((member) => member.id === id),
-        isRemoved: () => false,
-        version: '3.6.0',
-      },
-      store: () => store,
-      appliedIndex: () => this.appliedIndex,
-      isAuthEnabled: () => false,
-      isOtherCluster: () => false,
-      catchUp: async () => this.reads.shift() ?? true,
-      changeAsLeader: async ({ type, nodeId }) => {
-        this.proposals.push(type);
-        const learner = { id: nodeId, name: '', isLearner: true, peerUrls: [], clientUrls: [] };
-        const others = members().filter(({ id }) => id !== nodeId);
-        const member = type === ConfChangeKind.addNode && { name: 'voter', isLearner: false };
-        this.members = type === ConfChangeKind.removeNode ? others : [...others, { ...learner, ...member }];
-        return true;
-      },
-      compact: async () => undefined,
-      alarmedIds: () => [],
-      disarm: async () => undefined,
-      hasForked: async () => false,
-      describeMembers: async () => '',
-      isWorking: (id) => !this.failingIds.includes(id),
-    };
-  }
-
-  private makePeerClient(): Partial<PeerClient> {
-    return {
-      version: async () => ({ server: '3.6.0', cluster: '3.6.0', storage: '3.6.0' }),
-      isDowngradeEnabled: async () => false,
-      hashKeys: async (url) => {
-        const hash = this.hashes[url === urlOf(2) ? 0 : 1];
-        if (this.lostRequests-- > 0 || hash === undefined) throw new Error('no response');
-        return { ...revisions, hash };
-      },
-      autopilot: async (_url, text) => {
-        const { kind } = decodeRequest(text);
-        if (kind === 'status') return encodeMessage({ kind: 'empty', id: 9n });
-        this.requests.push(kind);
-        this.members = this.members.map((member) => ({ ...member, isLearner: false }));
-        return encodeMessage({ kind: 'done', members: [] });
-      },
-    };
-  }
-}
+import { ConfChangeKind, type MvccStore } from '@quorate/state-machine';
+import { AutopilotClient, type ChangeRequest, encodeMessage } from './protocol.ts';
+import { HistorySize } from './space/history-size.ts';
+import { AutopilotFixture, type Overrides, ownHash, store, urlOf } from './testing/autopilot-fixture.ts';
 
 test('a dispute outlasts comparisons without a result for ten election timeouts, and then ends', async () => {
-  const fixture = new Fixture();
+  const fixture = new AutopilotFixture();
   fixture.hashes = [2, undefined];
   fixture.getReady();
   // The time counts from the first comparison without a result, not from the start of the dispute.
@@ -164,7 +26,7 @@ test('a dispute outlasts comparisons without a result for ten election timeouts,
 
 test('a damaged member does not serve when responses to its first three comparisons are lost', async () => {
   for (const lostRequests of [1, 3, 6]) {
-    const fixture = new Fixture();
+    const fixture = new AutopilotFixture();
     fixture.hashes = [2, 2];
     fixture.lostRequests = lostRequests;
     fixture.getReady();
@@ -174,7 +36,7 @@ test('a damaged member does not serve when responses to its first three comparis
 });
 
 test('a dispute at the start counts while the member repeats the comparison', async () => {
-  const fixture = new Fixture();
+  const fixture = new AutopilotFixture();
   fixture.hashes = [2, 2];
   fixture.lostRequests = 1;
   fixture.getReady();
@@ -187,7 +49,7 @@ test('a member compares again after a minute with new entries, and after ten min
     [1, 60],
     [0, 600],
   ] as const) {
-    const fixture = new Fixture();
+    const fixture = new AutopilotFixture();
     fixture.hashes = [ownHash, ownHash];
     fixture.getReady();
     await fixture.advance(1);
@@ -201,14 +63,14 @@ test('a member compares again after a minute with new entries, and after ten min
 });
 
 test('a member serves when no comparison has a result', async () => {
-  const fixture = new Fixture();
+  const fixture = new AutopilotFixture();
   fixture.getReady();
   await fixture.advance(0);
   assert.equal(fixture.isUsable, true);
 });
 
 test('after a failed initial check a member serves only once a majority has its keys', async () => {
-  const fixture = new Fixture();
+  const fixture = new AutopilotFixture();
   assert.equal(fixture.autopilot.demandMajority(), true);
   fixture.hashes = [2, undefined];
   fixture.getReady();
@@ -220,7 +82,7 @@ test('after a failed initial check a member serves only once a majority has its 
 });
 
 test('a member that catches up but never gets ready fails if a majority has other keys', async () => {
-  const fixture = new Fixture();
+  const fixture = new AutopilotFixture();
   fixture.hashes = [ownHash, ownHash];
   await fixture.advance(8);
   assert.deepEqual(fixture.failures, []);
@@ -230,7 +92,7 @@ test('a member that catches up but never gets ready fails if a majority has othe
 });
 
 test('a learner asks for its promotion only when it has the keys of a majority', async () => {
-  const fixture = new Fixture('learner');
+  const fixture = new AutopilotFixture('learner');
   fixture.getReady();
   for (const hashes of [[], [ownHash, 2]]) {
     fixture.hashes = hashes;
@@ -243,7 +105,7 @@ test('a learner asks for its promotion only when it has the keys of a majority',
 });
 
 test('a learner asks for its promotion only when it has kept up for three election timeouts', async () => {
-  const fixture = new Fixture('learner');
+  const fixture = new AutopilotFixture('learner');
   fixture.hashes = [ownHash, ownHash];
   fixture.getReady();
   await fixture.advance(2);
@@ -258,7 +120,7 @@ test('the leader confirms its majority before each step of a replacement', async
   const { removeNode, addLearnerNode } = ConfChangeKind;
   const admit = { kind: 'admit', clusterId: 7n, id: 9n, replaces: 3n, name: 'm3', reason: 'empty' } as const;
   const replace = async (reads: boolean[]) => {
-    const fixture = new Fixture('leader');
+    const fixture = new AutopilotFixture('leader');
     fixture.reads = reads;
     const response = await fixture.autopilot.handle(encodeMessage({ ...admit, peerUrls: [urlOf(3)] }, ''));
     return [JSON.parse(response).kind, fixture.proposals];
@@ -270,7 +132,7 @@ test('the leader confirms its majority before each step of a replacement', async
 
 /** Sends a request to a leader, and returns the kind of its response and its proposals. */
 async function askLeader(request: ChangeRequest, voters: number, failingIds: readonly bigint[], learners = 0) {
-  const fixture = new Fixture('leader', voters, learners);
+  const fixture = new AutopilotFixture('leader', voters, learners);
   fixture.failingIds = failingIds;
   const response = await fixture.autopilot.handle(encodeMessage(request, ''));
   return [JSON.parse(response).kind, fixture.proposals];
@@ -313,9 +175,153 @@ test('only the leader reports that too few voters work', async () => {
     ['leader', [2n, 3n], true],
     ['follower', [2n, 3n], false],
   ] as const) {
-    const fixture = new Fixture(role);
+    const fixture = new AutopilotFixture(role);
     fixture.failingIds = failingIds;
     const status = JSON.parse(await fixture.autopilot.handle(encodeMessage({ kind: 'status' })));
     assert.equal(status.lacksWorkingVoters, expected, `${role}, ${failingIds} fail`);
   }
+});
+
+const follower = (overrides: Overrides) => new AutopilotFixture('follower', 3, 0, overrides);
+
+test('a status tells the state of the member, and whether the sender lacks its join token', async () => {
+  const tokenOf = (secret: string) => ({
+    sign: (text: string) => secret + text,
+    verify: (text: string, signature: string) => signature === secret + text,
+  });
+  const statusOf = (own?: string, sender?: string) => {
+    const { autopilot } = follower({ deps: { joinToken: own === undefined ? undefined : tokenOf(own) } });
+    const token = sender === undefined ? undefined : tokenOf(sender);
+    return new AutopilotClient({ autopilot: (_, text) => autopilot.handle(text) }, token).status('', 1);
+  };
+  const flags = { refusesJoinToken: false, lacksWorkingVoters: false, staysLearner: false };
+  const status = { kind: 'member', id: 1n, leader: 2n, appliedIndex: 9, revision: 5, clusterToken: 'a', ...flags };
+  assert.deepEqual([await statusOf(), await statusOf('a', 'a')], [status, status]);
+  for (const sender of [undefined, 'b'])
+    assert.deepEqual(await statusOf('a', sender), { ...status, refusesJoinToken: true });
+});
+
+test('a member that cannot catch up fails only if it has entries that its leader lacks', async () => {
+  for (const [leader, hasForked, kind] of [
+    [2n, true, 'ahead'],
+    [2n, false, undefined],
+    [1n, true, undefined],
+    [0n, true, undefined],
+  ] as const) {
+    const raft = { leader, isLeader: leader === 1n, term: 1 };
+    const fixture = follower({ member: { raft, catchUp: async () => false, hasForked: async () => hasForked } });
+    await fixture.advance(5);
+    assert.deepEqual(
+      fixture.failures.map((error) => findDamage(error)?.kind),
+      kind ? [kind] : [],
+    );
+  }
+});
+
+test('a member warns when two checks in a row find no leader, and names unsynced entries and other clusters', async () => {
+  for (const [syncedIndex, foreignUrl] of [
+    [9, ''],
+    [8, urlOf(3)],
+  ] as const) {
+    const raft = { leader: 0n, isLeader: false, term: 1, syncedIndex };
+    const fixture = follower({
+      member: { raft, isOtherCluster: (clusterId) => clusterId !== 7n },
+      peerClient: { members: async (url) => ({ clusterId: url === foreignUrl ? 8n : 7n, members: [] }) },
+    });
+    fixture.getReady();
+    for (raft.leader of [0n, 2n, 2n, 0n]) await fixture.advance(5);
+    assert.equal(fixture.warnings.length, 0);
+    await fixture.advance(5);
+    const { entry, advice, warning } = fixture.warnings[0] ?? {};
+    assert.deepEqual([entry, warning !== undefined], [syncedIndex, syncedIndex < 9]);
+    assert.equal(/^Another cluster runs at (\S+),/.exec(String(advice))?.[1] ?? '', foreignUrl);
+  }
+});
+
+test('a failed step stops the member, unless a stop, a new database or a damaged page explains it', async () => {
+  for (const cause of ['bug', 'stop', 'snapshot', 'page']) {
+    let current: MvccStore;
+    const whenCompacted = async () => {
+      if (cause === 'stop') fixture.autopilot.stop();
+      if (cause === 'snapshot') current = store;
+      throw cause === 'page' ? new CodedError('bbolt/corrupt', 'a page is damaged') : new Error('failed');
+    };
+    current = { ...store, whenCompacted } as unknown as MvccStore;
+    const fixture = follower({ member: { store: () => current } });
+    await fixture.advance(1);
+    assert.equal(fixture.failures.length, cause === 'bug' ? 1 : 0, cause);
+  }
+});
+
+test('a stopped autopilot leaves no timer', async () => {
+  for (const elections of [undefined, 1]) {
+    const fixture = new AutopilotFixture();
+    fixture.getReady();
+    if (elections !== undefined) await fixture.advance(elections);
+    fixture.autopilot.stop();
+    await fixture.advance(0);
+    assert.equal(fixture.clock.timerCount, 0);
+  }
+});
+
+test('a running autopilot ends the alarms of a removed member', async () => {
+  const alarms = new Set(['NOSPACE', 'CORRUPT']);
+  const cluster = { members: [], voters: [], member: () => undefined, isRemoved: () => true, version: '3.6.0' };
+  const member: Overrides['member'] = {
+    cluster,
+    alarmedIds: (name) => (alarms.has(name) ? [8n] : []),
+    disarm: async (name) => void alarms.delete(name),
+  };
+  await new AutopilotFixture('leader', 1, 0, { member, deps: { quota: { bytes: 100 } as never } }).advance(1);
+  assert.deepEqual([...alarms], []);
+});
+
+test('a learner that cannot get its promotion serves as a learner, and one that must wait does not serve', async () => {
+  for (const [response, peerAccess, reason] of [
+    [{ kind: 'forbidden', reason: 'no token' }, 'members', /^no token$/],
+    [undefined, 'members', /without the autopilot/],
+    [{ kind: 'later', reason: 'busy' }, 'open', /need --join-token-file/],
+    [{ kind: 'later', reason: 'busy' }, 'members', undefined],
+  ] as const) {
+    const autopilot = async () => response && encodeMessage(response);
+    const fixture = new AutopilotFixture('learner', 3, 0, { peerClient: { autopilot }, options: { peerAccess } });
+    fixture.hashes = [ownHash, ownHash];
+    fixture.getReady();
+    await fixture.advance(2.8);
+    assert.equal(fixture.isUsable, false);
+    await fixture.advance(0.2);
+    const { staysLearner } = JSON.parse(await fixture.autopilot.handle(encodeMessage({ kind: 'status' })));
+    assert.deepEqual([fixture.isUsable, staysLearner], [reason !== undefined, reason !== undefined]);
+    assert.match(String(fixture.warnings[0]?.reason), reason ?? /^undefined$/);
+  }
+});
+
+test('a running autopilot compacts a database near its quota, and checks its address every two election timeouts', async () => {
+  const superseded = { bytes: 50, compactedBytes: 0, revisionLeaving: () => 3 };
+  const full = {
+    ...store,
+    superseded,
+    liveId: () => 0,
+    backend: { ...store.backend, sizeInUse: () => 90 },
+  } as unknown as MvccStore;
+  const history = new HistorySize(new ManualClock(), () => full);
+  history.settle(0, 0);
+  const [compacted, asked] = [[] as number[], [] as string[]];
+  const address = { processId: 4n, advertisedUrls: [urlOf(9)], update: async () => assert.fail(), connect() {} };
+  const fixture = new AutopilotFixture('leader', 3, 0, {
+    member: { store: () => full, compact: async (revision) => void compacted.push(revision) },
+    peerClient: { autopilot: async (url) => void asked.push(url) },
+    deps: { history, address, quota: { bytes: 100 } as never },
+  });
+  assert.equal(history.samples.length, 1);
+  await fixture.advance(0.2);
+  assert.deepEqual(compacted, [3, 3]);
+  const checks = () => asked.filter((url) => url === urlOf(2)).length;
+  await fixture.advance(1.7);
+  assert.equal(checks(), 1);
+  await fixture.advance(0.1);
+  assert.equal(checks(), 2);
+  const search = { kind: 'status', sought: 2n } as const;
+  const { processId, reachesSought } = JSON.parse(await fixture.autopilot.handle(encodeMessage(search)));
+  assert.deepEqual([processId, reachesSought, fixture.failures], ['4', false, []]);
 });

@@ -1,147 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CodedError, hasCode, MemoryDisk, messageOf, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
-import type { PeerClient } from '@quorate/rafthttp';
-import { type DirectoryState, inspectDirectory } from '@quorate/recovery';
-import { layoutOf, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
-import { decodeRequest, encodeMessage } from '../protocol.ts';
-import { MemberStart } from './member-start.ts';
-
-const electionMs = 1_000;
-const layout = layoutOf('/data', '/data/member/wal');
-const urlOf = (id: number): string => `http://m${id}:2380`;
-const instanceId = 'a'.repeat(16);
-const damage = new CodedError('member/inconsistent', 'the keys differ', { damage: { kind: 'different' } });
-
-/**
- * Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2
- * leads.
- */
-class Fixture {
-  readonly disk = new MemoryDisk({ onOperation: () => (this.operationsLeft-- === 0 ? 'crash' : undefined) });
-  /** The disk crashes after this number of operations. */
-  operationsLeft = Number.POSITIVE_INFINITY;
-  /** The URLs of the members that send raft requests to member 1 while it waits. */
-  contacts: readonly string[] = [];
-  arePeersEmpty = false;
-  hasForked = false;
-  lacksWorkingVoters = false;
-  /** The leader lets member 1 keep its id. */
-  forbids = false;
-  /** The instance that the peers report. */
-  instance: string | undefined = `founded/${instanceId}`;
-  onAdmitted = () => {};
-  private readonly clock = new ManualClock();
-  private readonly random = new SeededRandom(1);
-  private members = [1, 2, 3].map((id) => ({
-    id: BigInt(id),
-    name: `m${id}`,
-    isLearner: false,
-    peerUrls: [urlOf(id)],
-    clientUrls: ['client'],
-  }));
-
-  static async create(): Promise<Fixture> {
-    const fixture = new Fixture();
-    const { disk } = fixture;
-    for (const path of [layout.snap, layout.wal]) await disk.makeDirectory(path);
-    await writeFileDurably(disk, `${layout.wal}/0000000000000000-0000000000000000.wal`, new Uint8Array(1));
-    const instance = { origin: 'founded', id: instanceId } as const;
-    await writeInstanceRecord(disk, layout, { clusterId: 7n, memberId: 1n, instance, confirmedIds: [], formerIds: [] });
-    for (const path of ['/', layout.root, layout.member]) await disk.syncDirectory(path);
-    return fixture;
-  }
-
-  /** The member finds its damage while it runs. */
-  fail(error = damage): Promise<unknown> {
-    return this.makeStart().explainFailure(error, {
-      id: 1n,
-      knownUrls: [urlOf(2), urlOf(3)],
-      hasForked: async () => this.hasForked,
-    });
-  }
-
-  /** Starts a process, and returns how it opens the member. With `openError`, opening the old files fails. */
-  async start(openError?: Error): Promise<string> {
-    const open = async (state: DirectoryState) => {
-      const start = this.makeStart();
-      const unusable = (await start.checkFiles(state)) ?? (openError && (await start.examineFailure(openError)));
-      const identity = unusable && (await start.findPlace(unusable));
-      if (identity?.kind !== 'resume') return identity?.kind ?? 'old files';
-      return identity.id !== 1n && identity.id === this.members[0]?.id ? 'successor' : 'other id';
-    };
-    let outcome = 'waits';
-    void inspectDirectory({ disk: this.disk, clock: this.clock, logger: silentLogger }, layout)
-      .then(open)
-      .catch(messageOf)
-      .then((text) => {
-        outcome = text;
-      });
-    await this.clock.advanceAsync(3 * electionMs);
-    return outcome;
-  }
-
-  crash(): void {
-    this.operationsLeft = Number.POSITIVE_INFINITY;
-    this.disk.crash(this.random, 'synced');
-  }
-
-  private makeStart(): MemberStart {
-    const { disk, clock, random } = this;
-    return new MemberStart(
-      {
-        disk,
-        clock,
-        random,
-        logger: silentLogger,
-        metrics: noMetrics,
-        onFatal: assert.ifError,
-        peerClient: this.makePeerClient() as PeerClient,
-        serveWaiting: (source) => source.contacted(this.contacts),
-        checkWanted: () => {},
-      },
-      {
-        electionMs,
-        layout,
-        advertisedUrls: [urlOf(1)],
-        initialUrls: [],
-        peerUrls: [],
-        peerAccess: 'members',
-        flags: { name: 'm1', clusterId: 7n, clusterToken: 'a', hasDefaultToken: true, joins: false },
-        hasPeerPort: true,
-        isFounder: true,
-        forceNewCluster: false,
-      },
-    );
-  }
-
-  private makePeerClient(): Partial<PeerClient> {
-    return {
-      version: async () => ({ server: '3.6.0', cluster: '3.6.0', storage: '3.6.0' }),
-      isDowngradeEnabled: async () => false,
-      members: async () => ({ clusterId: 7n, members: this.members, instance: this.instance }),
-      autopilot: async (url, text) => {
-        if (url === urlOf(1)) throw new Error('no response');
-        const request = decodeRequest(text);
-        const id = url === urlOf(2) ? 2n : 3n;
-        if (this.arePeersEmpty) return encodeMessage({ kind: 'empty', id });
-        const lacksWorkingVoters = id === 2n && this.lacksWorkingVoters;
-        if (request.kind === 'status')
-          return encodeMessage({ kind: 'member', id, leader: 2n, appliedIndex: 9, revision: 5, lacksWorkingVoters });
-        if (this.forbids) return encodeMessage({ kind: 'forbidden', reason: 'no credentials' });
-        const learner = { id: request.id, name: '', isLearner: true, peerUrls: [urlOf(1)], clientUrls: [] };
-        this.members = [learner, ...this.members.slice(1)];
-        this.onAdmitted();
-        return encodeMessage({ kind: 'done', members: this.members });
-      },
-    };
-  }
-}
+import { DecodeError } from '@quorate/api';
+import { CodedError, hasCode, messageOf, silentLogger } from '@quorate/base';
+import { inspectDirectory, RepairHistory } from '@quorate/recovery';
+import { LogStatusFile } from '@quorate/replica/core';
+import { writeFileDurably } from '@quorate/storage';
+import { encodeMessage } from '../protocol.ts';
+import { damage, layout, StartFixture, urlOf } from '../testing/start-fixture.ts';
+import { restartCode } from './place-search.ts';
 
 test('the only founder finds its grown cluster again after a crash at any step of its repair', async () => {
   for (let step = 0, hasCrashed = true; hasCrashed; step++) {
-    const fixture = await Fixture.create();
+    const fixture = await StartFixture.create();
     await fixture.fail();
     fixture.operationsLeft = step;
     hasCrashed = (await fixture.start()) !== 'successor';
@@ -151,7 +21,7 @@ test('the only founder finds its grown cluster again after a crash at any step o
 });
 
 test('a founder with an earlier repair forms no cluster, even if all its peers are empty', async () => {
-  const fixture = await Fixture.create();
+  const fixture = await StartFixture.create();
   await fixture.fail();
   assert.equal(await fixture.start(), 'successor');
   fixture.crash();
@@ -160,7 +30,7 @@ test('a founder with an earlier repair forms no cluster, even if all its peers a
 });
 
 test('a member that crashes after its request to the leader never opens its old files again', async () => {
-  const fixture = await Fixture.create();
+  const fixture = await StartFixture.create();
   fixture.contacts = [urlOf(2)];
   fixture.onAdmitted = () => {
     fixture.operationsLeft = 0;
@@ -173,7 +43,7 @@ test('a member that crashes after its request to the leader never opens its old 
 });
 
 test('a wiped founder that crashes after its request to the leader founds no second cluster', async () => {
-  const fixture = await Fixture.create();
+  const fixture = await StartFixture.create();
   await fixture.disk.removeAll(layout.member);
   await fixture.disk.syncDirectory(layout.root);
   fixture.contacts = [urlOf(2)];
@@ -185,7 +55,7 @@ test('a wiped founder that crashes after its request to the leader founds no sec
 
 test('files with other keys stay usable unless the majority has their instance', async () => {
   for (const instance of [`founded/${'b'.repeat(16)}`, 'restored@5', undefined]) {
-    const fixture = await Fixture.create();
+    const fixture = await StartFixture.create();
     fixture.instance = instance;
     assert.ok(hasCode(await fixture.fail(), 'member/no-repair'), instance);
     assert.equal(await fixture.start(), 'old files');
@@ -195,7 +65,7 @@ test('files with other keys stay usable unless the majority has their instance',
 test('a member with writes that its instance lacks waits, also when that no longer shows', async () => {
   const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { damage: { kind: 'ahead' } });
   for (const error of [ahead, damage]) {
-    const fixture = await Fixture.create();
+    const fixture = await StartFixture.create();
     fixture.hasForked = error === damage;
     await fixture.fail(error);
     fixture.crash();
@@ -205,7 +75,7 @@ test('a member with writes that its instance lacks waits, also when that no long
 
 test('a damaged member that keeps its id moves its files only while a majority of the voters works', async () => {
   for (const lacksWorkingVoters of [true, false]) {
-    const fixture = await Fixture.create();
+    const fixture = await StartFixture.create();
     Object.assign(fixture, { forbids: true, lacksWorkingVoters });
     await fixture.fail();
     assert.equal(await fixture.start(), lacksWorkingVoters ? 'waits' : 'other id');
@@ -213,7 +83,7 @@ test('a damaged member that keeps its id moves its files only while a majority o
 });
 
 test('a damaged member asks for no replacement while the directory of its log is read-only', async () => {
-  const fixture = await Fixture.create();
+  const fixture = await StartFixture.create();
   await fixture.fail();
   fixture.disk.onOperation = (operation, path) =>
     ['make-directory', 'rename'].includes(operation) && path.startsWith(layout.wal) ? 'fail' : undefined;
@@ -222,4 +92,181 @@ test('a damaged member asks for no replacement while the directory of its log is
     isRemoved = true;
   };
   assert.deepEqual([await fixture.start(), isRemoved], ['waits', false]);
+});
+
+const inspect = ({ disk, clock }: StartFixture) => inspectDirectory({ disk, clock, logger: silentLogger }, layout);
+const repairsOf = (fixture: StartFixture) => new RepairHistory(fixture, layout);
+const unreachable = () => Promise.reject(new Error('no response'));
+
+async function wiped(): Promise<StartFixture> {
+  const fixture = await StartFixture.create();
+  await fixture.disk.removeAll(layout.member);
+  return fixture;
+}
+
+test('a founder forms its cluster after others had an election timeout to connect, and then says that it starts', async () => {
+  const fixture = await wiped();
+  const status = async () =>
+    JSON.parse((await fixture.waiting?.autopilot(encodeMessage({ kind: 'status' }))) ?? '').kind;
+  await fixture.clock.advanceAsync(5_000);
+  assert.deepEqual([await fixture.start(undefined, 999), await status()], ['waits', 'empty']);
+  assert.deepEqual([await fixture.resume(1), await status()], ['form', 'starting']);
+  fixture.options = { hasPeerPort: false };
+  assert.equal(await fixture.start(undefined, 0), 'form');
+});
+
+test('a founder forms no cluster if a member contacts it during its last survey', async () => {
+  const fixture = await wiped();
+  fixture.options = { hasPeerPort: false };
+  fixture.peerClient = {
+    autopilot: async () => {
+      fixture.waiting?.contacted([urlOf(2)]);
+      return unreachable();
+    },
+  };
+  assert.equal(await fixture.start(), 'waits');
+});
+
+test('a wait has a warning, and ends when the start is cancelled or another program writes the directory', async () => {
+  for (const isCancelled of [true, false]) {
+    const fixture = await wiped();
+    fixture.options = { isFounder: false };
+    await fixture.clock.advanceAsync(20_000);
+    assert.deepEqual([await fixture.start(undefined, 999), fixture.warnings.length], ['waits', 0]);
+    await fixture.resume(10_001);
+    assert.deepEqual(
+      fixture.warnings.map(({ advice }) => advice),
+      [undefined, 'Check the other members.'],
+    );
+    fixture.isWanted = !isCancelled;
+    if (!isCancelled) {
+      await fixture.disk.makeDirectory(layout.wal);
+      await writeFileDurably(fixture.disk, `${layout.wal}/0000000000000001-0000000000000005.wal`, new Uint8Array(1));
+    }
+    assert.equal(await fixture.resume(), isCancelled ? 'the start is cancelled' : 'the directory has data now');
+  }
+});
+
+test('flags that cannot found a cluster end the start, unless a cluster lists the member or it has a past', async () => {
+  const options = { flagsError: new Error('bad flags') };
+  const [alone, listed, former] = [await wiped(), await wiped(), await wiped()];
+  for (const fixture of [alone, listed, former]) fixture.options = options;
+  assert.deepEqual([await alone.start(undefined, 999), await alone.resume(1)], ['waits', 'bad flags']);
+  listed.contacts = [urlOf(2)];
+  assert.equal(await listed.start(), 'successor');
+  await former.disk.makeDirectory(layout.member);
+  await repairsOf(former).update({ timesMs: [0] });
+  assert.equal(await former.start(), 'waits');
+});
+
+test('a damaged member that knows no other member fails with its own error, and keeps its files', async () => {
+  const fixture = await StartFixture.create();
+  assert.equal(await fixture.start(damage), damage.message);
+  assert.equal((await inspect(fixture)).kind, 'complete');
+  await repairsOf(fixture).update({ damage: { kind: 'unusable', text: 'torn' } });
+  assert.equal(await fixture.start(), 'no other member is known that could repair this one: torn');
+});
+
+test('a third repair within ten minutes waits until the first is ten minutes old', async () => {
+  const fixture = await StartFixture.create();
+  await fixture.fail();
+  await repairsOf(fixture).update({ timesMs: [1_000, 2_000] });
+  await fixture.clock.advanceAsync(598_000);
+  assert.equal(await fixture.start(undefined, 2_999), 'waits');
+  assert.match(String(fixture.warnings[0]?.reason), /too many repairs.* the next one is in 2s/);
+  assert.equal(await fixture.resume(1), 'successor');
+  assert.equal((await repairsOf(fixture).load()).timesMs.at(-1), 601_000);
+});
+
+test('a member tells whether a repair would begin at once, and changes nothing', async () => {
+  for (const hasMajority of [true, false]) {
+    const fixture = await StartFixture.create();
+    fixture.options = { peerUrls: [urlOf(2)] };
+    if (!hasMajority) fixture.peerClient = { isDowngradeEnabled: unreachable };
+    const start = fixture.makeStart();
+    assert.equal(await start.canReplace(), false);
+    await start.checkFiles(await inspect(fixture));
+    assert.equal(await start.canReplace(), hasMajority);
+    fixture.arePeersEmpty = true;
+    assert.deepEqual(
+      [await start.canReplace(), (await inspect(fixture)).kind, fixture.members[0]?.id],
+      [false, 'complete', 1n],
+    );
+  }
+});
+
+test('a forced start is refused beside a majority, and otherwise opens even files with a mark and never replaces them', async () => {
+  const fixture = await StartFixture.create();
+  await fixture.fail();
+  fixture.options = { forceNewCluster: true, peerUrls: [urlOf(2)] };
+  assert.match(await fixture.start(), /^the cluster has a majority/);
+  assert.equal((await inspect(fixture)).kind, 'damaged');
+  fixture.peerClient = { isDowngradeEnabled: unreachable };
+  assert.deepEqual([await fixture.start(), (await inspect(fixture)).kind], ['old files', 'complete']);
+  fixture.peerClient = {};
+  fixture.arePeersEmpty = true;
+  assert.equal(await fixture.start(damage), damage.message);
+});
+
+test('an interrupted first start loses its log and begins again, and an error without damage ends the start', async () => {
+  const fixture = await StartFixture.create();
+  fixture.contacts = [urlOf(2)];
+  assert.equal(await fixture.start(new Error('a bug')), 'a bug');
+  assert.equal(await fixture.start(new CodedError('member/unfinished-bootstrap', 'interrupted')), 'successor');
+  assert.deepEqual((await repairsOf(fixture).load()).timesMs, []);
+});
+
+test('a failed member restarts for a repair only after damage or a lost directory, and marks only the damage', async () => {
+  const bug = new Error('a bug');
+  for (const [error, state] of [
+    [damage, 'damaged'],
+    [new DecodeError('truncated', 0), 'damaged'],
+    [new CodedError('member/directory-lost', 'gone'), 'complete'],
+    [bug, 'complete'],
+  ] as const) {
+    const fixture = await StartFixture.create();
+    const explained = await fixture.fail(error);
+    assert.ok(error === bug ? explained === bug : hasCode(explained, restartCode), messageOf(explained));
+    assert.equal((await inspect(fixture)).kind, state);
+  }
+  const silent = await StartFixture.create();
+  silent.peerClient = { autopilot: unreachable };
+  assert.ok(hasCode(await silent.fail(), restartCode));
+});
+
+test('a removed member stays away, unless a repair has replaced its id or its log is unverified', async () => {
+  const removed = new CodedError('member/removed', 'removed');
+  for (const [listedId, kind, isRepaired] of [
+    [undefined, 'complete', false],
+    [1n, 'complete', false],
+    [5n, 'complete', true],
+    [undefined, 'unverified', true],
+  ] as const) {
+    const fixture = await StartFixture.create();
+    await new LogStatusFile(fixture.disk, layout).save({ kind });
+    fixture.members = fixture.members.flatMap((one) =>
+      one.id !== 1n ? one : listedId ? { ...one, id: listedId } : [],
+    );
+    assert.ok(hasCode(await fixture.fail(removed), isRepaired ? restartCode : 'member/removed'));
+    if (!isRepaired)
+      assert.match(String(fixture.warnings[0]?.evidence), /^The leader at http:..m2:2380 has revision 5/);
+  }
+});
+
+test('a wiped member that waits remembers a cluster which only its contacts have shown', async () => {
+  const fixture = await wiped();
+  fixture.contacts = [urlOf(2)];
+  const follower = { kind: 'member', id: 2n, leader: 0n, appliedIndex: 9, revision: 5 } as const;
+  fixture.peerClient = { autopilot: async (url) => (url === urlOf(1) ? unreachable() : encodeMessage(follower)) };
+  assert.equal(await fixture.start(undefined, 0), 'waits');
+  assert.deepEqual((await repairsOf(fixture).load()).peerUrls, [1, 2, 3].map(urlOf));
+});
+
+test('a member that reaches itself does not take that response for a second process', async () => {
+  for (const isItself of [true, false]) {
+    const fixture = await wiped();
+    const other = encodeMessage({ kind: 'empty', id: 5n });
+    fixture.peerClient = { autopilot: async (_, text) => (isItself ? fixture.waiting?.autopilot(text) : other) };
+    assert.equal(await fixture.start(), isItself ? 'form' : 'waits');
+  }
 });
