@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfChangeKind } from '@quorate/state-machine';
-import { Publisher } from './publisher.ts';
+import { Publisher, type PublisherDeps } from './publisher.ts';
 import { VersionSetup } from './versions/testing/version-setup.ts';
 
-function publisherOf(setup: VersionSetup): Publisher {
+function publisherOf(setup: VersionSetup, prepare?: PublisherDeps['prepare']): Publisher {
   return new Publisher({
     ...setup,
+    prepare,
     name: 'a',
     firstCandidate: () => undefined,
     clientUrls: ['http://a:9'],
@@ -87,4 +88,64 @@ test('a member that still applies its log does not take itself for the only memb
   caughtUp();
   await setup.clock.advanceAsync(0);
   assert.deepEqual(setup.proposed, [v2Request]);
+});
+
+test('a member warns after each request timeout until it begins to publish or stops', () => {
+  for (const end of ['leaderKnown', 'stop'] as const) {
+    const setup = new VersionSetup();
+    const publisher = publisherOf(setup);
+    publisher.start();
+    setup.clock.advance(14_000);
+    publisher[end]();
+    setup.clock.advance(14_000);
+    publisher.leaderKnown();
+    assert.deepEqual([setup.warnings.length, setup.proposed.length], [2, end === 'stop' ? 0 : 1]);
+  }
+});
+
+test('a failed proposal causes a warning and a retry, unless the member has stopped', () => {
+  for (const [rejection, count] of [
+    ['ErrGRPCTimeout', 1],
+    ['ErrGRPCStopped', 0],
+  ] as const) {
+    const setup = new VersionSetup();
+    setup.rejection = rejection;
+    publisherOf(setup).leaderKnown();
+    assert.deepEqual([setup.warnings.length, setup.clock.timerCount], [count, count]);
+  }
+});
+
+test('an error of the preparation delays the attributes, and its failure ends the start', async () => {
+  const setup = new VersionSetup();
+  const errors = ['not yet'];
+  publisherOf(setup, async () => errors.pop()).leaderKnown();
+  await setup.clock.advanceAsync(499);
+  assert.equal(setup.proposed.length, 0);
+  await setup.clock.advanceAsync(1);
+  assert.deepEqual(setup.proposed, [v3Request]);
+  const failing = publisherOf(setup, () => Promise.reject(new Error('failed')));
+  failing.leaderKnown();
+  await assert.rejects(failing.whenPublished(), /failed/);
+});
+
+test('a member that stops during a preparation or a poll of the versions proposes nothing', async () => {
+  for (const setup of [new VersionSetup(), new VersionSetup(2n)]) {
+    setup.setPeerVersions({ 2: '3.7.1' });
+    const publisher = publisherOf(setup, setup.cluster.members.length === 1 ? async () => undefined : undefined);
+    publisher.leaderKnown();
+    publisher.stop();
+    await setup.clock.advanceAsync(0);
+    assert.deepEqual(setup.proposed, []);
+  }
+});
+
+test('a candidate is proposed only between the publication and the stop', () => {
+  const setup = new VersionSetup();
+  const publisher = publisherOf(setup);
+  const counts = [() => publisher.leaderKnown(), () => setup.applyLast(), () => publisher.stop()].map((step) => {
+    step();
+    publisher.proposeCandidate({ instance: { origin: 'upgraded', id: 'a'.repeat(16) }, afterIndex: 3 });
+    return setup.proposed.length;
+  });
+  assert.deepEqual(counts, [1, 2, 2]);
 });

@@ -153,3 +153,48 @@ test('a receiver demands a look at the listed URLs and at those of an open strea
   assert.deepEqual(check.uncheckedUrls(2n, ['http://new:1']), [other, elsewhere]);
   assert.deepEqual(check.uncheckedUrls(2n, [elsewhere, other]), []);
 });
+
+test('a member that listens at its listed address asks nobody, and a stopped member ignores what it finds', async () => {
+  assert.equal(await (await start(listed, { [listed]: twin(10) })).outcome(), 'continues');
+  const { check, outcome, failures } = await start('http://new:1', { [listed]: twin(10) });
+  check.stop();
+  assert.deepEqual([await outcome(), failures, check.checkedUrls(), check.admits()], ['waits', [], undefined, true]);
+});
+
+test('a member that waits continues when its doubt ends, or when a majority has accepted it', async () => {
+  for (const isServed of [true, false]) {
+    const processes: Record<string, Process> = { [other]: { isConnected: true } };
+    const { check, outcome } = await start('http://new:1', processes);
+    assert.equal(await outcome(), 'waits');
+    if (isServed) check.served();
+    else processes[other] = {};
+    assert.equal(await outcome(), 'continues');
+    assert.deepEqual(check.checkedUrls(), isServed ? undefined : ['http://new:1', listed, other]);
+  }
+});
+
+test('a refusal for URLs that the member has checked starts no further check', async () => {
+  const { check, outcome } = await start(listed, { [listed]: twin(10) });
+  check.refused([listed]);
+  assert.equal(await outcome(), 'continues');
+});
+
+test('only a process of the same instance is a twin, and a later term outweighs a longer log', async () => {
+  const foreign = { origin: 'forced', id: 'b'.repeat(16) } as const;
+  for (const [process, expected] of [
+    [{ memberId: 1n, instance: foreign }, 'continues'],
+    [{ memberId: 1n }, 'stops'],
+    [{ memberId: 1n, last: { index: 5, term: 4 } }, 'stops'],
+    [{ memberId: 1n, last: { index: 20, term: 2 } }, 'waits'],
+  ] as const)
+    assert.equal(await (await start('http://new:1', { [other]: {}, [listed]: process })).outcome(), expected);
+});
+
+test('after a swap of addresses, etcd at the listed URL is no twin', async () => {
+  assert.equal(await (await start(other, { [listed]: 'etcd', [other]: 'this-process' })).outcome(), 'continues');
+});
+
+test('a member waits for a silent address while another member is connected to its id', async () => {
+  const { outcome } = await start('http://new:1', { [other]: { isConnected: true }, [listed]: 'silent' });
+  assert.deepEqual([await outcome(), await outcome()], ['waits', 'waits']);
+});

@@ -118,3 +118,24 @@ test('a cluster with more learners than this member allows is not joined', async
     message: 'membership: too many learner members in cluster',
   });
 });
+
+test('a member founds no second cluster beside one that was restored with another cluster id', async () => {
+  const beside = (clusterId: bigint, instance: string) => {
+    const members = { clusterId, members: [], instance };
+    return start(new FakePeers({ [b]: { members } }));
+  };
+  await assert.rejects(beside(1n, 'restored@5'), { code: 'bootstrap/restored-cluster' });
+  await beside(1n, 'founded');
+  await beside(0xa70b7b723c713c11n, 'restored@5');
+});
+
+test('a joining member takes the instance of its cluster only if that has an id', async () => {
+  const id = 'a'.repeat(16);
+  for (const [instance, expected] of [
+    [`forced/${id}`, { origin: 'forced', id }],
+    ['founded', undefined],
+  ] as const) {
+    const members = { ...cluster, instance };
+    assert.deepEqual((await start(new FakePeers({ [b]: { members, ...current } }), existing)).instance, expected);
+  }
+});

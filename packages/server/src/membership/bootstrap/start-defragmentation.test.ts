@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type LogFields, silentLogger } from '@quorate/base';
+import { CodedError, type LogFields, silentLogger } from '@quorate/base';
 import { defragmentAtStart } from './start-defragmentation.ts';
 
 const mebibyte = 1024 * 1024;
@@ -32,4 +32,15 @@ test('a start defragments the database if that frees enough space', async () => 
     'bootstrap-defrag-threshold-bytes': 3 * mebibyte + 1,
     'bootstrap-defrag-threshold': '3.1 MB',
   });
+});
+
+test('a start continues without a defragmentation only if the disk has no space for it', async () => {
+  const failWith = (error: Error) =>
+    defragmentAtStart(
+      { logger: silentLogger },
+      { size: () => 2, sizeInUse: () => 1, defragment: () => Promise.reject(error) },
+      1,
+    );
+  await assert.doesNotReject(failWith(new CodedError('disk/no-space', 'full')));
+  await assert.rejects(failWith(new Error('broken')), /broken/);
 });
