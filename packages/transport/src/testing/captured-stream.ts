@@ -73,6 +73,11 @@ export class CapturedStream implements ByteStream {
     received.fill(0xaa);
   }
 
+  /** The other end sends no more data. */
+  halfClose(): void {
+    this.handler?.onEnd();
+  }
+
   /** Closes the stream at its other end. */
   close(): void {
     this.handler?.onClose('peer gone');

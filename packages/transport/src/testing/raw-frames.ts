@@ -61,15 +61,38 @@ export function grpcHeaders(path: string, more: Fields = []): Uint8Array {
   ]);
 }
 
-/** Returns the client's preface with SETTINGS, in which ids and values alternate. */
-export function clientPreface(settings: readonly number[] = []): Uint8Array {
+/** Returns SETTINGS, in which ids and values alternate. */
+export function settingsFrame(...settings: readonly number[]): Uint8Array {
   const payload = new Uint8Array((settings.length / 2) * 6);
   for (let i = 0; i < settings.length; i += 2) {
     payload[i * 3 + 1] = settings[i] as number;
     writeUint32BE(settings[i + 1] as number, payload, i * 3 + 2);
   }
-  return concatBytes([utf8ToBytes(clientPrefaceText), frame(FrameType.settings, 0, 0, payload)]);
+  return frame(FrameType.settings, 0, 0, payload);
 }
+
+/** Returns the client's preface with SETTINGS, in which ids and values alternate. */
+export function clientPreface(settings: readonly number[] = []): Uint8Array {
+  return concatBytes([utf8ToBytes(clientPrefaceText), settingsFrame(...settings)]);
+}
+
+export const settingsAck = frame(FrameType.settings, FrameFlag.ack, 0);
+
+/** Returns a PING or its acknowledgement, with a text of eight characters. */
+export const ping = (text = '12345678', flags = 0) => frame(FrameType.ping, flags, 0, utf8ToBytes(text));
+
+export const windowUpdate = (streamId: number, bytes: number) =>
+  frame(FrameType.windowUpdate, 0, streamId, word(bytes));
+
+export const reset = (streamId: number, code: number) => frame(FrameType.rstStream, 0, streamId, word(code));
+
+/** Returns a DATA frame that leaves its stream open. */
+export const data = (streamId: number, bytes: Uint8Array) => frame(FrameType.data, 0, streamId, bytes);
+
+export const zeros = (length: number) => new Uint8Array(length);
+
+/** Returns the gRPC message with this text. */
+export const textMessage = (text: string, compressed = 0) => message(utf8ToBytes(text), compressed);
 
 /** Returns a gRPC message with its prefix. */
 export function message(bytes: Uint8Array, compressed = 0): Uint8Array {
@@ -90,7 +113,7 @@ export const lastData = (streamId: number, bytes: Uint8Array) =>
   frame(FrameType.data, FrameFlag.endStream, streamId, bytes);
 
 /** Returns the RST_STREAM frame with which a client cancels a call. */
-export const cancel = (streamId: number) => frame(FrameType.rstStream, 0, streamId, word(Http2Code.cancel));
+export const cancel = (streamId: number) => reset(streamId, Http2Code.cancel);
 
 /** Returns the HEADERS frame that begins a call. */
 export function openCall(streamId: number, path: string): Uint8Array {

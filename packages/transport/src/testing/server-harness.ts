@@ -4,6 +4,7 @@ import {
   latin1FromBytes,
   type Metrics,
   noMetrics,
+  Refusals,
   readUint32BE,
   silentLogger,
 } from '@quorate/base';
@@ -26,10 +27,15 @@ export class ServerHarness {
   /** The calls of `/t.T/Hold` and `/t.T/Watch` that a harness from {@link start} has received. */
   readonly pending: UnaryCall[] = [];
   readonly watches: StreamCall[] = [];
+  /** The refusals of the server, and what a test adds. */
+  readonly events: string[] = [];
   private readonly decoder = new HpackDecoder(4096, 1_000_000);
 
   constructor(settings: GrpcServerSettings = {}, metrics: Metrics = noMetrics) {
-    this.server = createGrpcServer({ clock: this.clock, logger: silentLogger, metrics }, settings);
+    const deps = { clock: this.clock, logger: silentLogger, metrics };
+    const refusals = new Refusals({ ...deps, metrics: noMetrics });
+    refusals.report = (limit) => void this.events.push(`refusal ${limit}`);
+    this.server = createGrpcServer({ ...deps, refusals }, settings);
     this.stream = new CapturedStream(this.clock);
   }
 
