@@ -268,6 +268,21 @@ describe('a stream', () => {
     stream.pause();
     assert.deepEqual(harness.exchange(messages('a', 'c'), fields('grpc-status=5', true)), [cancelled]);
     assert.deepEqual([resume(), resume()], [['a'], ['c', 'end 5']]);
+    stream.pause();
+    assert.deepEqual(resume(), []);
+  });
+
+  test('ends at a cancellation even if its status waits, and delivers nothing afterwards', () => {
+    for (const hasStatus of [false, true]) {
+      const { harness, stream } = open();
+      stream.pause();
+      harness.exchange(settings, headers, body, ...(hasStatus ? [trailers] : []));
+      stream.cancel();
+      assert.deepEqual(harness.exchange(), hasStatus ? ['end 1'] : ['end 1', cancelled]);
+      stream.resume();
+      stream.cancel();
+      assert.deepEqual(harness.exchange(), []);
+    }
   });
 
   test('reports a cancellation and a deadline before its queued messages, and any end if none is queued', () => {

@@ -93,7 +93,8 @@ export class StreamClientCall extends ClientCall implements ClientStream {
   }
 
   cancel(): void {
-    this.abandon(GrpcStatus.cancelled, 'context canceled');
+    if (this.undeliveredStatus === null) this.abandon(GrpcStatus.cancelled, 'context canceled');
+    else this.onStatus(GrpcStatus.cancelled, 'context canceled', emptyMetadata);
   }
 
   override onDrained(bytes: number): void {
@@ -116,7 +117,7 @@ export class StreamClientCall extends ClientCall implements ClientStream {
       this.messageCallback?.(this.undelivered.shift() as Uint8Array);
     this.delivering = false;
     if (this.readingPaused) return;
-    if (this.undeliveredStatus !== null) this.endCallback?.(this.undeliveredStatus);
+    if (this.undeliveredStatus !== null) this.deliverStatus(this.undeliveredStatus);
     else if (!this.finished) this.connection?.receiver.creditStream(this);
   }
 
@@ -130,10 +131,16 @@ export class StreamClientCall extends ClientCall implements ClientStream {
   }
 
   protected onStatus(code: number, message: string, trailers: Metadata): void {
-    const status = { code, message, trailers: trailers ?? emptyMetadata };
+    const status = { code, message, trailers };
     // A caller that has cancelled the call, or whose deadline has passed, does not need the messages that are queued.
     const waits = this.undelivered.length > 0 && code !== GrpcStatus.cancelled && code !== GrpcStatus.deadlineExceeded;
     if (waits) this.undeliveredStatus = status;
-    else this.endCallback?.(status);
+    else this.deliverStatus(status);
+  }
+
+  private deliverStatus(status: StreamStatus): void {
+    this.undelivered.clear();
+    this.undeliveredStatus = null;
+    this.endCallback?.(status);
   }
 }
