@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
 import { ConfChangeType, type Message, MessageType } from '@quorate/raft';
 import { readBarrier } from './linearizable-reads.ts';
-import { electionMs, heartbeatMs, makeReplica, payloads, startThree } from './testing/make-replica.ts';
+import { electionMs, heartbeatMs, makeReplica, payloads, startReplicas, startThree } from './testing/make-replica.ts';
 
 const request = Uint8Array.of(1);
 const change = { type: ConfChangeType.AddNode, nodeId: 4n, context: request };
@@ -158,4 +158,17 @@ test('the delay of the disk is the duration of its syncs, and that of a hanging 
   assert.equal(replica.delays.diskMs, 2 * electionMs);
   clock.skip(5 * heartbeatMs);
   assert.ok(replica.delays.loopMs > 0);
+});
+
+test('the heartbeats of a leader confirm it only while a quorum responds, and only if that is configured', async () => {
+  for (const confirmsLeader of [true, false]) {
+    const { clock, links, member } = await startReplicas([1, 1, 1], {}, true, false, confirmsLeader);
+    const { confirmation } = member(1).replica;
+    await clock.advanceAsync(5 * heartbeatMs);
+    const { confirmedMs } = confirmation;
+    assert.equal(clock.nowMs() - confirmedMs <= heartbeatMs, confirmsLeader);
+    links.isCut = () => true;
+    await clock.advanceAsync(2 * heartbeatMs);
+    assert.equal(confirmation.confirmedMs, confirmedMs);
+  }
 });

@@ -198,3 +198,38 @@ test('the only voter ignores a leader of another cluster with the same id', asyn
   await cluster.run(0.5);
   assert.deepEqual([leader.replica.isLeader, leader.replica.term, leader.warnings.length], [true, term, 1]);
 });
+
+test('a guard asks for no member lists once the log is complete or stale', async (t) => {
+  const { cluster } = await startCluster();
+  await cluster.start(3n, 'complete');
+  await cluster.run(1);
+  const listAt = t.mock.method(cluster, 'listAt');
+  await cluster.run(3);
+  assert.deepEqual([listAt.mock.callCount(), await cluster.member(3n).storedStatus()], [0, { kind: 'stale' }]);
+});
+
+test('a stopped guard passes no message to raft', async () => {
+  const { cluster, leader } = await startCluster();
+  cluster.member(3n).guard?.stop();
+  leader.write(7);
+  await cluster.run(0.5);
+  assert.deepEqual([cluster.member(2n).values, cluster.member(3n).values], [[7], []]);
+});
+
+test('a new member that gets no member list names the members whose messages wait, and warns once', async () => {
+  const { cluster } = await startCluster();
+  cluster.servesLists = false;
+  // Without a commit index, the heartbeats do not show that the member has run before.
+  cluster.onTheWay = (message) => (message.to === 3n ? { ...message, commit: 0 } : message);
+  await cluster.run(0.5);
+  const { warnings } = await cluster.start(3n);
+  await cluster.run(2);
+  assert.deepEqual([...warnings], []);
+  // The heartbeats of member 1 wait, and so do the responses of both members to the pre-votes of member 3.
+  await cluster.run(10);
+  assert.deepEqual(
+    warnings.map(({ fields }) => fields),
+    [{ 'remote-member-ids': ['1', '2'], advice: 'replace' }],
+  );
+  assert.match(warnings[0]?.text ?? '', /starts for the first time/);
+});

@@ -25,6 +25,7 @@ export function makeReplica(
     preVote = false,
     priority = 1,
     followsPriorities = false,
+    confirmsLeader = false,
   } = {},
 ) {
   const raftStorage = new MemoryStorage();
@@ -123,6 +124,7 @@ export function makeReplica(
       preVote,
       priority,
       followsPriorities,
+      confirmsLeader,
       readTimeoutMs: 1000,
       priorityKinds: new Set([9]),
       limits,
@@ -152,12 +154,21 @@ export async function startReplicas(
   limits: Partial<ReplicaLimits> = {},
   preVote = true,
   followsPriorities = false,
+  confirmsLeader = false,
 ) {
   const clock = new ManualClock();
   const links = { latencyMs: 0, isCut: (_: Message) => false };
   const ids = priorities.map((_, i) => BigInt(i + 1));
   const members = priorities.map((priority, i) =>
-    makeReplica(limits, ids, { id: BigInt(i + 1), clock, checkQuorum: true, preVote, priority, followsPriorities }),
+    makeReplica(limits, ids, {
+      id: BigInt(i + 1),
+      clock,
+      checkQuorum: true,
+      preVote,
+      priority,
+      followsPriorities,
+      confirmsLeader,
+    }),
   );
   const send = (messages: readonly Message[]) => {
     for (const message of messages.filter((one) => !links.isCut(one)))
