@@ -6,7 +6,7 @@ import { CapturedStream } from '../testing/captured-stream.ts';
 import { frame, parseFrames, type RawFrame, zeros } from '../testing/raw-frames.ts';
 import { FloodGuard, FloodKind } from './flood-guard.ts';
 import { FrameReader } from './frame-reader.ts';
-import { sendHeaderBlock, sendSettings } from './frame-writer.ts';
+import { sendGoaway, sendHeaderBlock, sendPing, sendReset, sendSettings, sendSettingsAck } from './frame-writer.ts';
 import { HeaderBlockAssembly } from './header-block-assembly.ts';
 import type { Http2Stream } from './http2-stream.ts';
 import { defaultHttp2Limits } from './limits.ts';
@@ -219,6 +219,24 @@ test('a header block is split into frames of the allowed size, and a setting has
   assert.deepEqual(framesOf(9, true), ['1 1 0,1,2,3', '9 0 4,5,6,7', '9 4 8']);
   sendSettings(output, [0x0102, 0x0304_0506]);
   assert.deepEqual([...send()], [0, 0, 6, 4, 0, 0, 0, 0, 0, 1, 2, 3, 4, 5, 6]);
+});
+
+test('a control frame stays whole at the end of a slab', () => {
+  const { output, send } = openOutput();
+  const writers = [
+    () => sendReset(output, 1, 2),
+    () => sendPing(output, true, pattern, 3),
+    () => sendSettings(output, [1, 2]),
+    () => sendSettingsAck(output),
+    () => sendGoaway(output, 1, 2, pattern.subarray(1, 4)),
+  ];
+  for (const write of writers) {
+    write();
+    const expected = send();
+    output.copy(pattern, 0, slabBytes - expected.length + 1);
+    write();
+    assert.deepEqual(send().slice(slabBytes - expected.length + 1), expected);
+  }
 });
 
 test('a peer is blocked only if it is silent for two checks before and after its acknowledgement', () => {

@@ -232,13 +232,15 @@ test('a body must have its content-length, with or without trailers', () => {
 
 test('only the empty last frame of the same stream ends a unary request', () => {
   const request = [headersFrame(idle, hold), data(idle, textMessage('a'))];
+  const twoMessages =
+    'HEADERS 11 grpc grpc-status=13 grpc-message=cardinality violation: received more than one request message end';
   const cases: [Uint8Array, string[]][] = [
     [lastData(idle, zeros(0)), served],
     [data(idle, zeros(0)), []],
     [lastData(open, zeros(0)), ['Watch end']],
     [frame(0x42, endStream, idle), []],
     [lastData(idle, zeros(0)).subarray(0, 8), []],
-    [lastData(idle, zeros(1)), served],
+    [lastData(idle, zeros(5)), [twoMessages]],
   ];
   for (const [next, expected] of cases) assert.deepEqual(start().exchange(...request, next), expected);
   assert.deepEqual(start().exchange(...request, lastData(idle, zeros(0)), data(idle, zeros(1))), [

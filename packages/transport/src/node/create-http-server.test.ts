@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
+import type { Refusals } from '@quorate/base';
 import { createHttpServer, type HttpServer } from './create-http-server.ts';
 
 describe('an HTTP/1 server', () => {
   const seen: string[] = [];
+  const refused: string[] = [];
   let http: HttpServer;
   const sockets: Socket[] = [];
 
@@ -15,6 +17,9 @@ describe('an HTTP/1 server', () => {
       headersTimeoutMs: 10_000,
       idleConnectionsMax: 2,
       idleKeptMs: 0,
+      refusals: { report: (limit: string) => void refused.push(limit) } as unknown as Refusals,
+      shouldUpgrade: (message) => message.headers.upgrade === 'websocket',
+      onUpgrade: (message, socket) => socket.end(`upgraded ${message.url} ${message.headers.host}`),
       onRequest: (message, response) => {
         seen.push(`${message.method} ${message.url} ${message.headers.host}`);
         message.resume();
@@ -69,7 +74,13 @@ describe('an HTTP/1 server', () => {
     // The head ends at the limit, because unread bytes would reset the connection.
     assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nX: ${'x'.repeat(1024 * 1024 + 4096)}`)), '431');
     assert.equal(statuses(await exchange('CONNECT h:1 HTTP/1.1\r\nHost: h\r\n\r\n')), '405');
-    assert.deepEqual(seen, []);
+    assert.deepEqual([seen, refused.filter((limit) => limit === 'header-size')], [[], ['header-size']]);
+  });
+
+  test('checks the head of a request for another protocol before it passes the connection on', async () => {
+    const upgrade = 'Host: other\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n';
+    assert.equal(await exchange(`GET http://h/%61 HTTP/1.1\r\n${upgrade}`), 'upgraded /a h');
+    assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nHost: b\r\n${upgrade}`)), '400');
   });
 
   test('does not serve a request that a proxy may have read as part of the previous body', async () => {

@@ -132,6 +132,15 @@ test('a port without an HTTP server closes HTTP/1 connections', async () => {
   await listener.close();
 });
 
+test('a port serves only the connections that it admits', async (t) => {
+  let connections = 0;
+  const listener = await listen(newServer(), { host: '127.0.0.1', httpServer, admit: () => ++connections > 1 });
+  t.after(() => listener.close());
+  const get = () => bodyOf(httpRequest(`http://127.0.0.1:${listener.port}/a`, { agent: false }).end());
+  await assert.rejects(get(), { code: /^(ECONNRESET|EPIPE)$/ });
+  assert.equal(await get(), 'h1 GET /a');
+});
+
 test('the server listens on a unix socket', async () => {
   const folder = scratchDir('transport');
   const server = newServer();

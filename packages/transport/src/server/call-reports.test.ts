@@ -200,3 +200,37 @@ test('the released names of the budget reserve and wait, also through an observe
   assert.deepEqual(server.exchange(), ['observed', 'inner']);
   await capacity;
 });
+
+test('the wrapper of a server runs around unary and stream handlers', () => {
+  const wrap =
+    (kind: string) =>
+    <Args extends unknown[]>(handler: (...args: Args) => void) =>
+    (...args: Args) => {
+      server.events.push(`before ${kind}`);
+      handler(...args);
+    };
+  const server: RecordedServer = new RecordedServer({ wrapper: { unary: wrap('unary'), stream: wrap('stream') } });
+  server.begin();
+  assert.deepEqual(server.exchange(openCall(1, '/t.T/Hold'), lastData(1, textMessage('a'))), [
+    'before unary',
+    'Hold request a',
+  ]);
+  assert.deepEqual(server.exchange(openCall(3, '/t.T/Watch'), data(3, textMessage('b'))), [
+    'before stream',
+    'Watch message b',
+  ]);
+});
+
+test('an observed call has the properties of the call that it wraps', () => {
+  const names = ['path', 'metadata', 'peer', 'parent', 'refusals', 'budget', 'meter', 'deadlineMs'] as const;
+  const inner = { ...Object.fromEntries(names.map((name) => [name, name])), onCancel() {} };
+  const observed = new ObservedUnaryCall(inner as unknown as UnaryCall, () => {});
+  assert.deepEqual(
+    names.map((name) => observed[name]),
+    names,
+  );
+});
+
+test('a call without a budget does not wait for capacity', () => {
+  assert.equal(whenCapacity(undefined), undefined);
+});
