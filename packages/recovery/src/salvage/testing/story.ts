@@ -35,7 +35,7 @@ const stores: Partial<RepairConfig> = {
   openLessor: (_deps, _cluster, backend) => new Lessor({ backend }, { ttlSecondsMin: 2 }),
   openAuth: (_deps, _cluster, leases, backend) => new AuthStore({ backend, leases, hashPassword: () => '' }),
 };
-const config = stores as RepairConfig;
+export const config = stores as RepairConfig;
 
 export const putOf = (key: string, value: string, more: Partial<etcdserverpb.PutRequest> = {}) =>
   PutRequest.create({ key: latin1ToBytes(key), value: latin1ToBytes(value), ...more });
@@ -241,7 +241,7 @@ export class Story {
   }
 }
 
-function keysOf(store: MvccStore): Map<string, mvccpb.KeyValue> {
+export function keysOf(store: MvccStore): Map<string, mvccpb.KeyValue> {
   const result = store.range(RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }));
   const pairs = typeof result === 'string' ? [] : result.kvs.map((one) => mvccpb.KeyValue.decode(one));
   return new Map(pairs.map((pair) => [latin1FromBytes(pair.key), pair]));

@@ -1,0 +1,107 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { authpb, leasepb } from '@quorate/api';
+import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { AuthStore, encodeMember, leaseKey } from '@quorate/state-machine';
+import { BucketId, createMemoryBackend, encodeRevisionKey, MetaKey, type PlainBucketId } from '@quorate/storage';
+import { memberOf, newDeps } from '../testing/member-files.ts';
+import { describeSalvage } from './describe-salvage.ts';
+import { pairsOf } from './plain-buckets.ts';
+import { secureAuth } from './secure-auth.ts';
+
+test('each loss of a salvage has one sentence, and a salvage without losses has none', () => {
+  const sentencesOf = ({ counts = {}, doubts = {}, auth = {}, ...more }: Record<string, unknown>) => {
+    const none = { missing: 0, outdated: 0, unchecked: 0, unconfirmed: 0, 'lost-write': 0, newLeases: 0 };
+    const state = { doubts: { lost: [], damagedBuckets: new Set(), skippedRequests: 0, ...(doubts as object) } };
+    const facts = { state, counts: { ...none, ...(counts as object) }, auth, end: 'complete', revision: 7, ...more };
+    return describeSalvage(facts as never);
+  };
+  const buckets = (id: BucketId) => ({ doubts: { damagedBuckets: new Set([id]) } });
+  const lost = [
+    [1, 1],
+    [3, 4],
+    [6, 6],
+    [8, 8],
+    [10, Infinity],
+    [20, 20],
+  ].map(([first, last]) => ({ first, last }));
+  for (const harmless of [{}, buckets(BucketId.authUsers), { auth: { isEnabled: true } }])
+    assert.deepEqual(sentencesOf(harmless), []);
+  const rows: readonly (readonly [Record<string, unknown>, RegExp])[] = [
+    [{ end: 'uncertain' }, /writes after revision 7 may be lost/],
+    [{ end: 'lost' }, /^Writes after revision 7 are lost/],
+    [{ mayLackBeginning: true }, /from the log alone/],
+    [{ doubts: { lost: lost.slice(0, 5) } }, /: 1, 3 to 4, 6, 8 and an unknown number from 10 on\./],
+    [{ doubts: { lost } }, /from 10 on and 1 more range\./],
+    [{ counts: { missing: 1 } }, /names 1 key that may be missing/],
+    [{ counts: { outdated: 2 } }, /^2 keys may have an old value/],
+    [{ counts: { unchecked: 1 } }, /^1 key may have a damaged value/],
+    [{ counts: { unconfirmed: 1 } }, /^1 key got a value from a creation/],
+    [{ counts: { 'lost-write': 1 } }, /^1 key may lack a write/],
+    [{ counts: { newLeases: 1 } }, /^Keys need 1 lost lease.* within 3600 s/],
+    [{ doubts: { skippedRequests: 1 } }, /skips 1 request/],
+    [{ doubts: { hasInexactKeys: true } }, /other versions and revisions/],
+    [buckets(BucketId.lease), /^Leases may be lost/],
+    [{ ...buckets(BucketId.authRoles), auth: { isEnabled: true } }, /^Users and roles may be missing/],
+    [{ auth: { isSwitchedOn: true } }, /so it is on now/],
+    [{ auth: { password: 'secret' } }, /^The user root gets a new password, which is in the last line of the report.$/],
+    [{ hadCorruptAlarm: true }, /CORRUPT/],
+    [{ lacksChecksums: true }, /^No checksums confirm/],
+  ];
+  for (const [facts, expected] of rows) {
+    assert.equal(sentencesOf(facts).length, 1);
+    assert.match(sentencesOf(facts).join(), expected);
+  }
+});
+
+test('authentication is switched on by the evidence, and root can then log in', () => {
+  const outcomeOf = (isEnabled: boolean, roles: string[] | undefined, mayBeOn: boolean, wasEnabled: boolean) => {
+    const deps = newDeps();
+    const backend = createMemoryBackend(deps);
+    const open = () => new AuthStore({ backend, leases: { keysOf: () => [] } }).records;
+    const [before, name] = [open(), latin1ToBytes('root')];
+    before.setEnabled(isEnabled);
+    if (roles) before.putUserWithNewPassword('root', authpb.User.create({ name, roles, password: name }));
+    const { password, ...flags } = secureAuth(deps, backend, { mayBeOn, wasEnabled });
+    const after = open();
+    assert.deepEqual(flags, { isEnabled: after.isEnabled, isSwitchedOn: after.isEnabled && !isEnabled });
+    if (password === undefined) return after.isEnabled ? 'on' : 'off';
+    const root = after.user('root');
+    assert.deepEqual([latin1FromBytes(root?.password as Uint8Array), root?.roles], [`#${password}`, ['root']]);
+    assert.ok(after.role('root') !== undefined && after.isEnabled);
+    return 'new root';
+  };
+  assert.equal(outcomeOf(false, ['root'], false, false), 'off');
+  assert.equal(outcomeOf(false, undefined, false, true), 'off');
+  assert.equal(outcomeOf(false, ['root'], false, true), 'on');
+  assert.equal(outcomeOf(false, ['root'], true, false), 'on');
+  assert.equal(outcomeOf(true, ['root'], true, true), 'on');
+  assert.equal(outcomeOf(false, undefined, true, false), 'new root');
+  assert.equal(outcomeOf(true, ['other'], false, false), 'new root');
+});
+
+test('only the pairs with which a member can start are salvaged', () => {
+  const bytes = (value: string | Uint8Array) => (typeof value === 'string' ? latin1ToBytes(value) : value.slice());
+  const accepts = (id: PlainBucketId, key: string | Uint8Array, value: string | Uint8Array, isBucket = false) => {
+    const tree = { elements: () => [{ key: bytes(key), value: bytes(value), isBucket }] };
+    return [...pairsOf(tree as never, id)][0] !== undefined;
+  };
+  const number = (first: number, second: number) => Uint8Array.of(first, second, 0, 0, 0, 0, 0, 1);
+  const lease = (id: bigint) => leasepb.Lease.encode(leasepb.Lease.create({ id })).slice();
+  const named = (name: string) => authpb.User.encode(authpb.User.create({ name: bytes(name) })).slice();
+  const rows: readonly (readonly [PlainBucketId, string | Uint8Array, ...(string | Uint8Array)[]])[] = [
+    [BucketId.auth, 'authEnabled', '\x01', '\x02', '\x01\x00'],
+    [BucketId.auth, 'authRevision', number(0, 31), number(0, 32), number(1, 0), '\0\0'],
+    [BucketId.authUsers, 'a', named('a'), named('b')],
+    [BucketId.authRoles, 'a', named('a'), named('b')],
+    [BucketId.cluster, 'clusterVersion', '3.6.0', '3.x'],
+    [BucketId.cluster, 'downgrade', '{}', '{'],
+    [BucketId.lease, leaseKey(5n).slice(), lease(5n), lease(6n)],
+    [BucketId.members, '1', encodeMember(memberOf(1n)), encodeMember(memberOf(2n))],
+    [BucketId.meta, MetaKey.finishedCompactRevision, encodeRevisionKey(5, 0, false), number(0, 0)],
+  ];
+  for (const [id, key, right = '', ...wrong] of rows) {
+    assert.ok(accepts(id, key, right) && !accepts(id, key, right, true) && !accepts(id, 'other', right), `${key}`);
+    for (const value of wrong) assert.ok(!accepts(id, key, value), `${key}`);
+  }
+});
