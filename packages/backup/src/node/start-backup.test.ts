@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BackupSetup } from '../testing/backup-setup.ts';
+import { FakeCluster } from '../testing/fake-cluster.ts';
+import { createDecoding, createEncoding, generateKey } from './coding.ts';
+import { type BackupOptions, startBackup } from './start-backup.ts';
+
+test('wrong options are rejected by their names before anything starts', async (t) => {
+  const { client } = new FakeCluster(new BackupSetup(t).clock);
+  const rows: readonly (readonly [object, RegExp])[] = [
+    [{ recipient: ['a'] }, /has no option recipient;/],
+    [{ client: {} }, /option client must be/],
+    [{ to: 1 }, /option to must be/],
+    [{ recipients: 'a' }, /option recipients must be an array/],
+    [{ recipients: ['a'], unencrypted: true }, /not both/],
+    [{ intervalMs: 0 }, /option intervalMs must be a positive number/],
+    [{ hashIntervalMs: -1 }, /option hashIntervalMs must be/],
+    [{ retentionMs: '5' }, /option retentionMs must be/],
+    [{ recipients: ['a'], hashIntervalMs: 0 }, /recipient 1 is no public key/],
+    [{ recipients: ['AGE-SECRET-KEY-1'] }, /recipient 1 is a secret key; give/],
+  ];
+  for (const [change, message] of rows)
+    await assert.rejects(startBackup({ client, to: '', ...change } as BackupOptions), message);
+});
+
+test('an encrypted backup is restored only with one of its keys', async (t) => {
+  const setup = new BackupSetup(t);
+  const cluster = new FakeCluster(setup.clock);
+  const [key, other] = [await generateKey(), await generateKey()];
+  cluster.write('a=secret');
+  const backup = await setup.start(cluster.client, { recipients: [key.recipient] }, { idleMs: 60_000 });
+  cluster.write('b=2');
+  await backup.flush();
+  assert.match(backup.metrics(), /^quorate_backup_saved_revision 3$/m);
+  assert.deepEqual([await backup.stop(), await backup.stop()], [true, true]);
+  assert.ok([...setup.files.values()].every((bytes) => !Buffer.from(bytes).includes('secret')));
+  await assert.rejects(setup.keysAt(), /give its secret key with --identity-file/);
+  setup.identities = [other.identity];
+  await assert.rejects(setup.keysAt(), /is encrypted for another key/);
+  setup.identities.push(key.identity);
+  assert.deepEqual(await setup.keysAt(), ['a=secret', 'b=2']);
+  const [name = ''] = setup.names('snapshots');
+  setup.files.set(name, new Uint8Array(setup.files.get(name)?.length ?? 0));
+  assert.match((await setup.verify())[0]?.problem ?? '', /it cannot be decrypted/);
+  await assert.rejects(createDecoding([key.identity, key.recipient]), /identity 2 is no secret key/);
+  const keysOf = async (...recipients: string[]) => (await createEncoding(recipients)).keys;
+  assert.equal(
+    await keysOf(key.recipient, other.recipient),
+    await keysOf(other.recipient, key.recipient, key.recipient),
+  );
+  assert.notEqual(await keysOf(key.recipient), await keysOf(other.recipient));
+});
