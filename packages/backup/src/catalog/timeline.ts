@@ -104,13 +104,17 @@ export function timelineOf(
   };
 }
 
-/** Returns the timeline as it is when its archived files are brought back. */
-export function withArchivedFiles({ id, stored, hashes, manifestFiles, manifest }: Timeline): Timeline {
+/** Returns the timeline as it is when its archived files are brought back. @param damaged see {@link timelineOf} */
+export function withArchivedFiles(
+  { id, stored, hashes, manifestFiles, manifest }: Timeline,
+  damaged?: ReadonlySet<string>,
+): Timeline {
   const files = [...stored.snapshots, ...stored.segments, ...hashes, ...manifestFiles];
   return timelineOf(
     id,
     files.map(({ name, bytes }) => ({ name, bytes })),
     manifest,
+    damaged,
   );
 }
 

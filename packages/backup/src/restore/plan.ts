@@ -61,7 +61,7 @@ export async function withPlan<Result>(
   const damaged = new Set<string>();
   for (let timelines = first; ; timelines = await loadTimelines(deps, asked.timeline, damaged)) {
     try {
-      return await work(planFor(deps, await findTarget(deps, timelines, moment), moment));
+      return await work(planFor(deps, await findTarget(deps, timelines, moment, damaged), moment));
     } catch (error) {
       if (!hasCode(error, 'backup/damaged') || damaged.size >= attemptsMax) throw error;
       deps.logger.warn(messageOf(error));
@@ -91,7 +91,12 @@ function planFor({ logger }: ReadDeps, { period, revision, time }: Target, momen
   return { period, snapshot, revision, time };
 }
 
-async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment: Moment): Promise<Target> {
+async function findTarget(
+  deps: ReadDeps,
+  timelines: readonly Timeline[],
+  moment: Moment,
+  damaged: ReadonlySet<string>,
+): Promise<Target> {
   const all = timelines.flatMap(periodsOf);
   const own = all.filter(({ timeline }) => timeline.id === moment.timeline);
   const { timeMs, revision = 0 } = moment;
@@ -107,7 +112,8 @@ async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment
     if (period !== undefined) return { period, revision };
   }
   const timeline = timelines.find(({ id }) => id === moment.timeline);
-  const isArchived = timeline !== undefined && !own.some(has) && periodsOf(withArchivedFiles(timeline)).some(has);
+  const isArchived =
+    timeline !== undefined && !own.some(has) && periodsOf(withArchivedFiles(timeline, damaged)).some(has);
   const problem = `${timeMs === undefined ? `revision ${revision}` : deps.showTime(timeMs)} cannot be restored`;
   const nearest =
     timeMs === undefined
