@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import { services } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { startTestCluster, type TestCluster } from '@quorate/testing';
-import { waitUntil } from '@quorate/testing/network';
+import { reservePorts, waitUntil } from '@quorate/testing/network';
 import type { Client } from './client.ts';
 import { bytes, json } from './keys/codecs.ts';
 import { compare } from './keys/compare.ts';
@@ -157,7 +157,7 @@ test('a watch begins with a snapshot, a revision or a filter, and shows previous
   await Promise.all([watch.close(), done, deletes.close()]);
 });
 
-test('calls for the operation of a cluster', async () => {
+test('calls for the operation of a cluster', async (t) => {
   const members = await client.cluster.members();
   assert.deepEqual(members.map(({ name }) => name).sort(), ['member-1', 'member-2', 'member-3']);
   const statuses = await Promise.all(client.endpoints.map((endpoint) => client.maintenance.status({ endpoint })));
@@ -173,9 +173,11 @@ test('calls for the operation of a cluster', async () => {
   await client.maintenance.defragment({ endpoint: client.endpoints[0] });
   assert.deepEqual(await client.maintenance.alarms(), []);
   await client.maintenance.disarm({ memberId: next, alarm: 'NOSPACE' });
-  const learner = await client.cluster.add(['http://127.0.0.1:1'], { isLearner: true });
+  const { ports, release } = await reservePorts(2);
+  t.after(release);
+  const learner = await client.cluster.add([`http://127.0.0.1:${ports[0]}`], { isLearner: true });
   assert.equal(learner.isLearner, true);
-  await client.cluster.update(learner.id, ['http://127.0.0.1:2']);
+  await client.cluster.update(learner.id, [`http://127.0.0.1:${ports[1]}`]);
   await assert.rejects(client.cluster.promote(learner.id), { symbol: 'ErrGRPCLearnerNotReady' });
   await client.cluster.remove(learner.id);
   assert.equal((await client.cluster.members({ serializable: true })).length, 3);

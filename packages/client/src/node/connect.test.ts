@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { reservePorts } from '@quorate/testing/network';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { startQuorate } from 'quorate';
 import { connect, type TlsOptions } from './connect.ts';
@@ -13,11 +14,14 @@ test('endpoints are URLs or addresses, in a list or in one text', async () => {
   }
 });
 
-test('a server that does not run is reported at once, with its address', { timeout: 60_000 }, async () => {
-  const client = connect('http://127.0.0.1:1');
+test('a server that does not run is reported at once, with its address', { timeout: 60_000 }, async (t) => {
+  const { ports, release } = await reservePorts(1);
+  t.after(release);
+  const url = `http://127.0.0.1:${ports[0]}`;
+  const client = connect(url);
   // The test would end long before the timeout of this call.
   const got = client.get('a', { timeoutMs: 3_600_000 });
-  await assert.rejects(got, /no endpoint can be reached: http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/);
+  await assert.rejects(got, new RegExp(`no endpoint can be reached: ${url}: .*ECONNREFUSED`));
   await client.close();
 });
 
