@@ -12,6 +12,7 @@ test('endpoints are URLs or addresses, in a list or in one text', async () => {
   for (const wrong of ['', [], 'localhost', 'http://', 'ftp//x:1']) {
     assert.throws(() => connect(wrong), TypeError, JSON.stringify(wrong));
   }
+  for (const wrong of [undefined, [7]]) assert.throws(() => connect(wrong as never), /a string or an array of strings/);
 });
 
 test('a server that does not run is reported at once, with its address', { timeout: 60_000 }, async (t) => {
@@ -76,4 +77,25 @@ test('a wildcard before a single label matches one label', async (t) => {
   await read('etcd-0.members');
   for (const name of ['members', 'a.b.members', 'etcd-0.others']) await assert.rejects(read(name), /altnames/);
   await assert.rejects(read('etcd-0.members', new Authority().certificate), { name: 'UnavailableError' });
+});
+
+test('a client finds its server with the option `lookup`, and limits the size of responses', async (t) => {
+  const member = await startQuorate({ inMemory: true, clientUrls: ['http://127.0.0.1:0'] });
+  t.after(() => member.stop());
+  const url = `http://member.test:${new URL(member.clientUrls[0] as string).port}`;
+  const hosts: string[] = [];
+  await using client = connect(url, {
+    responseBytesMax: 1_000,
+    lookup(host, { all }, callback) {
+      hosts.push(`${host} ${all}`);
+      callback(null, [{ address: '127.0.0.1', family: 4 }]);
+    },
+  });
+  await client.put('a', 'v'.repeat(1_000));
+  await assert.rejects(client.get('a'), /larger than max \(\d+ vs\. 1000\)/);
+  assert.equal(hosts[0], 'member.test true');
+  await using unknown = connect(url, {
+    lookup: (_host, _options, callback) => callback(new Error('no such name'), []),
+  });
+  await assert.rejects(unknown.get('a'), /no such name/);
 });

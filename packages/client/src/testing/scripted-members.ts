@@ -28,6 +28,7 @@ const nestedTypes: Readonly<Record<string, { create(fields: never): unknown }>> 
   kvs: mvccpb.KeyValue,
   prevKv: mvccpb.KeyValue,
   perm: authpb.Permission,
+  members: etcdserverpb.Member,
 };
 
 const methods = new Map(
