@@ -170,3 +170,32 @@ test('a job saves a hash after each snapshot, and then at most one in each inter
   assert.deepEqual(await revisionsWith(3000, 20), [2]);
   assert.deepEqual(await revisionsWith(0), []);
 });
+
+test('a job saves no hash of a member that has got a CORRUPT alarm while it computed that hash', async (t) => {
+  const setup = new SimulatedSetup(t);
+  await setup.run({ hashIntervalMs: 900 });
+  await setup.pass(1000);
+  const before = setup.names('hashes');
+  setup.cluster.onCall = (name) => {
+    if (name === 'HashKV') setup.cluster.errors = ['alarm:CORRUPT'];
+  };
+  await setup.write('a=1', 'a=2');
+  assert.deepEqual([setup.cluster.errors.length, setup.names('hashes')], [1, before]);
+});
+
+test('a job saves a hash only after the changes up to its revision', async (t) => {
+  const setup = new SimulatedSetup(t);
+  await setup.run({ hashIntervalMs: 900 });
+  await setup.pass(1000);
+  const before = setup.names('hashes').length;
+  setup.cluster.onCall = (name) => {
+    if (name !== 'HashKV') return;
+    setup.cluster.isSilent = true;
+    setup.cluster.write('b=1');
+  };
+  await setup.write('a=1', 'a=2');
+  assert.deepEqual([setup.cluster.isSilent, setup.names('hashes').length], [true, before]);
+  [setup.cluster.isSilent, setup.cluster.onCall] = [false, () => undefined];
+  await setup.write('a=3');
+  assert.match(setup.names('hashes')[before] ?? '', /hashes\/0+3-/);
+});

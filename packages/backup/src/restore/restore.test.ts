@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { BucketId } from '@quorate/storage';
+import { loadCatalog } from '../catalog/load-catalog.ts';
+import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
 import { FakeCluster } from '../testing/fake-cluster.ts';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
 import { loadTimelines, withPlan } from './plan.ts';
 import { withKeys } from './read-keys.ts';
+import { bumpStep, loadRestores, recordRestore, restoreOf } from './restore-records.ts';
 import { verify } from './verify.ts';
 import { compactDatabase, withStore } from './with-store.ts';
 import { writeDatabase } from './write-database.ts';
@@ -136,6 +139,66 @@ test('a check compacts the restored keys as the cluster had compacted them', asy
   await setup.pass(1000);
   await setup.stop(job);
   assert.deepEqual(await verdictsOf(setup), ['1-6 6']);
+});
+
+test('a check compares no hash from before the compaction of its snapshot', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const { cluster } = setup;
+  const job = await setup.run({ hashIntervalMs: 900 });
+  await setup.write('a=1', 'a=2');
+  await setup.pass(1000);
+  const early = setup.names('hashes');
+  cluster.compactRevision = 3;
+  cluster.addUser('ann');
+  await setup.stop(job);
+  for (const name of setup.names('hashes')) if (!early.includes(name)) setup.files.delete(name);
+  assert.deepEqual(await verdictsOf(setup), ['1-3 3', '3-3 undefined']);
+});
+
+test('a timeline without any snapshot is a loss only if no later timeline follows it', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const job = await setup.run({ hashIntervalMs: 0 });
+  await setup.write('a=1');
+  await setup.stop(job);
+  setup.cluster.instance = 'two';
+  await setup.stop(await setup.run({ hashIntervalMs: 0 }));
+  const [first, second] = await setup.timelines();
+  const emptied = ({ id, stored, manifest, manifestFiles }: Timeline) =>
+    timelineOf(id, [...stored.segments, ...manifestFiles], { ...manifest, snapshots: [] });
+  const problemsOf = async (...timelines: Timeline[]) => {
+    const problems = [];
+    for await (const one of verify(await setup.deps(), timelines, true, '/db'))
+      problems.push(one.problem !== undefined);
+    return problems;
+  };
+  assert.ok(first && second);
+  assert.deepEqual([await problemsOf(emptied(first), second), await problemsOf(emptied(first))], [[false], [true]]);
+});
+
+test('a restore applies each change once, although the segments of two jobs overlap', async (t) => {
+  const setup = new SimulatedSetup(t);
+  setup.cluster.write('a=2');
+  const jobs = [await setup.run({ intervalMs: 2000 }), await setup.run({ intervalMs: 3000 })];
+  await setup.write(...Array.from({ length: 8 }, (_, i) => `a=${i + 3}`));
+  for (const job of jobs) await setup.stop(job);
+  const deps = await setup.deps();
+  for (let revision = 2; revision <= 10; revision++) {
+    const { changes } = await withPlan(deps, { revision }, (plan) => writeDatabase(deps, plan, '/db'));
+    assert.deepEqual([changes, await setup.keysAt({ revision })], [revision - 2, [`a=${revision}`]]);
+  }
+});
+
+test('the record of a restore stays in the target, and is no timeline', async (t) => {
+  const { store } = await new SimulatedSetup(t).deps();
+  const fields = { ...restoreOf('timeline', 5, ['a', 'b'], 'a'), bump: bumpStep };
+  await recordRestore(store, fields);
+  const records = (await loadRestores(store)).map(({ revision, restore, member, bump }) => ({
+    revision,
+    restore,
+    member,
+    bump,
+  }));
+  assert.deepEqual([records, await loadCatalog(store)], [[fields], []]);
 });
 
 test('a restore does not mix the histories of two copies of a cluster', async (t) => {

@@ -84,6 +84,12 @@ test('a healing rebuilds a lost database with its users and members from a whole
   assert.match(deps.lines.join(), /rebuilt it from the log {"from-index":0,"to-index":7/);
 });
 
+test('a healing rebuilds no database from an entry that an old etcd may have applied differently', async () => {
+  const deps = await runMember((member) => member.enableAuth());
+  await deps.disk.remove(layout.database);
+  await assert.rejects(heal(deps), /an old etcd may have applied entry 2 differently/);
+});
+
 test('a log of etcd rebuilds a database only if it leads to its first and its last record', async () => {
   const outcomeOf = async (damage: (deps: Deps) => Promise<unknown>, first = async (_: MemberFiles) => {}) => {
     const deps = await runMember(

@@ -13,6 +13,7 @@ import {
   type MemberFiles,
   names,
   newDeps,
+  positionsOf,
   putUpTo,
   runMember,
   saveInstance,
@@ -37,6 +38,12 @@ const purged =
     await member.put(texts);
     await member.purgeLog();
   };
+
+/** Gives the record of a key an impossible first byte. */
+async function changeRecord(deps: Deps, key: string): Promise<void> {
+  for (const position of await positionsOf(deps, layout.database, `\n\x03${key}`))
+    deps.disk.damage(layout.database, position, Uint8Array.of(0xff));
+}
 
 async function twoMembers(own: Script, other: Script, isEtcd = false): Promise<Deps> {
   return runMember(other, { layout: second, isEtcd }, await runMember(own, { isEtcd }));
@@ -96,14 +103,26 @@ test('a database that contradicts its own log is refused', async () => {
   assert.match(await proofOf(deps, directory), /^\/data\/member\/snap\/db was not written from the log in/);
 });
 
-test('a copy whose last common records are lost gives only its records before them', async () => {
-  const deps = await twoMembers(purged(...names(2, 21)), purged(...names(2, 20), 'k21=x', 'later'));
+test('a copy fills a hole although the last records of the first directory are lost', async () => {
+  const deps = await twoMembers(purged(...names(2, 21)), purged(...names(2, 20), 'k21=x', 'later'), true);
   await losePages(deps, '<k21>');
   await losePages(deps, '<k05>');
   const own = await salvageFiles(deps);
   await losePages(deps, '<k14>', second.database);
   const { keys } = await salvageFiles(deps, directory);
   assert.ok(!own.keys.includes('k05') && keys.includes('k05') && keys.includes('k14'));
+});
+
+test('a copy gives no record after the last one that both have, if they may have forked there', async () => {
+  const deps = await twoMembers(
+    purged(...names(2, 30)),
+    purged(...names(2, 15), ...names(16, 19).map((name) => `${name}=x`)),
+    true,
+  );
+  for (const value of ['k05', ...names(16, 19)]) await changeRecord(deps, value);
+  const { keys, text } = await salvageFiles(deps, directory);
+  assert.match(text, /Of \/second, only the revisions up to 15 are proven/);
+  assert.deepEqual(keys, [...names(2, 15), ...names(20, 30)]);
 });
 
 test('two damaged directories of one history fill the holes of each other', async () => {

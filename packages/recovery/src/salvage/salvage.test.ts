@@ -25,7 +25,7 @@ import {
   tearLog,
 } from '../testing/member-files.ts';
 import { salvageFiles } from './testing/salvage-files.ts';
-import { deleteOf } from './testing/story.ts';
+import { deleteOf, revisions, Story } from './testing/story.ts';
 
 const noLoss = 'No write that these files had is lost.';
 const without = (all: string[], some: string[]) => all.filter((name) => !some.includes(name));
@@ -52,9 +52,9 @@ test('a salvage of intact files loses nothing, and changes no input', async () =
   assert.deepEqual(summary, { kind: 'summary', keys: 5, revision: 8, end: 'complete', hasChecksums: true, losses });
   const { facts: _, layout: staged, ...rest } = result;
   const databaseBytes = (await deps.disk.readFile(staged.database)).length;
-  const revisions = { lastRecordRevision: 7, highestRevision: 70 };
+  const numbers = { lastRecordRevision: 7, highestRevision: 70 };
   const members = { memberId: 1n, areMembersUncertain: false };
-  assert.deepEqual(rest, { losses, losesWrites: false, keys: 5, databaseBytes, ...revisions, ...members });
+  assert.deepEqual(rest, { losses, losesWrites: false, keys: 5, databaseBytes, ...numbers, ...members });
   assert.deepEqual(await filesIn(deps.disk, '/data'), before);
 });
 
@@ -200,6 +200,51 @@ test('a salvage switches authentication on if it may have been on, and only then
     await putUpTo(9, 9)(member);
   };
   assert.equal(await authOf(withOpenWrite, loseFlag), '');
+  const withRoot = async (member: MemberFiles) => {
+    await enabledAfter(true)(member);
+    await member.purgeLog();
+  };
+  const loseChecksums = async (deps: Deps) => {
+    await deps.disk.remove(checksumPathOf(layout.database));
+    await changeValue(deps, 'k02', layout.database);
+  };
+  assert.equal(await authOf(withRoot, async () => {}), '');
+  assert.equal(await authOf(withRoot, loseChecksums), 'on switched');
+});
+
+test('a salvage from a log of etcd alone switches authentication on if the database had it before that log', async () => {
+  for (const isOn of [false, true]) {
+    const script = async (member: MemberFiles) => {
+      await member.put(names(2, 21).map((name) => `${name}=old`));
+      if (isOn) await member.enableAuth();
+      await member.commit();
+    };
+    const old = await runMember(script, { isEtcd: true });
+    const deps = await runMember(putUpTo(30), { isEtcd: true });
+    await withFiles([[layout.database, await old.disk.readFile(layout.database)]], deps.disk);
+    await losePages(deps, '<old>');
+    const { keys, isAuthEnabled, text } = await salvageFiles(deps);
+    assert.deepEqual([keys, isAuthEnabled], [names(2, 30), isOn], text);
+  }
+});
+
+test('a database without its meta pages and its root keeps its records, and gets authentication', async () => {
+  const deps = await runMember(withPurgedLog, { isEtcd: true });
+  loseMetaPages(deps);
+  await losePages(deps, 'consistent_index');
+  const { keys, doubts, summary, isAuthEnabled } = await salvageFiles(deps);
+  assert.deepEqual([keys, summary.end, isAuthEnabled], [names(2, 21), 'lost', true]);
+  assert.deepEqual(doubts, [...names(2, 21).map((name) => `${name} outdated`), 'k22 lost-write', 'k23 lost-write']);
+});
+
+test('a report misses no key of a large database', async () => {
+  const story = await Story.begin();
+  for (let i = 0; i < 1002; i++) story.put(`${i}`, 'value');
+  const lost = story.put('lost', 'value');
+  story.put('last', 'value');
+  story.purgeLog();
+  const { counts, doubts } = await story.salvage({ lost: [revisions(lost)] });
+  assert.deepEqual([counts.live, counts.outdated, Object.keys(doubts).length], [1003, 1002, 1002]);
 });
 
 test('a salvage removes the alarms, and reports a CORRUPT alarm and unapplied changes of members', async () => {
