@@ -9,8 +9,8 @@ import { compareOf, deleteOf, putOf, revisions, txnOf } from './testing/story.ts
 const { CompareTarget, InternalRaftRequest } = etcdserverpb;
 
 /**
- * @param log has puts as `a=1`, deletions as `a`, and puts that expect a mod revision as `a=1@5`. A request with `?` may
- * have been refused, and the requests with `!` are refused all together or not at all.
+ * @param log has puts as `a=1`, deletions as `a`, and puts that expect a mod revision as `a=1@5`. A request with `?`
+ * may have been refused, and the requests with `!` are refused all together or not at all.
  * @param records has `a=1@5` for a creation at revision 5, and `a=1@5+` for an update
  * @returns the possible revisions before the first request, and after each request
  */

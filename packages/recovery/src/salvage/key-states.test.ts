@@ -183,6 +183,12 @@ test('a deletion or a revocation makes a revision only if it finds its key', asy
     [known, [swap(4)], false, 'present'],
     [
       known,
+      [{ txn: txnOf([], [{ requestDeleteRange: deleteOf('a') }, { requestDeleteRange: deleteOf('c') }]) }],
+      true,
+      'absent',
+    ],
+    [
+      known,
       [
         {
           txn: txnOf(

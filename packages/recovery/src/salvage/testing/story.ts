@@ -22,6 +22,7 @@ import type { History } from '../history.ts';
 import { plainBucketIds } from '../plain-buckets.ts';
 import { after, earlier, later, mainOf, positionOf, type Revisions } from '../positions.ts';
 import type { SourceDeps, Sources } from '../read-sources.ts';
+import { readSteps } from '../read-steps.ts';
 import type { StoredRecord } from '../record-leaves.ts';
 import type { Route } from '../route.ts';
 import type { Request, SalvagedLog } from '../salvaged-log.ts';
@@ -193,6 +194,11 @@ export class Story {
     const logs = [logOf(this.entries.filter((entry) => entry.index <= lastIndex))];
     const sources = { sources: [], checkpoints: [checkpoint], logs, conflicts: [], restoredRevision: 0, notes: [] };
     return { sources, route: { checkpoint, history, index } };
+  }
+
+  readSteps(damage: Damage) {
+    const { sources, route } = this.files(damage);
+    return readSteps(sourceDeps, config, this.replay.store.backend, sources.logs, route.checkpoint as Checkpoint);
   }
 
   findRewind(damage: Damage) {
