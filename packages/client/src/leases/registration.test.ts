@@ -154,3 +154,15 @@ test('a registration that fails at its start, or is aborted, leaves no lease', a
   track(members.client.close());
   assert.deepEqual([other.state, await members.leftovers(), leases.size], ['closed', 0, 0]);
 });
+
+test('a registration does not warn of an outage, and keeps at most 16 leases during it', async () => {
+  const { members, cluster, leases, register, changes } = setUp();
+  const registration = await register();
+  members.clock.stepMs = 3_000;
+  assert.equal(registration.state, 'lease-lost', 'the process was suspended, and no timer has run yet');
+  members.clock.stepMs = 0;
+  cluster.isRenewing = false;
+  cluster.beforePut = () => statusOf('ErrGRPCNoLeader');
+  assert.deepEqual([await changes(220_000), members.warnings], [['lease-lost'], []]);
+  assert.deepEqual([members.of(LeaseGrant).length > 16, leases.size], [true, 16]);
+});

@@ -65,6 +65,7 @@ test('after a compaction subscribers get the differences by revision, and after 
   store.clusterId = 8n;
   store.revision = 7;
   store.last(Watch).respond(lost);
+  assert.equal(mirror.isFollowing, false);
   assert.deepEqual(await changes(50), ['put m/c@4 c', 'put m/d@5 d', 'put m/a@7 new']);
   assert.deepEqual([mirror.revision, mirror.isFollowing], [7, true]);
 });

@@ -11,6 +11,7 @@ test('sorted entries behave like a map whose keys are sorted', () => {
     const random = new SeededRandom(seed);
     const entries = new SortedEntries<number>();
     const expected = new Map<string, number>();
+    assert.deepEqual([entries.get('a'), entries.delete('a'), [...entries.range()]], [undefined, undefined, []]);
     for (let i = 0; i < 20_000; i++) {
       const key = nextBelow(random, keys).toString(36);
       if (nextBelow(random, 3) === 0) {

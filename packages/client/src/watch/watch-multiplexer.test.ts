@@ -302,3 +302,41 @@ test('a watch asks for fragments and progress, and a program that leaves its loo
     [[6, 6, 7], true, true],
   );
 });
+
+test('progress is an empty batch if it is new, or if the program asks for all progress', async () => {
+  for (const [progress, expected] of [
+    [false, [7]],
+    [true, [5, 7, 7]],
+  ] as const) {
+    const { members, send } = setUp();
+    const revisions: number[] = [];
+    const watch = members.client.watch('k', { progress });
+    const follow = async () => {
+      for await (const { revision } of watch.batches()) revisions.push(revision);
+    };
+    track(follow());
+    await members.advance();
+    for (const revision of [5, 7, 7]) await send({ header: headerAt(revision), watchId: 1 });
+    await send({ header: headerAt(8), watchId: 9, created: true });
+    assert.deepEqual(revisions, expected);
+    await assert.rejects(watch.batches().next(), /already waits for the next event/);
+  }
+});
+
+test('a snapshot of several pages has one reset, and a revision in fragments arrives as a whole', async () => {
+  const { members, send, follow } = setUp();
+  members.handle(Range, () => ({ header: headerAt(5), kvs: [kvAt(4)], count: 2, more: members.of(Range).length < 2 }));
+  const seen: string[] = [];
+  track(members.client.watch({ prefix: 'k' }, { snapshot: true }).forEach(({ type }) => void seen.push(type)));
+  await members.advance();
+  assert.deepEqual(seen, ['reset', 'put', 'put']);
+  const other = follow();
+  await members.advance();
+  const sendEvents = (fragment: boolean, ...revisions: number[]) =>
+    send({ header: headerAt(7), watchId: 2, fragment, events: revisions.map((revision) => ({ kv: kvAt(revision) })) });
+  await sendEvents(true, 5, 6, 7);
+  await sendEvents(true, 7);
+  assert.deepEqual(other.seen.splice(0), ['put 6']);
+  await sendEvents(false, 7);
+  assert.deepEqual(other.seen, ['put 7', 'put 7', 'put 7']);
+});
