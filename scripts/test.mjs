@@ -10,6 +10,7 @@ import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from './checkout.mjs';
+import { testEnvironment } from './test-environment.mjs';
 import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.mjs';
 
 const batchFilesMax = 30;
@@ -71,13 +72,6 @@ const preloads = ['cache-code.mjs', 'limit-test-file.mjs', 'overwrite-released.m
   (name) => `--import=${new URL(name, import.meta.url)}`,
 );
 const args = [...preloads, '--test', ...limits, ...reporter, ...options, ...batchesOf(files, batchFolder)];
-// No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts. The
-// user's settings for etcd and its tools would change the members and commands of the tests.
-const inherited = Object.entries(process.env).filter(
-  ([name]) => !/^(NODE_EXTRA_CA_CERTS$|AWS_|ETCD(CTL)?_)/.test(name),
-);
-// A backup without keys would ask the metadata service of a cloud for the role of this machine.
-const env = { ...Object.fromEntries(inherited), AWS_EC2_METADATA_DISABLED: 'true' };
-const result = spawnSync(process.execPath, args, { cwd: root, env, stdio: 'inherit' });
+const result = spawnSync(process.execPath, args, { cwd: root, env: testEnvironment, stdio: 'inherit' });
 rmSync(batchFolder, { recursive: true });
 process.exit(result.status ?? 1);

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { isDeepStrictEqual } from 'node:util';
+import { testEnvironment } from '../test-environment.mjs';
 import { applyEdit } from './edit.mjs';
 import { killGroup } from './kill-group.mjs';
 
@@ -46,7 +47,7 @@ export class MutatedCopy {
     if (!isDeepStrictEqual(mutations, this.#applied)) this.#apply(mutations);
     const { args, silenceMsMax } = command;
     // The temporary files of a killed test go with the copy.
-    const env = { ...process.env, TMPDIR: this.#folder, INIT_CWD: this.#path() };
+    const env = { ...testEnvironment, TMPDIR: this.#folder, INIT_CWD: this.#path() };
     const child = spawn(process.execPath, args, { cwd: this.#path(), env, detached: true, stdio: 'pipe' });
     const pid = /** @type {number} */ (child.pid);
     this.#runningPid = pid;

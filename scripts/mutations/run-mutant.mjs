@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { testEnvironment } from '../test-environment.mjs';
 import { killGroup } from './kill-group.mjs';
 
 /**
@@ -31,8 +32,8 @@ function spawnMutant(run) {
     fileURLToPath(new URL('mutant.mjs', import.meta.url)),
     JSON.stringify({ ...run, parentPid: process.pid }),
   ];
-  // With NODE_TEST_CONTEXT, node:test ignores the reporter. NODE_EXTRA_CA_CERTS only slows the start down.
-  const { NODE_TEST_CONTEXT, NODE_EXTRA_CA_CERTS, ...env } = process.env;
+  // With NODE_TEST_CONTEXT, node:test ignores the reporter.
+  const { NODE_TEST_CONTEXT, ...env } = testEnvironment;
   const detached = process.platform !== 'win32';
   return spawn(process.execPath, args, { env, detached, stdio: ['ignore', 'ignore', 'pipe', 'pipe'] });
 }
