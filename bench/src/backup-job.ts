@@ -55,6 +55,10 @@ export class BackupJob {
     return this.child.exit;
   }
 
+  expectExit(): Promise<number | string> {
+    return this.child.expectExit();
+  }
+
   get metricsAddress(): string {
     return `127.0.0.1:${this.port}`;
   }

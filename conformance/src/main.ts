@@ -1,4 +1,4 @@
-import { cleanUp, serverProgram, withScratchDirs } from '@quorate/harness';
+import { cleanUp, incidentsDuring, serverProgram, withScratchDirs } from '@quorate/harness';
 import { type CommandLine, parseOptions, usage } from './command-line.ts';
 import { suites } from './suites.ts';
 import { buildMissingPrograms } from './support/build-go.ts';
@@ -10,7 +10,10 @@ async function runSuites(options: CommandLine, report: Report): Promise<void> {
   for (const name of options.suites) {
     const began = Date.now();
     if (report.lacks(`suite ${name}`, underTest)) continue;
-    await report.guard(`suite ${name}`, () => withScratchDirs(options.keep, () => suites[name].run(options, report)));
+    await withScratchDirs(options.keep, async () => {
+      const run = () => report.guard(`suite ${name}`, () => suites[name].run(options, report));
+      for (const incident of await incidentsDuring(run)) report.fail(`suite ${name}: Quorate has failed`, incident);
+    });
     report.note(`suite ${name}: ${((Date.now() - began) / 1000).toFixed(1)} s`);
   }
 }

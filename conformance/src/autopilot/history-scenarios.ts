@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { initialCluster } from '../support/member-group.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { copyCount, followAdvice, followChoice, mount, unmount } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
@@ -7,7 +8,6 @@ import type { Scenario } from './scenario.ts';
 import {
   ctl,
   idOf,
-  initialCluster,
   killAll,
   restoreFlags,
   type Site,

@@ -1,19 +1,12 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { type RunResult, run, serverProgram, spawnServer, waitUntil } from '@quorate/harness';
+import { type RunResult, run, serverProgram, waitUntil } from '@quorate/harness';
 import { ClusterMember } from '../support/cluster-member.ts';
 
 export const TIMEOUT_MS = 60_000;
 
 /** An address with a data directory. Any member of any cluster may run there. */
 export class Machine extends ClusterMember {
-  /**
-   * The flags of the next start, besides those for the name, the directory and the addresses. A later flag overrides an
-   * earlier one.
-   */
-  flags: readonly string[] = [];
-  /** The path of another build to run. */
-  command: string | undefined;
   /** The member gets its settings in a configuration file. */
   hasConfigFile = false;
 
@@ -60,12 +53,8 @@ export class Machine extends ClusterMember {
     return stdout;
   }
 
-  /** @param moreFlags apply only to this start */
-  override start(...moreFlags: readonly string[]): void {
-    const { kind, command, dataDir, clientPort, peerPort } = this;
-    const own = [`--name=${this.name}`, `--initial-advertise-peer-urls=${this.peerUrl}`];
-    const bootstrapArgs = this.hasConfigFile ? this.usualArgs : [...own, ...this.flags, ...moreFlags];
-    this.server = spawnServer({ kind, command, dataDir, clientPort, peerPort, bootstrapArgs });
+  protected override argsOfStart(moreFlags: readonly string[]): string[] {
+    return this.hasConfigFile ? this.usualArgs : super.argsOfStart(moreFlags);
   }
 
   /** The log of the current or the last process. */

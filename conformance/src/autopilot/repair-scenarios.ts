@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
+import { initialCluster } from '../support/member-group.ts';
 import { copyCount, damageFiles, rotValue } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, idOf, initialCluster, type Site, startAll, timingFlags, whenWhole } from './site.ts';
+import { ctl, idOf, type Site, startAll, timingFlags, whenWhole } from './site.ts';
 
 async function repairBesideLearner(site: Site): Promise<void> {
   const machines = await site.found();
   const [first, wiped, damaged] = machines;
   await first.put('key', 'value');
   const learner = await site.add();
-  learner.flags = [...timingFlags, initialCluster(site.machines), '--initial-cluster-state=existing'];
+  learner.flags = [...timingFlags, initialCluster(site.prepared), '--initial-cluster-state=existing'];
   await ctl(first, 'member', 'add', learner.name, '--learner', `--peer-urls=${learner.peerUrl}`);
   await Promise.all(machines.map((machine) => machine.get('key')));
   learner.start();

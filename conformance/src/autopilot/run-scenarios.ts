@@ -40,7 +40,7 @@ async function runScenario<Place extends AnySite>(
   } catch (error) {
     if (keepsFailure && !options.keep) keptPath = `${site.directory}-failed`;
     const kept = keptPath === undefined ? [] : [`The logs and directories are in ${keptPath}`];
-    report.fail(name, [errorText(error), ...site.logTails(), ...kept].join('\n'));
+    report.fail(name, [errorText(error), site.logTails(), ...kept].join('\n'));
   } finally {
     await site.close();
     if (keptPath !== undefined) renameSync(site.directory, keptPath);

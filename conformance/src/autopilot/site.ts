@@ -3,8 +3,9 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type RunResult, run, type ServerKind, type ToolName, toolProgram, waitUntil } from '@quorate/harness';
-import { reusablePorts } from '@quorate/testing/network';
 import type { Message } from '../grpc/services.ts';
+import type { ClusterMember } from '../support/cluster-member.ts';
+import { initialCluster, MemberGroup } from '../support/member-group.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { Machine, TIMEOUT_MS } from './machine.ts';
 
@@ -13,26 +14,21 @@ export type Three = [Machine, Machine, Machine];
 /** These flags halve etcd's timeouts, because the autopilot measures most of its pauses in election timeouts. */
 export const timingFlags = ['--election-timeout=500', '--heartbeat-interval=50'];
 
-export const initialCluster = (machines: readonly Machine[]): string =>
-  `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
-
 /** Returns the flags with which a restore writes the directory of a member. */
-export function restoreFlags({ dataDir, name, peerUrl }: Machine, cluster: readonly Machine[]): string[] {
+export function restoreFlags({ dataDir, name, peerUrl }: ClusterMember, cluster: readonly ClusterMember[]): string[] {
   const own = [`--data-dir=${dataDir}`, `--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`];
   return [...own, initialCluster(cluster)];
 }
 
 /** The machines of one scenario. They may belong to several clusters. */
-export class Site {
-  readonly directory: string;
-  readonly machines: Machine[] = [];
+export class Site extends MemberGroup<Machine> {
   /** The kind of the servers that the scenario adds. */
   kind: ServerKind = 'quorate';
   /** Turn the autopilot on, with the join token of this site. */
   readonly autopilotFlags: readonly string[];
 
   constructor(directory: string) {
-    this.directory = directory;
+    super((config) => new Machine(config), { directory, namePrefix: 'm' });
     this.autopilotFlags = ['--autopilot', this.newJoinToken(), ...timingFlags];
   }
 
@@ -45,12 +41,8 @@ export class Site {
 
   /** Adds a machine, without starting it. */
   async add(...flags: readonly string[]): Promise<Machine> {
-    const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
-    const name = `m${this.machines.length + 1}`;
-    const addresses = { clientPort, peerPort, peerUrl: `http://127.0.0.1:${peerPort}` };
-    const machine = new Machine({ name, kind: this.kind, dataDir: join(this.directory, name), ...addresses });
+    const machine = await this.prepareMember(this.kind);
     machine.flags = flags;
-    this.machines.push(machine);
     return machine;
   }
 
@@ -86,15 +78,9 @@ export class Site {
     return machines;
   }
 
-  /** Returns the ends of all logs, for the report of a failure. */
-  logTails(): string[] {
-    return this.machines.map((machine) => machine.logTail());
-  }
-
-  async close(): Promise<void> {
-    for (const machine of this.machines) machine.connection.close();
-    await killAll(this.machines);
-    for (const { name, log } of this.machines) writeFileSync(join(this.directory, `${name}.log`), log);
+  override async close(): Promise<void> {
+    await super.close();
+    for (const { name, log } of this.prepared) writeFileSync(join(this.directory, `${name}.log`), log);
   }
 }
 

@@ -34,7 +34,7 @@ async function inject([, isKilled, damage]: Fault, machine: Machine): Promise<bi
 async function soak(site: Site, { minutes, autopilotSoak, programs: { etcd } }: Options, report: Report) {
   const { faultMs, liveBytes, quotaBytes, quotas } = autopilotSoak;
   const durationMs = 60_000 * (minutes || 60);
-  const { machines } = site;
+  const { prepared: machines } = site;
   const autopilot = etcd === undefined ? ['--autopilot', site.newJoinToken()] : [];
   const [{ flags }] = await site.addThree([...autopilot, `--quota-backend-bytes=${quotaBytes}`]);
   const load = new SoakLoad(machines, liveBytes);

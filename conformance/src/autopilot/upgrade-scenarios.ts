@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
+import { initialCluster } from '../support/member-group.ts';
 import { copyCount } from './files.ts';
 import { commonInstance, instanceOf } from './history-scenarios.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { initialCluster, type Site, startAll, stopAll, type Three, timingFlags } from './site.ts';
+import { type Site, startAll, stopAll, type Three, timingFlags } from './site.ts';
 
 type Program = Pick<Machine, 'kind' | 'command' | 'flags'>;
 

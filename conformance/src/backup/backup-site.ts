@@ -3,8 +3,9 @@ import { BackupJob } from '@quorate/bench/backup-job';
 import type { Child } from '@quorate/harness';
 import { ClientProxy } from '@quorate/testing/network';
 import type { Machine } from '../autopilot/machine.ts';
-import { initialCluster, Site, startAll, timingFlags } from '../autopilot/site.ts';
+import { Site, startAll, timingFlags } from '../autopilot/site.ts';
 import { startProxy } from '../proxy/proxy-suite.ts';
+import { initialCluster } from '../support/member-group.ts';
 import { quorateProgram, Target } from './target.ts';
 import { WallClock } from './wall-clock.ts';
 
@@ -75,12 +76,12 @@ export class BackupSite extends Site {
     return job;
   }
 
-  override logTails(): string[] {
+  override logTails(): string {
     const tails = this.jobs.map(({ log, exit }, index) => {
       const state = exit === undefined ? 'running' : `exited (${exit})`;
       return [`-- job ${index + 1} ${state}`, ...log.trimEnd().split('\n').slice(-logLinesMax)].join('\n');
     });
-    return [...tails, ...super.logTails()];
+    return [...tails, super.logTails()].join('\n');
   }
 
   override async close(): Promise<void> {

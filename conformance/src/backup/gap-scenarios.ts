@@ -63,7 +63,7 @@ async function refusePlainText(site: BackupSite): Promise<void> {
     assert.deepEqual(target.allFiles(), files, 'a job without --recipient writes into the encrypted target');
     return refused.exit !== undefined;
   });
-  assert.notEqual(refused.exit, 0);
+  assert.notEqual(await refused.expectExit(), 0);
   assert.match(refused.log, /--recipient/);
   const allowed = await site.startJob(machine, ['--unencrypted']);
   await nextTimeline(allowed, timeline);

@@ -70,7 +70,7 @@ async function rollBackBehindProxy(site: BackupSite): Promise<void> {
 async function refuseNamespace(site: BackupSite): Promise<void> {
   const job = await site.startJob(await site.startProxy(await site.startSingle(), ['--namespace=app/']));
   await waitUntil('the end of the job', reactionTimeoutMs, () => job.exit !== undefined);
-  assert.equal(job.exit, 1);
+  assert.equal(await job.expectExit(), 1);
   assert.match(job.log, /shows only a namespace/);
 }
 

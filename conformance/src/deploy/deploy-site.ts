@@ -38,9 +38,9 @@ export class DeploySite extends BackupSite {
     await this.run(deployFile('kubernetes/make-certificates.sh'), '.');
   }
 
-  override logTails(): string[] {
+  override logTails(): string {
     const tails = [...this.children].map(([{ stderr }, name]) => `-- ${name}\n${stderr.slice(-3000)}`);
-    return [...tails, ...super.logTails()];
+    return [...tails, super.logTails()].join('\n');
   }
 
   override async close(): Promise<void> {

@@ -93,6 +93,6 @@ async function runUntilExit(child: Child, serves: boolean): Promise<RunResult> {
   const isReady = await child.waitForOutput(isOver, endTimeoutMs);
   if (isReady) child.signal('SIGTERM');
   else if (child.exit === undefined) child.signal('SIGKILL');
-  const exit = await child.exited;
+  const exit = await child.expectExit();
   return { stdout: child.stdout, stderr: child.stderr, exit: isReady ? 'after serving' : exit };
 }

@@ -61,7 +61,7 @@ async function checkService(site: Site, host: Host): Promise<void> {
     });
     return;
   }
-  await whileFull(host, 'another leader', async () => (await site.leader()) !== host);
+  await whileFull(host, 'another leader', async () => (await site.waitLeader()) !== host);
   const count = site.acknowledged.length;
   await eventually('further writes', () => site.acknowledged.length > count + 3);
 }
@@ -80,7 +80,7 @@ export const rounds: readonly Round[] = [
     name: 'while a member receives a snapshot',
     members: [3],
     async run(site) {
-      const leader = await site.leader();
+      const leader = await site.waitLeader();
       const host = site.hosts.find((one) => one !== leader) as Host;
       await host.stop('SIGKILL');
       for (let i = 0; i < 4; i++) await Promise.all(Array.from({ length: 30 }, () => leader.server.put('probe', '')));

@@ -64,7 +64,7 @@ async function runSite({ name, fileSystem, members, cleanup }: Setup, options: O
 }
 
 async function runRound(site: Site, round: Round, hitsLeader: boolean): Promise<void> {
-  const leader = await site.leader();
+  const leader = await site.waitLeader();
   const follower: Host | undefined = site.hosts.find((host) => host !== leader);
   await round.run(site, hitsLeader ? leader : (follower ?? leader));
   for (const { volume } of site.hosts) volume.empty();

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { sleep, waitUntil } from '@quorate/harness';
-import { initialCluster, startAll, timingFlags } from '../autopilot/site.ts';
+import { startAll, timingFlags } from '../autopilot/site.ts';
 import { restoreCluster } from '../backup/new-history.ts';
 import { revisionOf } from '../backup/requests.ts';
 import type { DeploySite } from '../deploy/deploy-site.ts';
 import type { Options } from '../options.ts';
+import { initialCluster } from '../support/member-group.ts';
 import { startApiServer } from './api-server.ts';
 import type { ApiList } from './https-client.ts';
 import { step } from './step.ts';

@@ -74,8 +74,8 @@ export class Lab {
     return machine;
   }
 
-  logTails(): string[] {
-    return this.machines.map((machine) => machine.logTail());
+  logTails(): string {
+    return this.machines.map((machine) => machine.logTail()).join('\n');
   }
 
   async close(): Promise<void> {

@@ -102,7 +102,7 @@ async function runInitialCheck(cluster: Cluster): Promise<string[]> {
   );
   const corrupted = await corruptFollower(cluster);
   await waitUntil('the corrupted member to exit', ALARM_TIMEOUT_MS, () => !corrupted.isRunning);
-  lines.push(`the corrupted member exits with ${corrupted.server?.child.exit}`);
+  lines.push(`the corrupted member exits with ${await corrupted.child.expectExit()}`);
   lines.push(`logs the hashes: ${hasLogged(corrupted, 'found different hash values from remote peer')}`);
   lines.push(`logs the failed check: ${hasLogged(corrupted, 'checkInitialHashKV failed')}`);
   const log = `${corrupted.server?.child.stdout}${corrupted.server?.child.stderr}`;

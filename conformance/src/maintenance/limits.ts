@@ -144,7 +144,7 @@ async function restartWithThreshold(cluster: Cluster, thresholdMib: number): Pro
   await call(member, 'Maintenance.Hash', {});
   const before = await size();
   await member.stop();
-  member.setExtraArgs([`--bootstrap-defrag-threshold-megabytes=${thresholdMib}`]);
+  member.flags = [`--bootstrap-defrag-threshold-megabytes=${thresholdMib}`];
   member.start();
   await cluster.waitHealthy();
   return [

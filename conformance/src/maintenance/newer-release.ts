@@ -34,11 +34,11 @@ async function checkRefused(member: ClusterMember, directory: string): Promise<v
   const hasVersion = /storage version +3\.8\.0/.test((await runTool('etcdutl', 'inspect', member.dataDir)).stdout);
   member.kind = 'quorate';
   for (const args of [[], ['--autopilot'], ['--force-new-cluster'], ...(hasVersion ? [withoutLog] : [])]) {
-    member.setExtraArgs(args);
+    member.flags = args;
     member.start();
     await waitUntil(`the member with [${args}] to exit`, TIMEOUT_MS, async () => !member.isRunning);
-    assert.equal(member.server?.child.exit, 1);
-    assert.match(member.server.child.log, namesVersion);
+    assert.equal(await member.child.expectExit(), 1);
+    assert.match(member.child.log, namesVersion);
     assert.deepEqual(fileDigests(member.dataDir), before, `with [${args}]`);
   }
 }

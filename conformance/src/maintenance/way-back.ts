@@ -42,7 +42,7 @@ async function replaceAll(cluster: Cluster, kind: ServerKind): Promise<void> {
   for (const member of cluster.members) {
     await member.stop();
     member.kind = kind;
-    member.setExtraArgs(argsOf(kind));
+    member.flags = argsOf(kind);
     member.start();
     // The cluster's own checks of health send no user.
     await waitUntil(`${member.name} with ${kind} to be healthy`, HEALTH_TIMEOUT_MS, () =>

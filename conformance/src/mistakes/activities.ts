@@ -29,16 +29,18 @@ export interface Activity {
 
 function tool(...args: readonly string[]): RunningActivity {
   const child = startTool('etcdutl', ...args);
-  return { child, done: child.exited };
+  return { child, done: child.expectExit() };
 }
 
 function serve(site: Site, server: ClusterMember, work?: () => Promise<unknown>): RunningActivity {
   const run = async () => {
     await waitUntil('a start or a refusal', TIMEOUT_MS, async () => !server.isRunning || server.isHealthy());
+    // The server may refuse a directory that the other activity uses.
+    if (server.child.exit === 1) await server.child.expectExit();
     if (server.isRunning) await work?.();
     if (server.isRunning) await site.write(server);
   };
-  return { child: server.server?.child as Child, done: run() };
+  return { child: server.child, done: run() };
 }
 
 const database = /\/snap\/db$/;

@@ -18,7 +18,7 @@ type Members = [ClusterMember, ClusterMember, ClusterMember];
 const copy = (from: string, to: string) => execFileSync('cp', ['-a', from, to]);
 
 function restart(member: ClusterMember, ...flags: string[]): void {
-  member.setExtraArgs([...flagsOf(member.kind), ...flags]);
+  member.flags = [...flagsOf(member.kind), ...flags];
   member.start();
 }
 
@@ -30,7 +30,7 @@ async function expectLog(member: ClusterMember, pattern: RegExp): Promise<Child>
 
 async function expectFailure(member: ClusterMember, pattern: RegExp): Promise<string> {
   const child = await expectLog(member, pattern);
-  assert.equal(await child.exited, 1);
+  assert.equal(await child.expectExit(), 1);
   return child.stderr;
 }
 
@@ -221,7 +221,7 @@ async function saveTwice(cluster: Cluster): Promise<void> {
   const second = save();
   const isRefused = await second.waitForOutput(() => second.stderr.includes('another snapshot is being saved'), 10_000);
   server?.child.signal('SIGCONT');
-  assert.deepEqual([isRefused, await first.exited, await second.exited], [true, 0, 5]);
+  assert.deepEqual([isRefused, await first.expectExit(), await second.expectExit()], [true, 0, 5]);
   await runTool('etcdutl', 'snapshot', 'status', `${dataDir}.db`);
 }
 

@@ -41,7 +41,7 @@ export function startTool(name: ToolName, ...args: readonly string[]): Child {
 
 export async function runTool(name: ToolName, ...args: readonly string[]): Promise<void> {
   const tool = startTool(name, ...args);
-  assert.equal(await tool.exited, 0, tool.stderr);
+  assert.equal(await tool.expectExit(), 0, tool.stderr);
 }
 
 /** Writes the keys `PREFIX0` and so on. It repeats a put until it is acknowledged. */

@@ -6,7 +6,8 @@ import { damageFiles, mount, rotValue, unmount, walOf } from '../autopilot/files
 import { commonInstance } from '../autopilot/history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
-import { ctl, idOf, initialCluster, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { ctl, idOf, startAll, stopAll, type Three, whenWhole } from '../autopilot/site.ts';
+import { initialCluster } from '../support/member-group.ts';
 import { CertificateAuthority, type LeafOptions } from '../tls/certificates.ts';
 import { repeatDuring } from './repeat-during.ts';
 import type { WatchedSite } from './watched-site.ts';

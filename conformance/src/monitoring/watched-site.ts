@@ -28,7 +28,7 @@ export class WatchedSite extends BackupSite {
 
   /** Starts Prometheus for all machines of the site. The names of the jobs contain neither `etcd` nor `quorate`. */
   async watch(backup?: BackupJob, { isFast = true } = {}): Promise<void> {
-    const members = this.machines.map(({ endpoint }) => endpoint);
+    const members = this.prepared.map(({ endpoint }) => endpoint);
     const jobs = { members, ...(backup && { saver: [backup.metricsAddress] }) };
     this.started = await Prometheus.start(join(this.directory, 'prometheus'), jobs, isFast);
   }

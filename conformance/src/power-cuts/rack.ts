@@ -112,6 +112,6 @@ export class Rack {
   }
 
   logTails(): string {
-    return this.startedSite?.hosts.map(({ server }) => server.logTail()).join('\n\n') ?? '';
+    return this.startedSite?.logTails() ?? '';
   }
 }

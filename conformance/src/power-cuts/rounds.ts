@@ -106,7 +106,7 @@ async function duringRecover(rack: Rack, changesMax: number, ...flags: readonly 
   const { command, args } = quorateProgram();
   const settings = host.server.child.process.spawnargs.slice(1 + args.length);
   const recover = () => new Child(command, [...args, 'recover', '--yes', ...flags, ...settings]);
-  const finish = async (child: Child) => assert.equal(await child.exited, 0, child.log);
+  const finish = async (child: Child) => assert.equal(await child.expectExit(), 0, child.log);
   const started: Child[] = [];
   await rack.untilChange(host.volume.path, changesMax, () => {
     started.push(recover());

@@ -69,8 +69,10 @@ export class Project {
     return waitUntil(what, timeoutMs, () => (this.isClosed ? assert.fail('the scenario has ended') : probe()), everyMs);
   }
 
-  logTails(): string[] {
-    return [...this.nodes].map(({ process, stderr }) => `-- ${process.spawnargs.slice(1)}\n${stderr.slice(-1000)}`);
+  logTails(): string {
+    return [...this.nodes]
+      .map(({ process, stderr }) => `-- ${process.spawnargs.slice(1)}\n${stderr.slice(-1000)}`)
+      .join('\n');
   }
 
   async close(): Promise<void> {

@@ -52,7 +52,7 @@ async function runCluster(kind: ServerKind, directory: string): Promise<LogSumma
       const response = await first.call('Cluster.MemberRemove', { ID: fourth.id });
       return response.ok || response.code === 'NOT_FOUND';
     });
-    await fourth.server?.child.exited;
+    await fourth.child.expectExit();
     cluster.members.splice(cluster.members.indexOf(fourth), 1);
     await (await cluster.waitLeader()).stop();
     await cluster.stop();

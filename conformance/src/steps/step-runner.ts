@@ -220,6 +220,7 @@ export class StepRunner {
       case 'leaderless':
         return until('without a leader', async () => (await member.status())?.leaderId === '0');
       case 'ended':
+        void member.child.expectExit();
         return until('ended', () => !member.isRunning);
       default:
         return action satisfies never;
@@ -254,7 +255,7 @@ export class StepRunner {
     else child.signal(step.signal);
     const isTimeout = step.signal === undefined && child.exit === undefined;
     if (isTimeout) child.signal('SIGKILL');
-    const exit = isTimeout ? 'timeout' : await child.exited;
+    const exit = isTimeout ? 'timeout' : await child.expectExit();
     this.background.delete(step.name);
     const masked = (text: string): string => maskText(text, this.identity, [...(this.side.masks ?? []), ...step.masks]);
     return { output: formatOutput(exit, masked(child.stdout), masked(child.stderr)), exit };

@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { type Membership, type RunningServer, type ServerKind, spawnServer } from '@quorate/harness';
+import { type Child, type Membership, type RunningServer, type ServerKind, spawnServer } from '@quorate/harness';
 import { type CallResult, Connection } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import { waitFor } from './wait-for.ts';
@@ -29,6 +29,7 @@ export interface MemberConfig {
 }
 
 const PROBE_TIMEOUT_MS = 1000;
+const METRICS_TIMEOUT_MS = 10_000;
 
 /** A member of a cluster, with its current process. A restart replaces the process. */
 export class ClusterMember {
@@ -43,9 +44,15 @@ export class ClusterMember {
   /** The decimal ID; empty until it is known. */
   id = '';
   server: RunningServer | undefined;
+  /**
+   * The flags of the next start, besides those for the name, the directory and the addresses. A later flag overrides an
+   * earlier one.
+   */
+  flags: readonly string[] = [];
+  /** The path of another build to run. */
+  command: string | undefined;
   private readonly logFile: string | undefined;
-  private membership: Membership | undefined;
-  private extraArgs: readonly string[] = [];
+  private membershipFlags: readonly string[] = [];
 
   constructor(config: MemberConfig) {
     this.name = config.name;
@@ -66,22 +73,33 @@ export class ClusterMember {
     return this.server !== undefined && this.server.child.exit === undefined;
   }
 
+  /** The current or the last process. */
+  get child(): Child {
+    if (this.server === undefined) throw new Error(`${this.name} has never started`);
+    return this.server.child;
+  }
+
   /** Starts a process for the first time, or again with other flags. */
-  launch(membership: Omit<Membership, 'name' | 'peerUrl'>, extraArgs: readonly string[]): void {
-    this.membership = { ...membership, name: this.name, peerUrl: this.peerUrl };
-    this.extraArgs = extraArgs;
+  launch(membership: Omit<Membership, 'name' | 'peerUrl'>, flags: readonly string[]): void {
+    this.membershipFlags = [
+      `--initial-cluster=${membership.initialCluster}`,
+      `--initial-cluster-state=${membership.initialClusterState}`,
+      `--initial-cluster-token=${membership.token}`,
+    ];
+    this.flags = flags;
     this.start();
   }
 
-  /** Starts a process with the flags of the previous one. */
-  start(): void {
-    if (this.membership === undefined) throw new Error(`${this.name} has never been launched`);
-    const { kind, dataDir, clientPort, peerPort, membership, extraArgs, logFile } = this;
-    this.server = spawnServer({ kind, dataDir, clientPort, peerPort, membership, extraArgs, logFile });
+  /** @param moreFlags apply only to this start */
+  start(...moreFlags: readonly string[]): void {
+    const { kind, command, dataDir, clientPort, peerPort, logFile } = this;
+    const bootstrapArgs = this.argsOfStart(moreFlags);
+    this.server = spawnServer({ kind, command, dataDir, clientPort, peerPort, bootstrapArgs, logFile });
   }
 
-  setExtraArgs(extraArgs: readonly string[]): void {
-    this.extraArgs = extraArgs;
+  protected argsOfStart(moreFlags: readonly string[]): string[] {
+    const own = [`--name=${this.name}`, `--initial-advertise-peer-urls=${this.peerUrl}`];
+    return [...own, ...this.membershipFlags, ...this.flags, ...moreFlags];
   }
 
   /** Kills the process with kill -9. */
@@ -140,11 +158,14 @@ export class ClusterMember {
     return etcdcluster;
   }
 
-  /** Returns the value of one series of /metrics; undefined when it does not exist. `name` includes the labels. */
+  /** Returns the value of the first series of /metrics that matches, or undefined. `name` may include the labels. */
   async metric(name: string): Promise<number | undefined> {
-    const response = await fetch(`http://${this.endpoint}/metrics`);
-    const line = (await response.text()).split('\n').find((text) => text.startsWith(`${name} `));
-    return line === undefined ? undefined : Number(line.slice(name.length + 1));
+    const response = await fetch(`http://${this.endpoint}/metrics`, {
+      signal: AbortSignal.timeout(METRICS_TIMEOUT_MS),
+    });
+    const isMatch = (text: string) => text.startsWith(`${name} `) || text.startsWith(`${name}{`);
+    const line = (await response.text()).split('\n').find(isMatch);
+    return line === undefined ? undefined : Number(line.slice(line.lastIndexOf(' ')));
   }
 
   logTail(lines = 12): string {

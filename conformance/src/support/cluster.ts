@@ -1,24 +1,13 @@
 import { createHash } from 'node:crypto';
-import { join } from 'node:path';
 import { minorVersion, type ServerKind, sleep, waitUntil } from '@quorate/harness';
-import type { PeerNetwork } from '@quorate/testing/network';
-import { type ReservedPorts, reservePorts } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import { ClusterMember } from './cluster-member.ts';
+import { type GroupOptions, MemberGroup } from './member-group.ts';
 import { errorText } from './text.ts';
-import { waitFor } from './wait-for.ts';
 
-export interface ClusterOptions {
+export interface ClusterOptions extends GroupOptions {
   readonly kinds: readonly ServerKind[];
-  /** The parent of the data directories. */
-  readonly directory: string;
-  /** The first members have their data directories in these directories instead. */
-  readonly volumes?: readonly string[];
-  /** With a network, each member advertises the URL of a proxy. */
-  readonly network?: PeerNetwork | undefined;
-  /** Each member logs to NAME.log in the directory. */
-  readonly hasLogFiles?: boolean;
   readonly extraArgs?: (kind: ServerKind) => readonly string[];
 }
 
@@ -57,15 +46,14 @@ function tokenForAscendingIds(peerUrls: readonly string[]): string {
 }
 
 /** A cluster of members of the same or different kinds, each with its own process and data directory. */
-export class Cluster {
+export class Cluster extends MemberGroup<ClusterMember> {
   /** The members of the cluster, running or not, in the order of their addition. */
   readonly members: ClusterMember[] = [];
   private readonly options: ClusterOptions;
   private token = '';
-  private readonly reserved: ReservedPorts[] = [];
-  private readonly prepared: ClusterMember[] = [];
 
   private constructor(options: ClusterOptions) {
+    super((config) => new ClusterMember(config), options);
     this.options = options;
   }
 
@@ -86,22 +74,6 @@ export class Cluster {
     return cluster;
   }
 
-  /** Prepares the ports, the directory and the proxy of a member, but neither starts it nor adds it to the cluster. */
-  async prepareMember(kind: ServerKind): Promise<ClusterMember> {
-    const name = `node${this.prepared.length + 1}`;
-    // Another test must not take the ports of a member that is down.
-    const reserved = await reservePorts(2);
-    this.reserved.push(reserved);
-    const [clientPort, peerPort] = reserved.ports as [number, number];
-    const advertised = (await this.options.network?.add(name, peerPort)) ?? peerPort;
-    const peerUrl = `http://127.0.0.1:${advertised}`;
-    const dataDir = join(this.options.volumes?.[this.prepared.length] ?? this.options.directory, `${name}-${kind}`);
-    const logFile = this.options.hasLogFiles ? join(this.options.directory, `${name}.log`) : undefined;
-    const member = new ClusterMember({ name, kind, dataDir, clientPort, peerPort, peerUrl, logFile });
-    this.prepared.push(member);
-    return member;
-  }
-
   private launchNew(): void {
     const initialCluster = this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
     for (const member of this.members) {
@@ -113,7 +85,7 @@ export class Cluster {
     return this.options.extraArgs?.(member.kind) ?? [];
   }
 
-  get running(): ClusterMember[] {
+  override get running(): ClusterMember[] {
     return this.members.filter((member) => member.isRunning);
   }
 
@@ -226,6 +198,7 @@ export class Cluster {
     const isRemoved = async (): Promise<boolean> => (await this.memberList()).every(({ id }) => id !== member.id);
     // The request goes to the other members, because a removed member does not know the current cluster.
     this.members.splice(this.members.indexOf(member), 1);
+    void member.server?.child.expectExit();
     await this.change('Cluster.MemberRemove', { ID: member.id }, isRemoved);
     await member.stop();
   }
@@ -243,21 +216,9 @@ export class Cluster {
   async changeKind(member: ClusterMember, kind: ServerKind): Promise<void> {
     await member.stop();
     member.kind = kind;
-    member.setExtraArgs(this.argsOf(member));
+    member.flags = this.argsOf(member);
     member.start();
     await this.waitHealthy([member]);
-  }
-
-  /** Returns the member with the highest term that reports itself as the leader; undefined when there is none. */
-  async leader(among: readonly ClusterMember[] = this.running): Promise<ClusterMember | undefined> {
-    const statuses = await Promise.all(among.map((member) => member.status()));
-    const term = Math.max(0, ...statuses.map((status) => status?.term ?? 0));
-    const found = statuses.findIndex((status) => status?.term === term && status.leaderId === status.memberId);
-    return among[found];
-  }
-
-  waitLeader(among?: readonly ClusterMember[]): Promise<ClusterMember> {
-    return waitFor('a leader', READY_TIMEOUT_MS, () => this.leader(among));
   }
 
   async moveLeader(to: ClusterMember): Promise<void> {
@@ -299,26 +260,5 @@ export class Cluster {
     );
     if (hashes.every((text) => text === hashes[0] && text.startsWith('hash'))) return [];
     return among.map(({ name, kind }, index) => `${name} (${kind}) at revision ${revision}: ${hashes[index]}`);
-  }
-
-  logTails(): string {
-    return this.members.map((member) => member.logTail()).join('\n');
-  }
-
-  /** Stops all members with SIGTERM, so that their output is complete. */
-  async stop(): Promise<void> {
-    await Promise.all(this.prepared.map((member) => member.stop()));
-    await this.close();
-  }
-
-  async close(): Promise<void> {
-    await Promise.all(
-      this.prepared.map(async (member) => {
-        member.connection.close();
-        await member.kill();
-      }),
-    );
-    await this.options.network?.close();
-    await Promise.all(this.reserved.splice(0).map(({ release }) => release()));
   }
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { prepareCluster, type RunningServer, type SmallVolume, sleep, spawnServer, waitUntil } from '@quorate/harness';
+import { type RunningServer, type SmallVolume, sleep, waitUntil } from '@quorate/harness';
+import { ClusterMember, type MemberConfig } from './cluster-member.ts';
+import { initialCluster, MemberGroup } from './member-group.ts';
 
 const timeoutMs = 60_000;
 const fastArgs = [
@@ -26,76 +28,63 @@ export interface Load {
 }
 
 /** A member on a volume of its own. */
-export class Host {
+export class Host extends ClusterMember {
   readonly volume: SmallVolume;
-  server: RunningServer;
-  private isStopped = false;
+  /** The site starts each host at once. */
+  declare server: RunningServer;
 
-  constructor(volume: SmallVolume, server: RunningServer) {
+  constructor(config: MemberConfig, volume: SmallVolume) {
+    super(config);
     this.volume = volume;
-    this.server = server;
   }
 
   /** Returns undefined if the member does not respond. @throws if it has exited by itself */
-  async metric(name: string): Promise<number | undefined> {
+  override metric(name: string): Promise<number | undefined> {
     this.checkRunning();
-    const init = { signal: AbortSignal.timeout(2000) };
-    const text = await fetch(`${this.server.clientUrl}/metrics`, init)
-      .then((response) => response.text())
-      .catch(() => '');
-    const value = new RegExp(`^${name}(?:\\{.*\\})? (.+)$`, 'm').exec(text)?.[1];
-    return value === undefined ? undefined : Number(value);
+    return super.metric(name).catch(() => undefined);
   }
 
+  /** Ends a wait early that a member can no longer satisfy. */
   checkRunning(): void {
-    assert.ok(this.isStopped || this.server.child.exit === undefined, `a member has exited:\n${this.server.logTail()}`);
+    assert.ok(!this.child.hasExitedByItself, this.logTail());
   }
 
   logs(pattern: RegExp): boolean {
     this.checkRunning();
-    return pattern.test(this.server.child.log);
+    return pattern.test(this.child.log);
   }
 
-  async stop(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    this.checkRunning();
-    this.isStopped = true;
-    const exit = await this.server.child.stop(signal, timeoutMs);
-    assert.ok(exit === `signal ${signal}` || exit === 0, `the stop has ended with ${exit}:\n${this.server.logTail()}`);
-    assert.doesNotMatch(this.server.child.log, /"level":"fatal"|healed the/);
-  }
-
-  async kill(): Promise<void> {
-    this.isStopped = true;
-    await this.server.kill();
-  }
-
-  start(): void {
-    this.server = spawnServer(this.server.options);
-    this.isStopped = false;
+  override async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
+    await this.child.stop(signal, timeoutMs);
+    assert.doesNotMatch(this.child.log, /"level":"fatal"|healed the/);
   }
 }
 
 /** A cluster on small volumes, with writers at each member. */
-export class Site {
-  readonly hosts: readonly Host[];
+export class Site extends MemberGroup<Host> {
+  readonly hosts: readonly Host[] = this.prepared;
   readonly acknowledged: string[] = [];
   readonly load: Load;
   private writers: Promise<void>[] = [];
   private isLoadEnded = false;
 
-  private constructor(hosts: readonly Host[], load: Load) {
-    this.hosts = hosts;
+  private constructor(volumes: readonly SmallVolume[], load: Load) {
+    const paths = volumes.map(({ path }) => path);
+    super((config, i) => new Host(config, volumes[i] as SmallVolume), {
+      directory: paths[0] as string,
+      volumes: paths,
+    });
     this.load = load;
   }
 
   static async start(volumes: readonly SmallVolume[], load: Load, flags: readonly string[] = []): Promise<Site> {
-    const members = await prepareCluster(
-      volumes.map(() => 'quorate'),
-      { extraArgs: [...fastArgs, ...flags] },
-    );
-    const hostOn = (volume: SmallVolume, i: number) =>
-      new Host(volume, spawnServer({ ...(members[i] ?? assert.fail()), dataDir: `${volume.path}/data` }));
-    return new Site(volumes.map(hostOn), load);
+    const site = new Site(volumes, load);
+    while (site.hosts.length < volumes.length) await site.prepareMember('quorate');
+    for (const host of site.hosts) {
+      host.flags = [initialCluster(site.hosts), ...fastArgs, ...flags];
+      host.start();
+    }
+    return site;
   }
 
   beginLoad(): void {
@@ -116,15 +105,6 @@ export class Site {
       if (isAcknowledged) this.acknowledged.push(key);
       await sleep(isAcknowledged ? this.load.pauseMs : 100);
     }
-  }
-
-  async leader(): Promise<Host> {
-    let leader: Host | undefined;
-    await eventually('a leader', async () => {
-      for (const host of this.hosts) if ((await host.metric('etcd_server_is_leader')) === 1) leader = host;
-      return leader !== undefined;
-    });
-    return leader as Host;
   }
 
   /** Waits until each member is healthy, has its reserve, and accepts a write. */
@@ -159,7 +139,7 @@ export class Site {
     );
   }
 
-  async close(): Promise<void> {
-    await Promise.all([this.endLoad(), ...this.hosts.map((host) => host.kill())]);
+  override async close(): Promise<void> {
+    await Promise.all([this.endLoad(), super.close()]);
   }
 }

@@ -35,7 +35,7 @@ async function findExitReason(kind: ServerKind, args: readonly string[]): Promis
   const { clientPort, peerPort } = options;
   const replaced = args.map((arg) => arg.replace('{client}', String(clientPort)).replace('{peer}', String(peerPort)));
   const server = spawnServer({ ...options, extraArgs: replaced });
-  const exit = await Promise.race([server.child.exited, sleep(END_TIMEOUT_MS)]);
+  const exit = await Promise.race([server.child.expectExit(), sleep(END_TIMEOUT_MS)]);
   if (exit === undefined) {
     await server.kill();
     return 'keeps running';

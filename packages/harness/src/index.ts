@@ -3,6 +3,7 @@ export { PeerNetwork, waitUntil } from '@quorate/testing/network';
 export { cleanUp, removeScratchDir, scratchDir, withScratchDirs } from './clean-up.ts';
 export * from './faults.ts';
 export { fileDigests } from './file-digests.ts';
+export { incidentsDuring } from './incidents.ts';
 export * from './launch.ts';
 export * from './missing.ts';
 export * from './name-server.ts';

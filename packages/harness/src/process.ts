@@ -1,6 +1,8 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { killAtEnd } from './clean-up.ts';
+import { recordIncidents, watchForIncidents } from './incidents.ts';
+import { isQuorateCommand } from './programs.ts';
 
 export interface RunOptions {
   readonly stdin?: string | undefined;
@@ -11,6 +13,8 @@ export interface RunOptions {
   readonly logFile?: string | undefined;
   readonly cwd?: string | undefined;
   readonly timeoutMs?: number | undefined;
+  /** The command runs Quorate under another name. */
+  readonly isQuorate?: boolean | undefined;
 }
 
 export interface RunResult {
@@ -23,6 +27,7 @@ export interface RunResult {
 const DEFAULT_RUN_TIMEOUT_MS = 30_000;
 const LOG_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
+const endingSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGKILL'];
 
 /** A child process whose output is collected. The end of the run kills the process. */
 export class Child {
@@ -33,6 +38,8 @@ export class Child {
   private readonly outputListeners = new Set<() => void>();
   private readonly logFile: string | undefined;
   private exitValue: number | string | undefined;
+  /** The exits that a step has caused or expects. */
+  private causedExits: Set<number | string> | 'any' = new Set();
   readonly exited: Promise<number | string>;
 
   constructor(command: string, args: readonly string[], options: RunOptions = {}) {
@@ -44,6 +51,7 @@ export class Child {
       stdio: ['pipe', output, output],
     }) as ChildProcessWithoutNullStreams;
     killAtEnd(this.process);
+    if (options.isQuorate ?? isQuorateCommand(command, args)) watchForIncidents(this);
     if (output !== 'pipe') closeSync(output);
     this.process.stdout?.on('data', (chunk: Buffer) => this.collect(this.stdoutChunks, chunk));
     this.process.stderr?.on('data', (chunk: Buffer) => this.collect(this.stderrChunks, chunk));
@@ -62,6 +70,7 @@ export class Child {
 
   private finish(value: number | string, resolve: (value: number | string) => void): void {
     if (this.exitValue === undefined) this.exitValue = value;
+    recordIncidents(this);
     for (const listener of this.outputListeners) listener();
     resolve(this.exitValue);
   }
@@ -72,6 +81,16 @@ export class Child {
 
   get exit(): number | string | undefined {
     return this.exitValue;
+  }
+
+  get hasExitedByItself(): boolean {
+    return this.exitValue !== undefined && this.causedExits !== 'any' && !this.causedExits.has(this.exitValue);
+  }
+
+  /** Allows the process to end by itself, and returns its exit. The process may have ended already. */
+  expectExit(): Promise<number | string> {
+    this.causedExits = 'any';
+    return this.exited;
   }
 
   get stdout(): string {
@@ -85,6 +104,12 @@ export class Child {
   /** All output of the process. */
   get log(): string {
     return this.logFile === undefined ? `${this.stdout}${this.stderr}` : readFileSync(this.logFile, 'utf8');
+  }
+
+  /** The log without the results that a command prints. It is empty if the log file was removed. */
+  get errorLog(): string {
+    if (this.logFile === undefined) return this.stderr;
+    return existsSync(this.logFile) ? this.log : '';
   }
 
   /** Waits until the collected output matches. Throws an error with the output if the process ends first. */
@@ -118,13 +143,15 @@ export class Child {
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.exitValue === undefined) this.process.kill(signal);
+    if (this.exitValue !== undefined) return;
+    if (this.causedExits !== 'any' && endingSignals.includes(signal)) this.causedExits.add(`signal ${signal}`).add(0);
+    this.process.kill(signal);
   }
 
-  /** Sends a signal and waits for the exit. Kills the process if the exit takes too long. */
+  /** Sends a signal and waits for the exit. Kills the process if the exit takes too long, which is an incident. */
   stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = STOP_TIMEOUT_MS): Promise<number | string> {
     this.signal(signal);
-    const timer = setTimeout(() => this.signal('SIGKILL'), timeoutMs);
+    const timer = setTimeout(() => this.process.kill('SIGKILL'), timeoutMs);
     return this.exited.finally(() => clearTimeout(timer));
   }
 }
@@ -138,7 +165,7 @@ export async function run(command: string, args: readonly string[], options: Run
     timedOut = true;
     child.signal('SIGKILL');
   }, options.timeoutMs ?? DEFAULT_RUN_TIMEOUT_MS);
-  const exit = await child.exited;
+  const exit = await child.expectExit();
   clearTimeout(timer);
   return { stdout: child.stdout, stderr: child.stderr, exit: timedOut ? 'timeout' : exit };
 }

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { delimiter, join, resolve } from 'node:path';
+import { basename, delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repositoryDir = fileURLToPath(new URL('../../..', import.meta.url));
@@ -91,6 +91,12 @@ function quorate(): Program {
     found: false,
     reason: 'bin/quorate and bin/quorate.mjs are missing (QUORATE_COMMAND names another command)',
   };
+}
+
+export function isQuorateCommand(command: string, args: readonly string[]): boolean {
+  const own = quorate();
+  if (own.found && command === own.command && own.args.every((word, i) => word === args[i])) return true;
+  return basename(command) === 'quorate';
 }
 
 export function serverProgram(kind: ServerKind): Program {

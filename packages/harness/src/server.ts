@@ -148,5 +148,5 @@ export function spawnServer(options: LaunchOptions): RunningServer {
     ...(options.bootstrapArgs ?? (membership === undefined ? single : membershipArgs(membership))),
     ...(options.extraArgs ?? []),
   ];
-  return new RunningServer(options, new Child(program.command, args, options));
+  return new RunningServer(options, new Child(program.command, args, { ...options, isQuorate: kind === 'quorate' }));
 }

@@ -1,16 +1,16 @@
 import { rmSync } from 'node:fs';
 import { sleep } from '@quorate/harness';
 import { damageFiles } from '../../autopilot/files.ts';
-import type { InstalledSite, Member } from './installed-site.ts';
+import { type InstalledSite, type Member, restart } from './installed-site.ts';
 
 const pauseMs = 5000;
 
 const faults: Readonly<Record<string, (member: Member) => Promise<void>>> = {
-  'is killed': (member) => member.restart('SIGKILL'),
-  'is wiped': (member) => member.restart('SIGKILL', () => rmSync(member.dataDir, { recursive: true })),
-  'is restarted': (member) => member.restart('SIGTERM'),
+  'is killed': (member) => restart(member, 'SIGKILL'),
+  'is wiped': (member) => restart(member, 'SIGKILL', () => rmSync(member.dataDir, { recursive: true })),
+  'is restarted': (member) => restart(member, 'SIGTERM'),
   'has damaged files': (member) =>
-    member.restart('SIGKILL', () => damageFiles({ dataDir: member.dataDir, hasConfigFile: false })),
+    restart(member, 'SIGKILL', () => damageFiles({ dataDir: member.dataDir, hasConfigFile: false })),
   async 'is paused'({ child }) {
     child.signal('SIGSTOP');
     await sleep(pauseMs);
@@ -27,7 +27,7 @@ export const roundsInCycle = 2 * Object.keys(faults).length;
  */
 export async function injectFault(site: InstalledSite, round: number): Promise<string> {
   if (round === 0) {
-    await Promise.all(site.services.map((service) => service.restart('SIGKILL')));
+    await Promise.all(site.services.map((service) => restart(service, 'SIGKILL')));
     return 'all processes are killed';
   }
   const [name, inject] = Object.entries(faults)[round % (roundsInCycle / 2)] as [string, (typeof faults)[string]];

@@ -3,50 +3,44 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from '@quorate/client';
 import { Child, run, waitUntil } from '@quorate/harness';
-import { reusablePorts } from '@quorate/testing/network';
+import { ClusterMember } from '../../support/cluster-member.ts';
+import { MemberGroup } from '../../support/member-group.ts';
 import { filesOf } from '../load.ts';
 
 const timeoutMs = 300_000;
 
 /** A member or the backup job. */
-export class Service {
+export interface Service {
   readonly name: string;
   /** The data directory, or the target of the backup. */
   readonly dataDir: string;
-  private readonly spawn: () => Child;
-  child: Child;
+  readonly child: Child;
+  start(): void;
+}
 
-  constructor(site: InstalledSite, name: string, args: readonly string[]) {
-    this.name = name;
-    this.dataDir = join(site.directory, name);
-    this.spawn = () => new Child(site.command, args, { logFile: `${this.dataDir}.log` });
-    this.child = this.spawn();
-    site.services.push(this);
-  }
+/** Ends the process, and starts it again after `meanwhile`. */
+export async function restart(service: Service, signal: NodeJS.Signals, meanwhile?: () => void): Promise<void> {
+  await service.child.stop(signal, timeoutMs);
+  meanwhile?.();
+  service.start();
+}
 
-  /** Ends the process, and starts it again after `meanwhile`. */
-  async restart(signal: NodeJS.Signals, meanwhile?: () => void): Promise<void> {
-    const exit = await this.child.stop(signal, timeoutMs);
-    assert.ok([0, `signal ${signal}`].includes(exit), `${this.name} has exited with ${exit}`);
-    meanwhile?.();
-    this.child = this.spawn();
+export class Member extends ClusterMember {
+  get url(): string {
+    return `https://${this.endpoint}`;
   }
 }
 
-export type Member = Service & { readonly url: string };
-
 /** A cluster and its backup job from the installed package, set up as the page "Production" describes. */
-export class InstalledSite {
-  readonly directory: string;
+export class InstalledSite extends MemberGroup<Member> {
   /** This script runs a member as one process with any version of Node.js. */
-  readonly command: string;
+  readonly command = join(this.directory, 'node_modules/quorate/dist/bin/quorate');
   readonly services: Service[] = [];
   readonly members: Member[] = [];
   private readonly clients = new Set<Client>();
 
   constructor(directory: string) {
-    this.directory = directory;
-    this.command = join(directory, 'node_modules/quorate/dist/bin/quorate');
+    super((config) => new Member(config), { directory, namePrefix: 'm', hasLogFiles: true });
   }
 
   async install(tarball: string): Promise<void> {
@@ -54,16 +48,22 @@ export class InstalledSite {
     await this.run('npm', 'install', '--offline', '--no-audit', tarball);
   }
 
+  /** Prepares a member that runs the installed command. */
+  async add(): Promise<Member> {
+    return Object.assign(await this.prepareMember('quorate'), { command: this.command });
+  }
+
   async found(): Promise<void> {
-    const ports = await reusablePorts(6);
-    const names = ['m1', 'm2', 'm3'];
+    while (this.members.length < 3) this.members.push(await this.add());
     const folderOf = (name: string) => join(this.directory, 'cluster/members', name);
-    const addresses = names.map((name, i) => `${name}=127.0.0.1:${ports[i]}:${ports[i + 3]}`);
+    const addresses = this.members.map(({ name, endpoint, peerPort }) => `${name}=${endpoint}:${peerPort}`);
     const folders = [`--config-dir=${folderOf('{name}')}`, `--data-dir=${this.directory}/{name}`];
     await this.quorate('cert', 'create', '--initial-auth', ...folders, ...addresses);
-    for (const [i, name] of names.entries()) {
-      const service = new Service(this, name, [`--config-file=${folderOf(name)}/quorate.yaml`]);
-      this.members.push(Object.assign(service, { url: `https://127.0.0.1:${ports[i]}` }));
+    for (const member of this.members) {
+      // With this flag, a member ignores all others.
+      member.flags = [`--config-file=${folderOf(member.name)}/quorate.yaml`];
+      member.start();
+      this.services.push(member);
     }
     await this.whenWhole();
   }
@@ -72,11 +72,16 @@ export class InstalledSite {
   async startBackup(retentionSeconds: number): Promise<Service> {
     await this.quorate('cert', 'add-user', 'backup', '--role=root');
     const { ca, cert, key } = filesOf(this.folderOfUser('backup'));
-    return new Service(this, 'backup', [
-      ...['backup', 'run', `--to=${this.directory}/backup`, `--endpoints=${this.members.map(({ url }) => url)}`],
+    const dataDir = join(this.directory, 'backup');
+    const args = [
+      ...['backup', 'run', `--to=${dataDir}`, `--endpoints=${this.urls}`],
       ...[`--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`],
       ...[`--retention=${retentionSeconds}s`, `--snapshot-interval=${retentionSeconds}s`],
-    ]);
+    ];
+    const spawn = () => new Child(this.command, args, { logFile: `${dataDir}.log` });
+    const job = { name: 'backup', dataDir, child: spawn(), start: () => void Object.assign(job, { child: spawn() }) };
+    this.services.push(job);
+    return job;
   }
 
   folderOfUser(user: string): string {
@@ -121,12 +126,14 @@ export class InstalledSite {
     return stdout;
   }
 
-  logTails(): string[] {
-    return this.services.map(({ name, child }) => `-- ${name}\n${child.log.split('\n').slice(-12).join('\n')}`);
+  override logTails(): string {
+    return this.services
+      .map(({ name, child }) => `-- ${name}\n${child.log.split('\n').slice(-12).join('\n')}`)
+      .join('\n');
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.services.map(({ child }) => child.stop('SIGKILL')));
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), ...this.services.map(({ child }) => child.stop('SIGKILL'))]);
     await Promise.all([...this.clients].map((client) => client.close()));
   }
 }

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { kubeload, startLoad } from '@quorate/bench/kubernetes-cases';
 import { bytes, type Client } from '@quorate/client';
 import { repositoryDir, scratchDir, sleep, waitUntil } from '@quorate/harness';
-import { reusablePorts } from '@quorate/testing/network';
 import { runScenarios } from '../../autopilot/run-scenarios.ts';
+import { restoreFlags } from '../../autopilot/site.ts';
 import type { Options } from '../../options.ts';
 import type { Report } from '../../support/report.ts';
 import { injectFault, roundsInCycle } from './faults.ts';
-import { InstalledSite, Service } from './installed-site.ts';
+import { InstalledSite, type Service } from './installed-site.ts';
 import { Levels } from './levels.ts';
 
 type RoundResult = Readonly<Record<'writes' | 'p99' | 'slowestMs', number>>;
@@ -48,23 +48,16 @@ async function digestOf(client: Client): Promise<string> {
 
 /** Starts a single member from the backup, and returns its client URL. It keeps the users and the certificates. */
 async function restore(site: InstalledSite, backup: Service): Promise<string> {
-  const [clientPort, peerPort] = await reusablePorts(2);
-  const [url, peerUrl] = [`https://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
-  const member = [`--data-dir=${site.directory}/restored`, `--initial-advertise-peer-urls=${peerUrl}`];
+  const member = await site.add();
   await site.quorate('backup', 'verify', `--from=${backup.dataDir}`);
-  await site.quorate(
-    'backup',
-    'restore',
-    `--from=${backup.dataDir}`,
-    `--initial-cluster=default=${peerUrl}`,
-    ...member,
-  );
+  await site.quorate('backup', 'restore', `--from=${backup.dataDir}`, ...restoreFlags(member, [member]));
   const folder = join(site.directory, 'cluster/members/m1');
-  const { child } = new Service(site, 'restored', [
-    ...[...member, `--listen-peer-urls=${peerUrl}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
+  member.start(
+    ...[`--listen-client-urls=${member.url}`, `--advertise-client-urls=${member.url}`],
     ...[`--cert-file=${folder}/server.crt`, `--key-file=${folder}/server.key`],
     ...[`--trusted-ca-file=${folder}/ca.crt`, '--client-cert-auth'],
-  ]);
+  );
+  const { child, url } = member;
   await waitUntil('the restored member', 120_000, () => child.log.includes('ready to serve client requests'), 500);
   return url;
 }
