@@ -7,7 +7,7 @@ import { Database } from './database.ts';
 const clock = new ManualClock({ turns: 'automatic' });
 const name = latin1ToBytes('b');
 
-test('a cursor continues from its key while the bucket changes', async () => {
+test('a cursor keeps its element, and continues from its key, while the bucket changes', async () => {
   const random = new SeededRandom(1);
   const database = await Database.open({ disk: new MemoryDisk(), clock }, '/db', { pageSize: 1024 });
   const keyOf = (i: number) =>
@@ -19,7 +19,7 @@ test('a cursor continues from its key while the bucket changes', async () => {
     const transaction = database.beginWrite();
     const bucket = transaction.createBucketIfMissing(name);
     const put = (key: string) => {
-      bucket.put(latin1ToBytes(key), name);
+      bucket.put(latin1ToBytes(key), latin1ToBytes(key.slice(0, 3)));
       keys.add(key);
     };
     for (let i = 0; round === 0 && i < 100; i++) put(keyOf(i));
@@ -31,6 +31,11 @@ test('a cursor continues from its key while the bucket changes', async () => {
       if (dice === 1) assert.equal(bucket.delete(latin1ToBytes(other)), keys.delete(other));
       if (dice === 2 && at !== undefined) assert.equal(bucket.delete(latin1ToBytes(at)), keys.delete(at));
       if (dice === 3 && at !== undefined) put(at.slice(0, 3));
+      if (at !== undefined) {
+        const span = cursor.keySource.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength);
+        const texts = [cursor.key, span, cursor.value ?? name].map((bytes) => latin1FromBytes(bytes));
+        assert.deepEqual([...texts, cursor.isBucket], [at, at, at.slice(0, 3), false], `step ${round}.${step}`);
+      }
       const sorted = [...keys].sort();
       const moves: (() => [boolean, string | undefined])[] = [
         () => [cursor.first(), sorted[0]],

@@ -13,8 +13,8 @@ export interface CursorSource {
 
 /**
  * Iterates over a bucket in key order. While {@link isValid} is true, `key`, `value` and the other getters return the
- * current element. In a write transaction the bucket may change during the iteration. The next step then continues from
- * the current key.
+ * current element. In a write transaction the bucket may change during the iteration. The getters then still return the
+ * element as the cursor has found it, and the next step continues from its key.
  */
 export class Cursor {
   private readonly source: CursorSource;
@@ -24,8 +24,8 @@ export class Cursor {
   private changes = 0;
   private leaf: Tree | undefined;
   private index = 0;
-  /** The current key if its leaf is being changed, because a change may move or remove the element at `index`. */
-  private nodeKey: Uint8Array | undefined;
+  /** The current element if its leaf is being changed, because a change may move or remove the element at `index`. */
+  private held: { readonly key: Uint8Array; readonly value: Uint8Array | undefined } | undefined;
 
   constructor(source: CursorSource) {
     this.source = source;
@@ -38,30 +38,31 @@ export class Cursor {
 
   /** Returns the current key, as a view that never changes. */
   get key(): Uint8Array {
-    return keyAt(this.currentLeaf(), this.index);
+    return this.held?.key ?? keyAt(this.currentLeaf(), this.index);
   }
 
   /** Returns the current value, as a view that never changes. Returns undefined when the element is a bucket. */
   get value(): Uint8Array | undefined {
+    if (this.held !== undefined) return this.held.value;
     const leaf = this.currentLeaf();
     return leaf.isBucket(this.index) ? undefined : valueAt(leaf, this.index);
   }
 
   get isBucket(): boolean {
-    return this.currentLeaf().isBucket(this.index);
+    return this.held === undefined ? this.currentLeaf().isBucket(this.index) : this.held.value === undefined;
   }
 
   /** The buffer that contains the key. Use the buffer to avoid creating a view of the key. */
   get keySource(): Uint8Array {
-    return this.currentLeaf().keySource(this.index);
+    return this.held?.key ?? this.currentLeaf().keySource(this.index);
   }
 
   get keyStart(): number {
-    return this.currentLeaf().keyStart(this.index);
+    return this.held === undefined ? this.currentLeaf().keyStart(this.index) : 0;
   }
 
   get keyLength(): number {
-    return this.currentLeaf().keyLength(this.index);
+    return this.held?.key.length ?? this.currentLeaf().keyLength(this.index);
   }
 
   /** Estimates the share of the bucket that precedes the current element, from 0 to 1. The estimate reads no page. */
@@ -93,7 +94,7 @@ export class Cursor {
   next(): boolean {
     if (this.leaf === undefined) return false;
     if (this.changes !== this.source.changes) {
-      const previous = this.nodeKey ?? this.key;
+      const previous = this.key;
       if (!this.seek(previous)) return false;
       if (compareKey(this, previous) !== 0) return true;
     }
@@ -116,7 +117,7 @@ export class Cursor {
 
   prev(): boolean {
     if (this.leaf === undefined) return false;
-    if (this.changes !== this.source.changes && !this.seek(this.nodeKey ?? this.key)) return this.last();
+    if (this.changes !== this.source.changes && !this.seek(this.key)) return this.last();
     this.index -= 1;
     return this.skipToPreviousElement();
   }
@@ -144,6 +145,7 @@ export class Cursor {
     this.branches.length = 0;
     this.indexes.length = 0;
     this.leaf = undefined;
+    this.held = undefined;
     this.changes = this.source.changes;
   }
 
@@ -178,9 +180,9 @@ export class Cursor {
 
   /** Ends a move. @returns whether the cursor is at an element */
   private notePosition(): boolean {
-    const { leaf } = this;
-    this.nodeKey = leaf instanceof Node ? keyAt(leaf, this.index) : undefined;
-    return leaf !== undefined;
+    this.held = undefined;
+    if (this.leaf instanceof Node) this.held = { key: this.key, value: this.value };
+    return this.leaf !== undefined;
   }
 
   private moveToLeaf(direction: 1 | -1): void {
