@@ -114,6 +114,9 @@ async function findTarget(
   const timeline = timelines.find(({ id }) => id === moment.timeline);
   const isArchived =
     timeline !== undefined && !own.some(has) && periodsOf(withArchivedFiles(timeline, damaged)).some(has);
+  // The listing already shows these losses, so no attempt has warned of them.
+  for (const { name, reason } of timeline?.lostSnapshots ?? [])
+    if (!damaged.has(name)) deps.logger.warn(`${name} ${reason}`);
   const problem = `${timeMs === undefined ? `revision ${revision}` : deps.showTime(timeMs)} cannot be restored`;
   const nearest =
     timeMs === undefined

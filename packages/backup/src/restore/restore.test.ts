@@ -71,6 +71,15 @@ test('a restore does without a damaged snapshot, and warns of the other users', 
   await assert.rejects(setup.keysAt(), /cannot be restored: the backup has no usable snapshot/);
 });
 
+test('a restore that fails names the snapshots that are missing or have the wrong size', async (t) => {
+  const { setup } = await savedCluster(t);
+  const [first = '', second = ''] = setup.names('snapshots');
+  setup.files.set(first, new Uint8Array(3));
+  setup.files.delete(second);
+  await assert.rejects(setup.keysAt(), /no usable snapshot/);
+  assert.match(setup.warnings.join('\n'), RegExp(`^.*${first} is damaged.*\n.*${second} is missing.*$`));
+});
+
 test('a damaged, missing or archived segment costs only the revisions up to the next snapshot', async (t) => {
   const { setup, segmentOf, damage } = await savedCluster(t);
   const name = segmentOf(4) ?? '';
