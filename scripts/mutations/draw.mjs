@@ -5,7 +5,7 @@
 //     npm run mutations -- --count 50 --seed 2 --slow   also that of the long tests and the short suites
 //     npm run mutations -- --count 50 --seed 2 7 31     runs only these two of them
 //     npm run mutations -- --in proxy/src/watch         draws only from this folder or file
-//     npm run mutations -- --in proxy/src/watch --tests packages/proxy/src/watch   runs only these tests, in seconds
+//     npm run mutations -- --in proxy/src/watch --tests proxy/src/watch   runs only these tests, in seconds
 import { availableParallelism } from 'node:os';
 import { dirname, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -14,7 +14,7 @@ import { root } from '../checkout.mjs';
 import { isLongTest, packageOf, testFiles, testsOfTier } from '../test-files.mjs';
 import { MutatedCopy, testCommand } from './mutated-copy.mjs';
 import { Controls, describeOutcome, runMutant } from './run-mutant.mjs';
-import { mutationsIn } from './scope.mjs';
+import { inPackages, mutationsIn } from './scope.mjs';
 import { sift } from './sift.mjs';
 
 const goals = { quick: 0.75, slow: 0.92 };
@@ -52,6 +52,10 @@ const { values, positionals } = parseArgs({
   },
   allowPositionals: true,
 });
+const quickTestsIn = (/** @type {string} */ path) =>
+  testFiles(root, resolve(root, 'packages', inPackages(path))).filter((one) => !isLongTest(one));
+const chosenTests = values.tests?.flatMap(quickTestsIn);
+if (chosenTests?.length === 0) throw new Error(`${values.tests} has no quick test`);
 const [candidates, random] = [mutationsIn(root, values.in), new SeededRandom(Number(values.seed))];
 const length = Math.min(Number(values.count), candidates.length);
 console.log(`drawing ${length} of ${candidates.length} mutations`);
@@ -76,9 +80,7 @@ async function runNearTests() {
   const [controls, queue] = [new Controls(), drawn.values()];
   async function work() {
     for (const mutation of queue) {
-      const tests = (values.tests ?? [`packages/${dirname(mutation.source)}`])
-        .flatMap((path) => testFiles(root, resolve(root, path)))
-        .filter((one) => !isLongTest(one));
+      const tests = chosenTests ?? quickTestsIn(dirname(mutation.source));
       if (tests.length === 0) continue;
       const checks = { tests, processorMsMax: 30_000, silenceMsMax: 30_000 };
       const outcome = await controls.confirm(await runMutant({ ...checks, edits: [mutation] }), checks);

@@ -21,15 +21,21 @@ const leftOut = {
  * @typedef {ReturnType<typeof candidatesOf>[number] & { source: string }} Mutation
  */
 
+/** Accepts a path with or without `packages/`, and returns it without. @param {string} path */
+export const inPackages = (path) => path.replace(/^(?:\.\/)?packages\//, '');
+
 /** Returns the sources in the scope, relative to `packages`. @param {string} root the checkout */
-export const sourcesIn = (root, prefix = '') =>
-  packages.flatMap((name) =>
+export function sourcesIn(root, prefix = '') {
+  const sources = packages.flatMap((name) =>
     readdirSync(join(root, 'packages', name, 'src'), { recursive: true, encoding: 'utf8' })
       .map((path) => `${name}/src/${path.replaceAll('\\', '/')}`)
       .filter((path) => path.endsWith('.ts') && !Object.values(leftOut).some((pattern) => pattern.test(path)))
-      .filter((path) => path.startsWith(prefix))
+      .filter((path) => path.startsWith(inPackages(prefix)))
       .sort(),
   );
+  if (sources.length === 0) throw new Error(`no source in the scope of the mutations begins with ${prefix}`);
+  return sources;
+}
 
 /** Returns the compiled module of a source. @param {string} source */
 export const moduleOf = (source) => source.replace('/src/', '/dist/').replace(/ts$/, 'js');
