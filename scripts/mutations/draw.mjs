@@ -7,7 +7,7 @@
 //     npm run mutations -- --in proxy/src/watch         draws only from this folder or file
 //     npm run mutations -- --in proxy/src/watch --tests proxy/src/watch   runs only these tests, in seconds
 import { availableParallelism } from 'node:os';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { parseArgs } from 'node:util';
 import { groupBy, nextBelow, SeededRandom } from '@quorate/base';
 import { root } from '../checkout.mjs';
@@ -103,17 +103,35 @@ function groupsOf(mutations) {
   return groups;
 }
 
-async function runCommands() {
-  const copy = new MutatedCopy(root);
-  process.on('exit', () => copy.close());
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
-  for (const tier of /** @type {('quick' | 'slow')[]} */ (values.slow ? ['quick', 'slow'] : ['quick']))
-    for (const group of groupsOf(survivors()))
-      for (const command of commands[tier]) {
+/** Runs the commands on the survivors that `isChosen` accepts, with one copy of the checkout for each processor. */
+async function runCommands(
+  /** @type {MutatedCopy[]} */ copies,
+  /** @type {'quick' | 'slow'} */ tier,
+  /** @type {(mutation: Drawn, command: (typeof commands.quick)[number]) => boolean} */ isChosen,
+) {
+  const queue = commands[tier].values();
+  async function work(/** @type {MutatedCopy} */ copy) {
+    for (const command of queue)
+      for (const group of groupsOf(survivors().filter((one) => isChosen(one, command)))) {
         const rest = group.filter((one) => !results.has(one));
         for (const [mutation, text] of await sift(rest, command, (...run) => copy.run(...run)))
-          record(mutation, tier, `${tier} tests: ${text}`);
+          if (!results.has(mutation)) record(mutation, tier, `${tier} tests: ${text}`);
       }
+  }
+  await Promise.all(copies.map(work));
+}
+
+/** A detection costs a build for each halving of its group. So the tests of a package first get only its mutations. */
+async function runFarTests() {
+  const copies = Array.from({ length: availableParallelism() }, () => new MutatedCopy(root));
+  for (const copy of copies) process.on('exit', () => copy.close());
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+  for (const tier of /** @type {('quick' | 'slow')[]} */ (values.slow ? ['quick', 'slow'] : ['quick']))
+    for (const wantsOwn of [true, false])
+      await runCommands(copies, tier, ({ source }, { args }) => {
+        const folder = join('packages', source.split('/')[0], sep);
+        return args.some((path) => path.startsWith(folder)) === wantsOwn;
+      });
 }
 
 /** @param {string} name @param {Drawn[]} mutations */
@@ -124,7 +142,7 @@ function printScore(name, mutations) {
 }
 
 await runNearTests();
-if (values.tests === undefined) await runCommands();
+if (values.tests === undefined) await runFarTests();
 
 for (const { number, source, line, changed } of survivors())
   console.log(`${number} ${source}: NOT DETECTED\n    - ${line}\n    + ${changed}`);
