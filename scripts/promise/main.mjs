@@ -25,7 +25,10 @@ const releases = ['928fac0a', '4616e076'];
 
 /** Each of these long tests needs about half a minute. */
 const slowest = /\/(?:autopilot|etcd-members|high-revision|main|recovery|slow-endpoint|three-processes)\.long\./;
-const isSlow = (/** @type {ReleasedProgram} */ { path }) => tierOf(path) === 'nightly' || slowest.test(path);
+/** On a busy machine, the released form of this test can wait for a snapshot that its node does not need. */
+const racing = /\/slow-restore\.long\./;
+const isSlow = (/** @type {ReleasedProgram} */ { path }) =>
+  tierOf(path) === 'nightly' || slowest.test(path) || racing.test(path);
 
 /** @param {readonly ReleasedProgram[]} programs @returns {Promise<Failure[]>} */
 async function runScripts(programs) {

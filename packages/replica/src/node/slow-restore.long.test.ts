@@ -19,6 +19,12 @@ function counter(beforeRestore: (saved: number) => Promise<void> | undefined = (
   };
 }
 
+async function untilSnapshot(node: Replica): Promise<void> {
+  const { appliedIndex } = node.status();
+  do await node.propose(0);
+  while (node.status().snapshotIndex <= appliedIndex);
+}
+
 /** Returns a cluster in which node 3 leads, and node 1 restores a snapshot until `finish` is called. */
 async function clusterWithRestore(t: TestContext) {
   const { start } = await listCluster(t, 3, { snapshotEvery: 1 });
@@ -30,7 +36,10 @@ async function clusterWithRestore(t: TestContext) {
   do await leader.propose(0);
   while (leader.status().members.every(({ isConnected }) => isConnected));
   const { position } = leader.status();
+  // A leader drops entries only between two of its snapshots.
+  await untilSnapshot(leader);
   for (let i = 0; i < largeCommands; i++) await leader.propose(new Uint8Array(1_000_000));
+  await untilSnapshot(leader);
   let finish = () => {};
   // A second snapshot may follow the first one.
   const finished = new Promise<void>((resolve) => {
