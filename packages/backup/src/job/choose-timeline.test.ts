@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Succession } from '../catalog/succession.ts';
+import { endOf, Succession } from '../catalog/succession.ts';
 import { timelineOf } from '../catalog/timeline.ts';
 import { emptyManifest, mergeManifests } from '../format/manifest.ts';
 import { manifestName, timelineName } from '../format/names.ts';
-import { predecessorsFor } from './choose-timeline.ts';
+import * as named from '../testing/named-files.ts';
+import { lineageOf, predecessorsFor } from './choose-timeline.ts';
 import { type TimelineEnd, timelineEnd } from './timeline-end.ts';
 
 const cluster = { clusterId: 'a', instance: undefined };
@@ -46,4 +47,47 @@ test('a timeline of an earlier release keeps its last state if the cluster canno
   const findings = { succession, cluster, previous: undefined, verdicts: new Map([[first, timelineEnd('compacted')]]) };
   const [entry] = predecessorsFor(findings, { id: second, runMs: 0, pauseMsAfter: () => 0 });
   assert.deepEqual([entry?.timeline, entry?.continuedBy], [first, undefined]);
+});
+
+test('of two rival timelines, a new one follows only those that the job has written or the cluster has proven', () => {
+  const succession = new Succession([first, second].map((id) => timelineOf(id, [segment(id, 1)])));
+  const successor = { id: timelineName(20_000, 'a', 3), runMs: 0, pauseMsAfter: () => 0 };
+  for (const [previous, proven, expected] of [
+    [undefined, [], []],
+    [undefined, [second], [second]],
+    [undefined, [first, second], [first, second]],
+    [first, [], [first]],
+    [first, [second], [first, second]],
+  ] as const) {
+    const verdicts = new Map<string, TimelineEnd | 'proven'>(
+      [first, second].map((id) => [id, timelineEnd('compacted')]),
+    );
+    for (const id of proven) verdicts.set(id, 'proven');
+    const entries = predecessorsFor({ succession, cluster, previous, verdicts }, successor);
+    assert.deepEqual(
+      entries.map(({ timeline }) => timeline),
+      expected,
+    );
+  }
+});
+
+test('an inherited predecessor keeps its age and adds the pause, but loses its pauses if the clock has gone back', () => {
+  const earlier = timelineOf(second, [segment(second, 1)]);
+  const predecessors = [{ ...endOf(earlier), sinceRunMs: 1_000, pausedMs: 30 }];
+  const last = named.timelineWith([named.segment(3, 5)], { predecessors });
+  const succession = new Succession([earlier, last]);
+  for (const [pauseMs, pausedMs] of [
+    [0, 30],
+    [12, 42],
+    [undefined, 0],
+  ]) {
+    const entries = lineageOf(succession, last, { id: 'next', runMs: 100, pauseMsAfter: () => pauseMs }, false);
+    assert.deepEqual(
+      entries.map((entry) => [entry.timeline, entry.sinceRunMs, entry.pausedMs]),
+      [
+        [last.id, 100, 0],
+        [second, 100 - 4_000, pausedMs],
+      ],
+    );
+  }
 });

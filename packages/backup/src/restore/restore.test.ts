@@ -54,6 +54,39 @@ test('a restore begins with the last snapshot before its revision, or with the n
   assert.deepEqual(setup.warnings, []);
 });
 
+test('a restore takes the users, the roles and the state of authentication from one snapshot', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const { cluster } = setup;
+  const buckets = [BucketId.auth, BucketId.authUsers, BucketId.authRoles] as const;
+  const pairsOf = (age: string) => buckets.flatMap((id) => [age, 'shared'].map((key) => [id, key, age] as const));
+  cluster.pairs = pairsOf('old');
+  cluster.write('a=2');
+  const job = await setup.run();
+  await setup.write('a=3', 'a=4');
+  cluster.pairs = pairsOf('new');
+  cluster.addUser('ann');
+  await setup.stop(job);
+  const deps = await setup.deps();
+  for (const [position, expected] of [
+    [0, ['old', undefined, 'old']],
+    [1, [undefined, 'new', 'new']],
+  ] as const) {
+    await withPlan(deps, { revision: 3 }, (plan) =>
+      writeDatabase(deps, { ...plan, usersFrom: plan.period.snapshots[position] ?? assert.fail() }, '/db'),
+    );
+    await withStore(deps, '/db', async (store, backend) => {
+      assert.equal(store.currentRevision, 3);
+      for (const id of buckets) {
+        const values = ['old', 'new', 'shared'].map((key) => backend.get(id, latin1ToBytes(key)));
+        assert.deepEqual(
+          values.map((value) => value && latin1FromBytes(value)),
+          expected,
+        );
+      }
+    });
+  }
+});
+
 test('a target without a backup is named, with a hint if it is a timeline', async (t) => {
   const deps = await new SimulatedSetup(t).deps();
   const load = (location: string) => loadTimelines({ ...deps, store: { ...deps.store, location } }, undefined);

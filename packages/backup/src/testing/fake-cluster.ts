@@ -32,6 +32,8 @@ export class FakeCluster {
   isSilent = false;
   events: mvccpb.Event[] = [];
   readonly users: string[] = [];
+  /** Further pairs of the snapshots. */
+  pairs: readonly (readonly [bucket: BucketId, key: string, value: string])[] = [];
   /** The TTL of each lease. */
   readonly leases = new Map<bigint, number>();
   /** The names of all calls. */
@@ -146,6 +148,7 @@ export class FakeCluster {
     const bucket = (id: BucketId) => transaction.createBucketIfMissing(bucketNameBytes[id] as Uint8Array);
     for (const [key, value] of this.records(Infinity, this.compactRevision)) bucket(BucketId.key).put(key, value);
     for (const name of this.users) bucket(BucketId.authUsers).put(latin1ToBytes(name), Uint8Array.of(0));
+    for (const [id, key, value] of this.pairs) bucket(id).put(latin1ToBytes(key), latin1ToBytes(value));
     for (const [id, ttl] of this.leases)
       bucket(BucketId.lease).put(leaseKey(id), copyBytes(leasepb.Lease.encode(leasepb.Lease.create({ id, ttl }))));
     for (const text of this.errors) bucket(BucketId.alarm).put(latin1ToBytes(text), Uint8Array.of(0));

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { askSdk } from './sdk/ask-sdk.ts';
 import { fileWith, lastSigner } from './testing/fixtures.ts';
 import { startRoles } from './testing/mock-roles.ts';
 
@@ -19,4 +21,16 @@ test('the role of the instance does not replace a profile that fails', async (t)
   const AWS_CONFIG_FILE = fileWith(t, '[default]\ncredential_process = exit 3');
   await assert.rejects(signerWith({ AWS_CONFIG_FILE }), { code: 'backup/target', message: /"default": .*exit 3/ });
   assert.equal(requests.length, 0);
+});
+
+test('a request for credentials after an abort fails with its reason, and starts no thread', async (t) => {
+  const onWorker = t.mock.fn();
+  process.on('worker', onWorker);
+  t.after(() => process.off('worker', onWorker));
+  // Without a token file, this provider sends no request.
+  const task = { provider: 'fromTokenFile', env: {}, ca: undefined, timeoutMs: 1000, totalMs: 1000 } as const;
+  const reason = new Error('the store is closed');
+  await assert.rejects(askSdk(task, AbortSignal.abort(reason)), reason);
+  await setImmediate();
+  assert.equal(onWorker.mock.callCount(), 0);
 });

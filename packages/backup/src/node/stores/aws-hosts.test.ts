@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
+import { hostVariables } from './aws-hosts.ts';
 import { type Env, readProfile } from './aws-profile.ts';
 import { bucketUrl, readS3Config } from './s3-config.ts';
 import { fileWith, openOnMock, startMock } from './testing/fixtures.ts';
@@ -46,6 +47,20 @@ test('the variables and the profile choose the FIPS and dual-stack hosts of S3',
   }
   assert.equal(await hostOf(t, 'cn-north-1', dualStack), 'b.s3.dualstack.cn-north-1.amazonaws.com.cn cn-north-1');
   await assert.rejects(hostOf(t, 'cn-north-1', fips), { code: 'backup/target', message: /no FIPS endpoint/ });
+});
+
+test('the SDK gets each setting for its hosts that the user has given, and no other', () => {
+  for (const [variant, variables] of [
+    [{}, {}],
+    [{ usesFips: true }, fips],
+    [{ usesDualStack: true }, dualStack],
+    [
+      { usesFips: false, usesDualStack: false },
+      { AWS_USE_FIPS_ENDPOINT: 'false', AWS_USE_DUALSTACK_ENDPOINT: 'false' },
+    ],
+  ] as const) {
+    assert.deepEqual(hostVariables(variant), variables);
+  }
 });
 
 test('the other names of a region stand for that region, but only on AWS', async (t) => {

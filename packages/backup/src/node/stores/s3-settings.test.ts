@@ -8,8 +8,10 @@ import { Authority } from '@quorate/tls/testing';
 import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { bucketUrl, readS3Config } from './s3-config.ts';
+import { detailsOf } from './store-error.ts';
 import { fileWith, lastSigner, noKeys, openOnMock, startMock, temporaryDirectory } from './testing/fixtures.ts';
 import { errorReply } from './testing/mock-s3.ts';
+import { proxyError } from './tls-agent.ts';
 
 const keysOf = (id: string): string => `aws_access_key_id = ${id}\r\naws_secret_access_key=secret\r\n`;
 
@@ -121,4 +123,16 @@ describe('CredentialsCache', () => {
     assert.deepEqual([await idAt(200), await idAt(299)], ['two', 'two']);
     await assert.rejects(idAt(300), /away/);
   });
+});
+
+it('the refusal of a proxy is transient only after a timeout, throttling or a server error', () => {
+  const proxy = { url: new URL('http://proxy.test'), headers: {} };
+  const verdictOf = (status: number) => {
+    const error = proxyError(proxy, new URL('https://s3.test'), status);
+    return [error.code, detailsOf(error).isTransient === true];
+  };
+  for (const status of [408, 429, 500, 502, 503])
+    assert.deepEqual(verdictOf(status), ['backup/store', true], `${status}`);
+  for (const status of [302, 400, 403, 407, 499])
+    assert.deepEqual(verdictOf(status), ['backup/target', false], `${status}`);
 });
