@@ -216,3 +216,20 @@ test('a compact copy that fails or that the disk changes is removed, and an exis
   }
   assert.deepEqual([await disk.list('/'), database.stats().openReads], [['db'], 0]);
 });
+
+test('a replaced file loses its meta pages for good, but only if it provably has no name left', async () => {
+  for (const isUnlinked of [true, false, undefined]) {
+    const disk = new MemoryDisk();
+    const openFile = disk.open.bind(disk);
+    if (isUnlinked !== undefined)
+      disk.open = async (...args) => Object.assign(await openFile(...args), { isUnlinked: () => isUnlinked });
+    const database = await open(disk);
+    await begin(database, '1').commit();
+    await database.markReplaced();
+    await begin(database, '2').commit();
+    assert.equal(keysIn(database), '1 2');
+    await database.close();
+    if (isUnlinked) await assert.rejects(open(disk), { code: 'bbolt/invalid' });
+    else assert.equal(keysIn(await open(disk)), '1 2');
+  }
+});

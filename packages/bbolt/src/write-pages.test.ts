@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred, type DiskFile, MemoryDisk } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { PageBuffers } from './page-buffers.ts';
 import { writePages } from './write-pages.ts';
 
 const pageSize = 512;
@@ -66,4 +67,16 @@ test('a slow sync delays no write of a large commit, and its failure fails the c
   assert.equal(calls.join(' '), 'write sync write write write sync');
   firstSync.reject(new Error('lost'));
   await assert.rejects(written, /lost/);
+});
+
+test('the pages of a commit do not overlap, and the next commit uses their memory again', () => {
+  const buffers = new PageBuffers();
+  const commit = () => {
+    const pages = Array.from({ length: 200 }, (_, i) => buffers.take(4096).fill(i));
+    for (const [i, page] of pages.entries()) assert.deepEqual([page[0], page.at(-1)], [i, i]);
+    buffers.release();
+    return pages.map(({ buffer }) => buffer);
+  };
+  const first = new Set(commit());
+  assert.ok(commit().every((buffer) => first.has(buffer)));
 });

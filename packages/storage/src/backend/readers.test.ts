@@ -135,6 +135,24 @@ test('the hash covers all names, keys and values except three meta keys, however
   assert.deepEqual([state(), await hash], ['pending', expected]);
 });
 
+test('the hash of a long bucket lets the event loop run, whether the bucket has revisions or plain keys', async () => {
+  const value = latin1ToBytes('v');
+  for (const hasRevisions of [true, false]) {
+    const deps = newDeps();
+    const backend = createMemoryBackend(deps);
+    for (let i = 0; i < 100; i++) {
+      if (hasRevisions) backend.putRevision(7, i, false, value);
+      else backend.put(BucketId.lease, Uint8Array.of(i), value);
+    }
+    deps.clock.stepMs = 1;
+    const hash = backend.hash();
+    const state = stateOf(hash);
+    await deps.clock.turnAsync();
+    assert.equal(state(), 'pending');
+    await hash;
+  }
+});
+
 test('a backend in memory counts its records, waits for a held batch, and rejects calls after close()', async () => {
   const { clock } = newDeps();
   const backend = createMemoryBackend({ clock });
