@@ -159,7 +159,8 @@ test('a rejected token is renewed once for all calls, and wrong credentials fail
   for (let i = 0; i < 20; i++) await cluster.clock.advanceAsync(10);
   await Promise.all(calls);
   assert.equal(fetched, 2);
-  cluster.server('a').respond = () => status('ErrGRPCInvalidAuthToken');
+  // A client without a limit would succeed in the end.
+  cluster.server('a').respond = () => (fetched < 20 ? status('ErrGRPCInvalidAuthToken') : new Uint8Array(0));
   assert.equal(await outcome(cluster, callPolicies.read), 'AuthenticationError');
   assert.ok(fetched <= 6);
 });

@@ -98,6 +98,19 @@ test('a lease that nobody renews is lost when its time to live is over, and not 
   assert.equal(member.renewals, 0, 'a lost lease is not renewed');
 });
 
+test('the time to live counts from the request of a renewal, however late the response comes', () => {
+  for (const delayMs of [0, 700, 1_900]) {
+    const { clock, lease, member } = setUp();
+    member.delayMs = delayMs;
+    clock.advance(5_000);
+    member.isSilent = true;
+    clock.advance(6_999);
+    assert.deepEqual([member.renewals, lease.isAlive], [1, true]);
+    clock.advance(1);
+    assert.deepEqual([lease.isAlive, lease.signal.aborted], [false, true], `a delay of ${delayMs} ms`);
+  }
+});
+
 test('a lease that the cluster does not know is lost at once', () => {
   const { clock, lease, member } = setUp();
   member.ttl = 0;

@@ -34,6 +34,16 @@ export const defaultEdits: readonly Edit[] = [
     ],
   ).map((edit) => ({ ...edit, shorter: (edit.expected as Any[]).map(withoutDefault) })),
   ...rows(
+    z.array(database),
+    [{ host: 'a' }],
+    [
+      'copy all items, and add one that names a default',
+      (list) => [...structuredClone(list), { host: 'b', port: 5432 }],
+      [{ host: 'a' }, { host: 'b', port: 5432 }],
+    ],
+    ['copy an item twice', ([item]) => [structuredClone(item), structuredClone(item)], [{ host: 'a' }, { host: 'a' }]],
+  ),
+  ...rows(
     z.object({ open: z.array(database), done: z.array(z.object({ host: z.string(), port: z.number() })) }),
     { open: [{ host: 'a' }], done: [] },
     [
