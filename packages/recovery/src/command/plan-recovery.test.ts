@@ -33,6 +33,8 @@ test('the choice of a cluster counts against files whose history it cannot prove
     plan(copy(), [running(2, { hasMajority: true, ...more })], { choice });
   assert.match(beside({ instance: copy().contents.instance }).text, /^needless/);
   assert.match(beside({}).text, /^plan: set the files.*does not get keys that only this directory has/s);
+  const mixed = [running(2, { hasMajority: true }), running(3, { instance: copy().contents.instance })];
+  assert.match(plan(copy(), mixed, { choice }).text, /^needless/, 'one member proves the history for all');
 });
 
 test('the choice of the own directory counts against members that cannot prove their history', () => {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { membershippb } from '@quorate/api';
+import { etcdserverpb, membershippb } from '@quorate/api';
+import { latin1ToBytes } from '@quorate/base';
 import { checksumPathOf } from '@quorate/bbolt';
-import { databaseName, layoutOf } from '@quorate/storage';
+import { BucketId, databaseName, layoutOf, MetaKey } from '@quorate/storage';
 import { listHealings } from '../directory/file-names.ts';
 import { readContents } from '../directory/read-contents.ts';
 import { atEachCrash, cutPower, filesIn, pathsIn, withFiles } from '../testing/disk-files.ts';
@@ -226,4 +227,34 @@ test('the newest keys include the entries after the checkpoint, apart from those
   const committed = { revision: 6, compactRevision: 0, hashOfRecords: whole.database?.hashOfRecords };
   assert.deepEqual([whole.newest, (await load(behind)).newest], [undefined, { count: 5, revision: 7, committed }]);
   assert.deepEqual(await filesIn(behind.disk), before);
+});
+
+/** Begins a compaction, and ends the replay before the compaction has deleted anything. */
+async function interruptCompaction(member: MemberFiles): Promise<void> {
+  await member.put(['a=1', 'a=2', 'a=3']);
+  await member.apply({ compaction: etcdserverpb.CompactionRequest.create({ revision: 4 }) });
+  await member.replay.close();
+  await member.commit();
+}
+
+test('the end of a replay leaves a running compaction to the next start', async () => {
+  await runMember(async (member) => {
+    await interruptCompaction(member);
+    const has = (name: string) => member.replay.store.backend.get(BucketId.meta, latin1ToBytes(name)) !== undefined;
+    assert.deepEqual([has(MetaKey.scheduledCompactRevision), has(MetaKey.finishedCompactRevision)], [true, false]);
+  });
+});
+
+test('the keys are loaded without a change of the files, although a compaction resumes meanwhile', async () => {
+  const deps = await runMember(async (member) => {
+    await interruptCompaction(member);
+    await member.put(['b']);
+  });
+  const [before, contents] = [await filesIn(deps.disk), await readContents(deps, layout)];
+  // A real disk takes some turns of the event loop, in which the compaction reaches its commit.
+  const list = deps.disk.list.bind(deps.disk);
+  deps.disk.list = (path) => deps.clock.settleAsync().then(() => list(path));
+  const { newest } = await loadKeys(deps, config, layout, contents);
+  assert.deepEqual(newest, { count: 2, revision: 5, committed: { revision: 5, compactRevision: 4 } });
+  assert.deepEqual(await filesIn(deps.disk), before);
 });

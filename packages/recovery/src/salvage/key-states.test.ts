@@ -15,6 +15,8 @@ const { CompareResult, CompareTarget, InternalRaftRequest, LeaseRevokeRequest } 
 interface Setting extends Partial<Holes> {
   /** The revision before the first request. */
   readonly start?: Revisions;
+  /** The revision after the last request. */
+  readonly end?: Revisions;
   /** The records of the key `a`. */
   readonly records?: readonly KnownRecord[];
 }
@@ -29,7 +31,7 @@ const stored: Setting = { records: [record(5)] };
 const unknown: Setting = { gaps: [revisions(2, 100)] };
 
 /** Returns the outcome of the last request, and the state of the key `a` after it. */
-async function follow({ start = revisions(10), records = [], ...holes }: Setting, ...requests: Logged[]) {
+async function follow({ start = revisions(10), end, records = [], ...holes }: Setting, ...requests: Logged[]) {
   const steps = new Steps();
   for (const [index, { rules, ...request }] of requests.entries()) {
     const permission = { isGranted: rules === undefined, rules: rules ?? '', isAllOrNone: false };
@@ -39,6 +41,7 @@ async function follow({ start = revisions(10), records = [], ...holes }: Setting
   await steps.spreadWideWrites(100, () => undefined);
   const bounds = new RevisionBounds(steps.all.length);
   bounds.narrow(0, start.first, start.last);
+  if (end !== undefined) bounds.narrow(steps.all.length, end.first, end.last);
   const states = new KeyStates(bounds, { gaps: [], finished: 0, scheduled: 0, ...holes }, steps.all);
   for (const step of steps.all) states.visit(step);
   const { outcomes = 0, changes } = steps.all.at(-1) ?? {};
@@ -160,6 +163,14 @@ test('the records prove a state only where no gap, compaction or later record ca
     const state = typeof last === 'object' ? last.mod.first : last;
     assert.deepEqual([state, isKnown], [expected, expected !== undefined], `row ${i}`);
   }
+});
+
+test('the revision after a transaction tells which record its comparison has met', async () => {
+  const setting = { records: [record(5), record(12)], start: revisions(10, 14) };
+  const holdsWith = async (end: Revisions) => (await follow({ ...setting, end }, probe(mod(5)))).holds;
+  assert.equal(await holdsWith(revisions(11)), true);
+  assert.equal(await holdsWith(revisions(12)), undefined);
+  assert.equal(await holdsWith(revisions(13)), false);
 });
 
 test('a key without a record was absent, unless a request can have removed that record before the compaction', async () => {
