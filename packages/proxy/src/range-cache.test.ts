@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { KeyRange } from '@quorate/api';
 import { compareBytes, latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { type PendingRange, RangeCache } from './range-cache.ts';
+import { RangeIndex } from './range-index.ts';
 
 const limits = { entriesMax: 1000, bytesMax: 1_000_000, maxAgeMs: 1000 };
 
@@ -103,4 +104,21 @@ test('the responses and their keys take at most the allowed bytes, and dropped e
   assert.deepEqual([cache.size, cache.get('a', 0), cache.get('q', 0)?.length], [15, undefined, 100]);
   cache.clear();
   assert.equal(fill(), 16);
+});
+
+test('the index keeps a group of any kind of range until its last item is removed, and no longer', () => {
+  const key = latin1ToBytes('a');
+  const lookups = ['', 'b', '\0'].map((end) => ({ key, rangeEnd: latin1ToBytes(end) }));
+  for (const range of lookups) {
+    const index = new RangeIndex<string>();
+    const found = () => lookups.map((one) => index.findOverlapping(one).join());
+    const group = index.groupOf(range);
+    group.items.add('first').add('second');
+    index.remove(group, 'first');
+    assert.deepEqual(found(), ['second', 'second', 'second']);
+    index.remove(group, 'second');
+    // A group that has stayed in the index would show this item.
+    group.items.add('leaked');
+    assert.deepEqual(found(), ['', '', '']);
+  }
 });

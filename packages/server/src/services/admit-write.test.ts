@@ -73,6 +73,16 @@ test('a write that reads the store too often is refused, but a caller without pe
   assert.deepEqual(verdict({ metadata: { token: 'x.1' } }), ['ErrGRPCInvalidAuthToken', 0]);
 });
 
+test('a write whose response cannot fit into a message is refused before it is proposed', async (t) => {
+  const { leader, admit } = await startFilled(t);
+  await leader.put('long', 'v'.repeat(1_000_000));
+  const verdict = (count: number) => {
+    const { status, limits } = admit([...new Array(count).fill(read({ key: utf8ToBytes('long') })), deleteAll]);
+    return [status, ...limits];
+  };
+  assert.deepEqual([verdict(2100), verdict(2200)], [['open'], ['ResponseTooLarge', 'response-size']]);
+});
+
 test('a long delete is refused only if the memory of the key index cannot hold its tombstones', async (t) => {
   const { leader, member, admit } = await startFilled(t);
   const neededBytes = 1100 * ('k1000'.length + 100);

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { freePorts } from '@quorate/harness';
+import { freePorts, scratchDir } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { call, clientOf } from '../testing/member-client.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -38,6 +38,19 @@ test('one port serves http and https, and a URL that is listed twice counts once
     assert.equal(response.status, 200);
     await response.text();
   }
+});
+
+test('two spellings of the URL of one socket count once, with and without TLS', async (t) => {
+  const files = new CertificateFolder();
+  t.after(() => files.remove());
+  const path = `${scratchDir('url')}/s`;
+  const member = await startQuorate({
+    inMemory: true,
+    clientUrls: ['unix://', 'unix:', 'unixs://', 'unixs:'].map((start) => start + path),
+    clientTls: new Authority().issueFiles(files),
+  });
+  t.after(() => member.stop());
+  assert.deepEqual(member.clientUrls, [`unix://${path}`, `unixs://${path}`]);
 });
 
 test('a stop closes connections that have not sent any data', async (t) => {

@@ -102,6 +102,11 @@ test('one response resets the strikes of a client only once', () => {
   assert.ok(server.exchange(ping()).includes('GOAWAY 1 enhanceYourCalm too_many_pings'));
 });
 
+test('a server serves the call with the highest stream id', () => {
+  const server = new RecordedServer().begin();
+  assert.deepEqual(server.exchange(unaryRequest(streamIdMax, '/t.T/Hold')), ['Hold request']);
+});
+
 describe('a server that drains', () => {
   function drain(server: RecordedServer): () => Promise<boolean> {
     let isDrained = false;
