@@ -91,12 +91,15 @@ async function runNearTests() {
   await Promise.all(Array.from({ length: availableParallelism() }, work));
 }
 
-/** Two mutations of one module could hide each other, so they get different groups. @param {Drawn[]} mutations */
+/** @param {Drawn} a @param {Drawn} b */
+const overlap = (a, b) => a.file === b.file && a.from.split('\n').some((line) => b.from.split('\n').includes(line));
+
+/** Two mutations of the same lines get different groups. @param {Drawn[]} mutations */
 function groupsOf(mutations) {
   /** @type {Drawn[][]} */
   const groups = [];
   for (const one of mutations) {
-    const group = groups.find((all) => all.length < groupSizeMax && all.every(({ file }) => file !== one.file));
+    const group = groups.find((all) => all.length < groupSizeMax && !all.some((other) => overlap(one, other)));
     if (group === undefined) groups.push([one]);
     else group.push(one);
   }

@@ -39,7 +39,7 @@ export class MutatedCopy {
 
   /**
    * Returns the first failure of the command.
-   * @param {readonly import('./scope.mjs').Mutation[]} mutations at most one for each module
+   * @param {readonly import('./scope.mjs').Mutation[]} mutations at most one for each line
    * @param {Command} command
    * @returns {Promise<import('./sift.mjs').Failure<Command> | undefined>}
    */
