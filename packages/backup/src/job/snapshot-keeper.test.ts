@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { delay } from '@quorate/base';
 import { PermissionDeniedError } from '@quorate/client';
 import { SimulatedSetup } from '../testing/simulated-setup.ts';
+import { TimelineWriter } from './timeline-writer.ts';
 
 const [firstReason, usersReason] = ['the changes need a snapshot', 'users or roles may have changed'];
 
@@ -198,4 +199,40 @@ test('a job saves a hash only after the changes up to its revision', async (t) =
   [setup.cluster.isSilent, setup.cluster.onCall] = [false, () => undefined];
   await setup.write('a=3');
   assert.match(setup.names('hashes')[before] ?? '', /hashes\/0+3-/);
+});
+
+test('a snapshot follows when more than 256 MiB have changed since the last one', async (t) => {
+  const addHead = t.mock.method(TimelineWriter.prototype, 'addHead');
+  const setup = new SimulatedSetup(t);
+  await setup.run();
+  // The test raises the count, because real changes of this size take seconds.
+  const writer = addHead.mock.calls.at(-1)?.this as TimelineWriter;
+  const counts = [];
+  for (const bytes of [2 ** 28, 1, 2 ** 28, 1]) {
+    writer.changeBytes += bytes;
+    await setup.pass(1000);
+    counts.push(setup.snapshotReasons.filter((reason) => reason === 'much has changed').length);
+  }
+  assert.deepEqual(counts, [0, 1, 1, 2]);
+});
+
+test('a snapshot fails when its stream is silent for two minutes', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const { cluster, time } = setup;
+  const silencesMs: number[] = [];
+  cluster.onCall = (name, _, signal) => {
+    if (name !== 'Snapshot' || cluster.count(name) > 1) return undefined;
+    const startMs = time.nowMs();
+    return new Promise((_, reject) =>
+      signal.addEventListener('abort', () => {
+        silencesMs.push(time.nowMs() - startMs);
+        reject(signal.reason);
+      }),
+    );
+  };
+  const job = setup.launch({ timing: { probeMs: 1000 } });
+  await setup.pass(125_000);
+  assert.deepEqual(silencesMs, [120_000]);
+  assert.equal(setup.logged(/^cannot save a snapshot.*the member sends nothing/).length, 1);
+  assert.deepEqual([job.status.savedRevision, setup.snapshotReasons], [1, [firstReason]]);
 });

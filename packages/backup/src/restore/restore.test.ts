@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
-import { BucketId } from '@quorate/storage';
+import { Database } from '@quorate/bbolt';
+import { BucketId, encodeRevisionKey } from '@quorate/storage';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
@@ -303,5 +304,21 @@ test('a restored database has no alarms, gives its keys by prefix in pages, and 
   await withStore(deps, '/db', async (store, backend) => {
     const alarm = backend.get(BucketId.alarm, latin1ToBytes(cluster.errors.join()));
     assert.deepEqual([store.compactRevision, alarm], [3, undefined]);
+  });
+});
+
+test('a restore commits after 16 MiB of changes, and keeps the changes on both sides of that commit', async (t) => {
+  const setup = new SimulatedSetup(t);
+  const job = await setup.run({ hashIntervalMs: 0 });
+  const value = 'x'.repeat(4 * 1024 * 1024);
+  await setup.write(...['a', 'b', 'c', 'd'].map((key) => `${key}=${value}`), 'e=1', 'f=1');
+  await setup.stop(job);
+  const deps = await setup.deps();
+  const beginWrite = t.mock.method(Database.prototype, 'beginWrite');
+  const { changes } = await withPlan(deps, {}, (plan) => writeDatabase(deps, plan, '/db'));
+  assert.deepEqual([changes, beginWrite.mock.callCount()], [6, 2]);
+  await withStore(deps, '/db', async (store, backend) => {
+    const hasRevision = (main: number) => backend.get(BucketId.key, encodeRevisionKey(main, 0, false)) !== undefined;
+    assert.deepEqual([store.currentRevision, [2, 5, 6, 7].every(hasRevision)], [7, true]);
   });
 });

@@ -39,7 +39,7 @@ export class FakeCluster {
   /** The names of all calls. */
   readonly calls: string[] = [];
   /** Runs before each call. It may throw, wait, or return the response. */
-  onCall: (name: string, request: Request) => unknown = () => undefined;
+  onCall: (name: string, request: Request, signal: AbortSignal) => unknown = () => undefined;
   private readonly clock: Clock;
   private readonly listeners = new Set<() => void>();
   private connection = 0;
@@ -56,7 +56,7 @@ export class FakeCluster {
     const begin = async (name: string, request: Request, { signal }: Options) => {
       signal.throwIfAborted();
       this.calls.push(name);
-      return this.onCall(name, request);
+      return this.onCall(name, request, signal);
     };
     const call = async ({ name }: Method<object, object>, request: Request, options: Options) =>
       (await begin(name, request, options)) ?? this.respond(name, request);

@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { responseError, safeText } from './response-error.ts';
+import { detailsOf } from './store-error.ts';
+
+const errorOf = (status: number, code: string, message = '', advice?: string) =>
+  responseError({ status, headers: {} }, `<Code>${code}</Code><Message>${message}</Message>`, [], advice);
+
+function verdictOf(status: number, code = ''): string {
+  const error = errorOf(status, code);
+  return detailsOf(error).isTransient ? `transient ${error.code}` : error.code;
+}
+
+test('the status of a response tells whether a retry or another setting can help', () => {
+  for (const [verdict, statuses] of [
+    ['transient backup/store', [408, 429, 500, 502, 503]],
+    ['backup/target', [300, 307, 399, 401, 403]],
+    ['backup/store', [200, 299, 400, 402, 404, 409, 499, 501]],
+  ] as const) {
+    for (const status of statuses) assert.equal(verdictOf(status), verdict, `${status}`);
+  }
+});
+
+test('the code of a response tells it where the status does not', () => {
+  for (const [verdict, status, codes] of [
+    ['transient backup/store', 400, 'BadDigest IDPCommunicationError IncompleteBody OperationAborted RequestTimeout'],
+    ['transient backup/store', 200, 'InternalError ServiceUnavailable SlowDown Throttling'],
+    ['backup/target', 400, 'ExpiredToken InvalidAccessKeyId InvalidToken SignatureDoesNotMatch TokenRefreshRequired'],
+    ['backup/target', 400, 'AuthorizationHeaderMalformed ExpiredTokenException InvalidBucketName'],
+    ['backup/target', 400, 'InvalidIdentityToken NoSuchBucket ValidationError'],
+    ['backup/not-found', 404, 'NoSuchKey'],
+    ['backup/store', 403, 'QuotaExceeded'],
+  ] as const) {
+    for (const code of codes.split(' ')) assert.equal(verdictOf(status, code), verdict, code);
+  }
+});
+
+test('the message of an error has the code, the status, an explanation and the advice', () => {
+  for (const [error, message] of [
+    [errorOf(500, ''), 'HTTP status 500'],
+    [errorOf(499, ''), 'HTTP status 499: check that the endpoint is the address of the S3 API'],
+    [errorOf(400, 'Odd', ' It fails. '), 'Odd (HTTP status 400): It fails.'],
+    [errorOf(400, 'Odd', 'It fails.', 'try this'), 'Odd (HTTP status 400): It fails; try this'],
+    [errorOf(404, 'NoSuchBucket', 'No.'), 'NoSuchBucket (HTTP status 404): the bucket does not exist'],
+  ] as const) {
+    assert.equal(error.message, message);
+  }
+  assert.match(errorOf(403, 'SignatureDoesNotMatch').message, /the secret access key is wrong/);
+});
+
+test('a text of the server loses its secrets, also encoded ones, and is cut to 300 characters', () => {
+  assert.equal(safeText('a/b a%2Fb a/b c', ['', undefined, 'a/b']), '*** *** *** c');
+  assert.equal(safeText(`${'x'.repeat(298)}secret`, ['secret']), `${'x'.repeat(298)}**`);
+});
