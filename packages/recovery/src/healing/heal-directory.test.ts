@@ -185,6 +185,33 @@ test('a damaged database makes way for the one that the leader has sent', async 
   assert.deepEqual([await deps.disk.exists(layout.database), await deps.disk.exists(received)], [false, true]);
 });
 
+test('a trial does not promise to install the database from the leader beside a damaged log', async () => {
+  const deps = await runMember(async (member) => {
+    await member.put(names(2, 9));
+    await member.purgeLog();
+    await member.put(names(10, 12));
+  });
+  await withFiles([[`${layout.snap}/${databaseName(9)}`, await deps.disk.readFile(layout.database)]], deps.disk);
+  const [segment = ''] = deps.disk.inspect(layout.wal, '.wal').keys();
+  await changeValue(deps, 'k10', segment);
+  assert.deepEqual(await trial(deps), { reason: 'the log is damaged too' });
+});
+
+test('the load of the keys reports an invalid record as damage, but leaves an invalid entry to the start', async () => {
+  const deps = await runMember(async (member) => {
+    await putUpTo(3, 4)(member);
+    await member.apply({ clusterVersionSet: membershippb.ClusterVersionSetRequest.create({ ver: '9.0.0' }) }, false);
+  });
+  const contents = await readContents(await runMember(putUpTo(3, 5)), layout);
+  assert.equal(await loadKeys(deps, config, layout, contents), contents);
+  const invalid = await runMember((member) => {
+    member.replay.store.backend.putRevision(2, 0, false, Uint8Array.of(0xff));
+    return member.commit();
+  });
+  const { damage } = await loadKeys(invalid, config, layout, contents);
+  assert.deepEqual([contents.damage, damage?.kind, damage?.place], [undefined, 'unusable', 'database']);
+});
+
 test('a healing can be repeated after a power cut at any sync of a directory', async () => {
   const files = await filesIn((await withLostPage()).disk);
   await atEachCrash(

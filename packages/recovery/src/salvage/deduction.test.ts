@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { type Clues, Deduction } from './deduction.ts';
+import { type Clues, Deduction, recordsOf } from './deduction.ts';
 import { fingerprintOf } from './requests.ts';
-import { Steps } from './steps.ts';
+import { Steps, type Write } from './steps.ts';
 import { compareOf, deleteOf, putOf, revisions, txnOf } from './testing/story.ts';
 
 const { CompareTarget, InternalRaftRequest } = etcdserverpb;
@@ -95,3 +95,20 @@ for (const [name, rows] of Object.entries(rules))
       rows.map(([expected]) => expected),
     );
   });
+
+test('a search looks at no more than 64 records of a key', () => {
+  const records = Array.from({ length: 70 }, (_, i) => ({ revision: i + 1, fingerprint: i % 2 }));
+  const write = { key: { records }, fingerprint: 1 } as unknown as Write;
+  assert.deepEqual(
+    [66, 67].map((last) => recordsOf(write, revisions(3, last))?.length),
+    [32, undefined],
+  );
+});
+
+test('a search looks at no more than 64 writes of a key, and then refutes no record', async () => {
+  // Each put of `a` expects a later revision than its record has, so no write can have made that record.
+  const boundsAfter = (count: number) =>
+    boundsOf(`b=1? c=1? d ${'a=1@200 '.repeat(count)}e`, 'b=1@9 c=1@10 a=1@11', 11);
+  assert.equal(await boundsAfter(64), wrong);
+  assert.notEqual(await boundsAfter(65), wrong);
+});

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type DiskOperation, latin1ToBytes, MemoryDisk, SeededRandom } from '@quorate/base';
+import { CodedError, type DiskFile, type DiskOperation, latin1ToBytes, MemoryDisk, SeededRandom } from '@quorate/base';
 import { touchDirectory, writeFileDurably } from '@quorate/storage';
 
 /** Returns the content of all files below a directory, by their paths. */
@@ -48,4 +48,29 @@ export async function atEachCrash(
     cutPower(disk);
     await check(disk, hasEnded);
   }
+}
+
+/** Makes each read fail that touches the block of this position. The damage stays with the file when it is renamed. */
+export function failBlock(disk: MemoryDisk, firstPath: string, position: number): void {
+  const [open, readFile, rename] = [disk.open.bind(disk), disk.readFile.bind(disk), disk.rename.bind(disk)];
+  const [start, error] = [position - (position % 4096), new CodedError('io/EIO', 'the device cannot read a block')];
+  let failing = firstPath;
+  disk.readFile = (path) => (path === failing ? Promise.reject(error) : readFile(path));
+  disk.rename = async (from, to) => {
+    await rename(from, to);
+    if (from === failing) failing = to;
+  };
+  disk.open = async (path, options) => {
+    const file = await open(path, options);
+    if (path !== failing) return file;
+    const readSync = file.readSync.bind(file);
+    const checked: DiskFile['readSync'] = (target, at) => {
+      if (at < start + 4096 && at + target.length > start) throw error;
+      return readSync(target, at);
+    };
+    return Object.assign(file, {
+      readSync: checked,
+      read: async (...given: [Uint8Array, number]) => checked(...given),
+    });
+  };
 }
