@@ -50,3 +50,12 @@ test('an encrypted backup is restored only with one of its keys', async (t) => {
   );
   assert.notEqual(await keysOf(key.recipient), await keysOf(other.recipient));
 });
+
+test('the disposal of a backup saves its last changes', async (t) => {
+  const setup = new BackupSetup(t);
+  const cluster = new FakeCluster(setup.clock);
+  const backup = await setup.start(cluster.client, { intervalMs: 60_000 });
+  cluster.write('a=1');
+  await backup[Symbol.asyncDispose]();
+  assert.deepEqual([await setup.keysAt(), setup.warnings], [['a=1'], []]);
+});

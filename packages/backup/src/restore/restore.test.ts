@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
-import { BucketId, encodeRevisionKey } from '@quorate/storage';
+import { BucketId } from '@quorate/storage';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
 import { baseNameOf } from '../format/names.ts';
@@ -318,7 +318,7 @@ test('a restore commits after 16 MiB of changes, and keeps the changes on both s
   const { changes } = await withPlan(deps, {}, (plan) => writeDatabase(deps, plan, '/db'));
   assert.deepEqual([changes, beginWrite.mock.callCount()], [6, 2]);
   await withStore(deps, '/db', async (store, backend) => {
-    const hasRevision = (main: number) => backend.get(BucketId.key, encodeRevisionKey(main, 0, false)) !== undefined;
+    const hasRevision = (main: number) => backend.getRevision(main, 0) !== undefined;
     assert.deepEqual([store.currentRevision, [2, 5, 6, 7].every(hasRevision)], [7, true]);
   });
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -18,7 +19,8 @@ describe('openStore', () => {
       assert.equal((await openStore(target, settings)).location, directory);
     }
     assert.equal(fs.existsSync(directory), false);
-    for (const target of ['C:\\backups', 'c:/backups', 'c://backups', 'backup-12:30']) {
+    assert.deepEqual(parseTarget('~/a'), { kind: 'directory', directory: `${os.homedir()}/a` });
+    for (const target of ['C:\\backups', 'c:/backups', 'c://backups', '~a', 'file:a', 'backup-12:30']) {
       assert.deepEqual(parseTarget(target), { kind: 'directory', directory: target });
     }
   });
@@ -47,6 +49,9 @@ describe('openStore', () => {
       ['s3://bucket/a/../b', /"\.\."/],
       ['s3://user:hunter2@bucket', /must not contain credentials/],
       ['s3://user:hunter2/more@bucket', /must not contain credentials/],
+      ['s3:bucket', /two slashes/],
+      ['s3://bucket/./b', /"\."/],
+      ['file:///a%2Fb', /not a URL of the form file:/],
       ['file://user:hunter2@host/a', /must not contain credentials/],
     ] as const) {
       const opened = openStore(target, settings);

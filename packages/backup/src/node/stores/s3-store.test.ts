@@ -230,6 +230,18 @@ describe('a read from S3', () => {
     await assert.rejects(readAll(store, 'large'), /PreconditionFailed/);
   });
 
+  it('fails if the rest has another version or another position', async (t) => {
+    const { s3, store } = await setUp(t);
+    for (const [change, message] of [
+      [{ etag: '"other"' }, /has changed during the read/],
+      [{ 'content-range': `bytes 0-1/${large.length}` }, /does not resume/],
+    ] as const) {
+      s3.inject('GetObject', cutAfter(100));
+      s3.inject('GetObject', (serve) => ({ ...serve(), headers: { ...serve().headers, ...change } }));
+      await assert.rejects(readAll(store, 'large'), message);
+    }
+  });
+
   it('does not take a slow caller for a silent server', async (t) => {
     const { s3, store } = await setUp(t, { limits: { timeoutMs: 250, patientAttemptsMax: 1 } });
     s3.files.set('huge', Buffer.alloc(1_000_000));
@@ -315,6 +327,13 @@ describe('a multipart upload', () => {
     assert.deepEqual(s3.files.get('a'), large);
   });
 
+  it('sends no part without the ID of the upload', async (t) => {
+    const { s3, store } = await setUp(t);
+    s3.inject('CreateMultipartUpload', { body: tag('InitiateMultipartUploadResult') });
+    await assert.rejects(store.write('a', large), /has returned no upload ID/);
+    assert.deepEqual(s3.requestsOf('UploadPart'), []);
+  });
+
   it('is aborted if a part or the completion fails', async (t) => {
     for (const operation of ['UploadPart', 'CompleteMultipartUpload']) {
       const { s3, store } = await setUp(t);
@@ -352,6 +371,35 @@ describe('a removal from S3', () => {
     s3.pageSize = 2;
     await store.removeUnfinished((name) => name !== 'foreign');
     assert.deepEqual([...s3.uploads.keys()], ['0', '1', '2', '3']);
+  });
+
+  it('continues after an upload that has ended meanwhile, but not after another error', async (t) => {
+    for (const [code, left] of [
+      ['NoSuchUpload', ['a']],
+      ['AccessDenied', ['a', 'b']],
+    ] as const) {
+      const { s3, store } = await setUp(t);
+      for (const key of ['a', 'b']) s3.uploads.set(key, { key, initiatedMs: 1, parts: new Map() });
+      s3.inject('ListParts', errorReply(403, code));
+      await store.removeUnfinished(() => true);
+      assert.deepEqual([...s3.uploads.keys()], left);
+    }
+  });
+
+  it('leaves an upload without an ID, without an age or outside of the prefix', async (t) => {
+    const { s3, store } = await setUp(t, { target: 's3://bucket/own' });
+    const old = tag('Initiated', '2001-01-01T00:00:00Z');
+    const uploads = [
+      ['own/a', '', old],
+      ['own/b', 'ageless', ''],
+      ['other/c', 'foreign', old],
+      ['own/d', 'old', old],
+    ].map(([key = '', id = '', time = '']) => tag('Upload', tag('Key', key), tag('UploadId', id), time));
+    s3.inject('ListMultipartUploads', { body: tag('ListMultipartUploadsResult', ...uploads) });
+    s3.inject('ListParts', { body: tag('ListPartsResult') }, uploads.length);
+    await store.removeUnfinished(() => true);
+    const idsOf = (operation: string) => s3.requestsOf(operation).map(({ query }) => query.get('uploadId'));
+    assert.deepEqual([idsOf('ListParts'), idsOf('AbortMultipartUpload')], [['ageless', 'old'], ['old']]);
   });
 
   it('takes NoSuchUpload for an empty list of uploads, as rclone means it', async (t) => {
