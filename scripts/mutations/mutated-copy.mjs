@@ -1,10 +1,10 @@
 // Runs whole commands on mutations. Unlike run-mutant.mjs, it also changes the programs that the tests start.
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 import { testEnvironment } from '../test-environment.mjs';
 import { applyEdit } from './edit.mjs';
 import { killGroup } from './kill-group.mjs';
@@ -43,8 +43,8 @@ export class MutatedCopy {
    * @param {Command} command
    * @returns {Promise<import('./sift.mjs').Failure<Command> | undefined>}
    */
-  run(mutations, command) {
-    if (!isDeepStrictEqual(mutations, this.#applied)) this.#apply(mutations);
+  async run(mutations, command) {
+    if (!isDeepStrictEqual(mutations, this.#applied)) await this.#apply(mutations);
     const { args, silenceMsMax } = command;
     // The temporary files of a killed test go with the copy.
     const env = { ...testEnvironment, TMPDIR: this.#folder, INIT_CWD: this.#path() };
@@ -86,7 +86,7 @@ export class MutatedCopy {
   }
 
   /** The command is bundled from the sources. So the mutated modules replace their sources during that step. */
-  #apply(/** @type {readonly import('./scope.mjs').Mutation[]} */ mutations) {
+  async #apply(/** @type {readonly import('./scope.mjs').Mutation[]} */ mutations) {
     const restore = (/** @type {string} */ path) =>
       cpSync(join(this.#root, 'packages', path), this.#path('packages', path));
     for (const { file } of this.#applied) restore(file);
@@ -96,7 +96,8 @@ export class MutatedCopy {
       if (text === undefined) throw new Error(`${mutation.file} does not have this exactly once: ${mutation.from}`);
       for (const path of [mutation.file, mutation.source]) writeFileSync(this.#path('packages', path), text);
     }
-    execFileSync(process.execPath, ['scripts/setup.mjs', '--command'], { cwd: this.#path(), stdio: 'pipe' });
+    // A blocked event loop would make the command of another copy look silent.
+    await promisify(execFile)(process.execPath, ['scripts/setup.mjs', '--command'], { cwd: this.#path() });
     for (const { source } of mutations) restore(source);
   }
 }
