@@ -31,8 +31,8 @@ export { memoryBudgetOf } from './config/memory-budget.ts';
 export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
 export { readSize } from './config/value-spellings.ts';
+export type { MemberDeps } from './contracts/member-deps.ts';
 export { Member } from './member/member.ts';
-export type { MemberDeps } from './member/member-deps.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export {

@@ -5,7 +5,7 @@ import { ManualClock } from '@quorate/base/testing';
 import type { RepairPlan } from '@quorate/recovery';
 import type { MvccStore } from '@quorate/state-machine';
 import { MetricsRegistry } from '@quorate/telemetry';
-import { ServingState } from '../member/serving-state.ts';
+import { ServingState } from '../contracts/serving-state.ts';
 import { RecordedLog, seriesOf } from '../start/testing/observations.ts';
 import { DamageMonitor } from './damage-monitor.ts';
 

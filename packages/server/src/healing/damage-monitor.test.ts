@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { MvccStore } from '@quorate/state-machine';
-import { ServingState } from '../member/serving-state.ts';
+import { ServingState } from '../contracts/serving-state.ts';
 import { DamageMonitor } from './damage-monitor.ts';
 
 /** Returns a monitor that has found a damaged page, and the facts that it asks for. */

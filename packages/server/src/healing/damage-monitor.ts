@@ -1,8 +1,8 @@
 import { type Clock, Deferred, type Gauge, type Logger, type Metrics, messageOf, PeriodicTask } from '@quorate/base';
 import type { RepairPlan } from '@quorate/recovery';
 import { findKeysInHoles, type MvccStore } from '@quorate/state-machine';
-import type { MemberPart } from '../member/member-part.ts';
-import type { ServingState } from '../member/serving-state.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
+import type { ServingState } from '../contracts/serving-state.ts';
 
 export interface DamageMonitorDeps {
   readonly clock: Clock;

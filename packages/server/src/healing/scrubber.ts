@@ -13,7 +13,7 @@ import {
 import type { ScrubStep } from '@quorate/bbolt';
 import { incompleteLogGauge, listHealings, listSalvages, recoverAdvice } from '@quorate/recovery';
 import { type Backend, type DataDirectoryLayout, type ScanEvent, scanWal, type Wal } from '@quorate/storage';
-import type { MemberPart } from '../member/member-part.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 
 export interface ScrubberDeps {
   readonly clock: Clock;

@@ -3,9 +3,9 @@ import { type Clock, type Interval, type Logger, latin1FromBytes, openEnd, RateL
 import { type AuthStore, type Identity, intervalEnd, type MvccStore, RangeSizes } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { Call } from '@quorate/transport';
+import { addressOf } from '../calls/call-address.ts';
 import type { LimitedResource, WriteLimitConfig } from '../config/write-limits-config.ts';
 import { type ProposalOutcome, RequestField } from '../replica/proposals.ts';
-import { addressOf } from '../services/call-address.ts';
 import { demandOf, type Write } from './demand.ts';
 import { type Demand, WriteLimit } from './write-limit.ts';
 

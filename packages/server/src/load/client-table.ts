@@ -2,8 +2,8 @@ import { type ClientRow, othersName } from '@quorate/api';
 import { boundedText } from '@quorate/base';
 import { hostWithoutPort } from '@quorate/gateway';
 import { type Call, localPeer, type Peer } from '@quorate/transport';
-import { type Access, tokenOf } from '../services/access.ts';
-import { addressOf } from '../services/call-address.ts';
+import { type Access, tokenOf } from '../auth/access.ts';
+import { addressOf } from '../calls/call-address.ts';
 import { sumOf, Tally } from './tally.ts';
 
 /** Light requests may fill only half of the table, so that it has space for a client with few large requests. */

@@ -2,8 +2,8 @@ import { type Latency, type LoadPoint, type LoadTables, loadLimits, loadMethods,
 import { type Clock, exponentialBounds, quantileBetween, type Timer } from '@quorate/base';
 import { HistogramCell, type MetricsRegistry } from '@quorate/telemetry';
 import type { GrpcType, MeterFactory } from '@quorate/transport';
-import type { MemberPart } from '../member/member-part.ts';
-import type { Access } from '../services/access.ts';
+import type { Access } from '../auth/access.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 import { ClientTable } from './client-table.ts';
 import { createMeterFactory } from './meter-factory.ts';
 import { PrefixTable } from './prefix-table.ts';

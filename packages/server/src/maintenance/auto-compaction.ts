@@ -1,9 +1,9 @@
 import { errors, etcdserverpb } from '@quorate/api';
 import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
+import { compactAttributes, type RequestSpans } from '../calls/request-spans.ts';
 import type { CompactionPolicy } from '../config/compaction-policy.ts';
 import { type Proposals, proposeCompaction } from '../replica/proposals.ts';
-import { compactAttributes, type RequestSpans } from '../services/request-spans.ts';
 
 export interface AutoCompactionDeps {
   readonly clock: Clock;

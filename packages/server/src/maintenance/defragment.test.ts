@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, silentLogger } from '@quorate/base';
-import { ServingState } from '../member/serving-state.ts';
+import { ServingState } from '../contracts/serving-state.ts';
 import { defragment } from './defragment.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 

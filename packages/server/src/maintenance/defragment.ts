@@ -1,6 +1,6 @@
 import type { Logger } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
-import type { ServingState } from '../member/serving-state.ts';
+import type { ServingState } from '../contracts/serving-state.ts';
 import { findNoSpace } from '../space/find-no-space.ts';
 
 export interface DefragmentDeps {

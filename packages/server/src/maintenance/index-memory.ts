@@ -3,7 +3,7 @@ import { type Logger, limitRemedies } from '@quorate/base';
 import type { Lessor, MvccStore } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { MemoryBudget } from '../config/memory-budget.ts';
-import type { MemberPart } from '../member/member-part.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 import { addsData } from './adds-data.ts';
 
 export interface IndexMemoryDeps {

@@ -13,10 +13,10 @@ import {
   type Quota,
 } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
+import type { RequestSpans } from '../calls/request-spans.ts';
 import type { MemberConfig } from '../config/config.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, proposeRequest, RequestField } from '../replica/proposals.ts';
-import type { RequestSpans } from '../services/request-spans.ts';
 import { alarmCalls, encodeAlarm } from './alarm-request.ts';
 import { type AutoCompaction, makeAutoCompaction } from './auto-compaction.ts';
 import { CorruptionCheck } from './corruption-check.ts';

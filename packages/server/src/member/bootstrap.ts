@@ -3,12 +3,12 @@ import { noMetrics, silentLogger } from '@quorate/base';
 import { type DirectoryState, logReservePath, reservePath, StartRepair } from '@quorate/recovery';
 import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
+import type { MemberDeps } from '../contracts/member-deps.ts';
 import { inspectMemberDirectory } from '../membership/bootstrap/decide-opening.ts';
 import { restoreFlippedBits } from '../membership/bootstrap/open-database.ts';
 import { beginCluster } from '../recovery/begin-cluster.ts';
 import { namesOtherMembers, permissionsOf, repairConfigOf } from '../recovery/repair-config.ts';
 import { Reserve } from '../space/reserve.ts';
-import type { MemberDeps } from './member-deps.ts';
 
 /** The steps of a start with the autopilot. */
 export interface Pilot<Opened> {

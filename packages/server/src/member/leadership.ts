@@ -3,13 +3,13 @@ import { CodedError, type Counter, delay, type Timer } from '@quorate/base';
 import type { AppliedEntries, InitialElectionTickAdvanceOptions, RaftStatus, RoleStatus } from '@quorate/replica/core';
 import { InitialElectionTickAdvance } from '@quorate/replica/core';
 import type { Identity, LeaseCheckpoint, LeaseExpiry } from '@quorate/state-machine';
+import { leaseAttributes, type RequestSpans } from '../calls/request-spans.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 import type { ClusterPeers } from '../membership/cluster-peers.ts';
 import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import { type LeaderProposals, RequestField } from '../replica/proposals.ts';
 import type { OpenStreams } from '../services/member-context.ts';
-import { leaseAttributes, type RequestSpans } from '../services/request-spans.ts';
 import { LeaderTransfer, type LeaderTransferDeps } from './leader-transfer.ts';
-import type { MemberPart } from './member-part.ts';
 
 export interface LeadershipDeps extends LeaderTransferDeps {
   readonly expiry: LeaseExpiry;

@@ -2,7 +2,7 @@ import { type Clock, CodedError, delay, type Logger, messageOf, withTimeout } fr
 import type { PeerClient } from '@quorate/rafthttp';
 import type { AppliedEntries, RaftStatus } from '@quorate/replica/core';
 import type { Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
-import type { MemberPart } from './member-part.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 
 export interface LeaseHandoverDeps {
   readonly clock: Clock;

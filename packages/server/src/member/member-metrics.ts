@@ -5,10 +5,10 @@ import type { Backend } from '@quorate/storage';
 import type { MetricsRegistry } from '@quorate/telemetry';
 import type { MemberConfig } from '../config/config.ts';
 import { featureGates } from '../config/flag-table.ts';
+import type { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';
 import { etcdVersion } from '../version.ts';
-import type { ServingState } from './serving-state.ts';
 
 interface MeasuredMember {
   readonly memberId: bigint;

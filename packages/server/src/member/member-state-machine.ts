@@ -14,7 +14,7 @@ import {
   memberIdText,
 } from '@quorate/state-machine';
 import { BucketId, MetaKey } from '@quorate/storage';
-import type { Notify } from './member-part.ts';
+import type { Notify } from '../contracts/member-part.ts';
 import type { MemberState } from './member-state.ts';
 
 export interface MemberStateMachineDeps {

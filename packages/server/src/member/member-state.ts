@@ -1,14 +1,12 @@
 import { DecodeError } from '@quorate/api';
-import type { Logger, Metrics, Timer } from '@quorate/base';
+import type { Timer } from '@quorate/base';
 import type { Snapshot } from '@quorate/raft';
 import { checkRevision } from '@quorate/recovery';
 import {
   AlarmStore,
   type AuthStore,
   type Cluster,
-  compareVersions,
-  Lessor,
-  leaseTtlSecondsMin,
+  type Lessor,
   loadStore,
   type MvccStore,
   readerIdleMsMax,
@@ -16,14 +14,12 @@ import {
 import { type Backend, invalidRecord } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
+import type { PartDeps } from '../contracts/member-deps.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { protectDatabase, replaceDatabase } from '../membership/bootstrap/open-database.ts';
+import { openAuth, openLessor } from '../membership/bootstrap/open-stores.ts';
 import { restoreReceivedMembership } from '../membership/bootstrap/start-point.ts';
-import { openAuth } from './member-auth.ts';
-import type { PartDeps } from './member-deps.ts';
 
-/** Since this cluster version all members store lease checkpoints. */
-const persistingVersion = '3.6.0';
 /** A snapshot for a client pins no revision. It may read a replaced database for this time. */
 const unpinnedReadersMs = 10_000;
 
@@ -160,25 +156,6 @@ export class MemberState {
     this.store.pins.breakAll();
     this.closeReplaced();
   }
-}
-
-/** Restores the leases of a database. */
-export function openLessor(
-  { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
-  config: MemberConfig,
-  cluster: Cluster,
-  backend: Backend,
-): Lessor {
-  const electionTicks = Math.floor(config.electionMs / config.heartbeatMs);
-  return new Lessor(
-    { backend, logger, metrics },
-    {
-      ttlSecondsMin: leaseTtlSecondsMin(electionTicks, config.heartbeatMs),
-      persistsCheckpoints: () =>
-        config.featureGates.get('LeaseCheckpointPersist') === true ||
-        compareVersions(cluster.version ?? '0.0.0', persistingVersion) >= 0,
-    },
-  );
 }
 
 async function loadStoreOver(

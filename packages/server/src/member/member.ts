@@ -5,9 +5,14 @@ import { recoverAdvice, withAdvice } from '@quorate/recovery';
 import type { Cluster, MvccStore, Quota } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
+import type { Access } from '../auth/access.ts';
+import { type RequestSpans, rangeAttributes } from '../calls/request-spans.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { type MemoryBudget, memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
+import type { MemberDeps, PartDeps } from '../contracts/member-deps.ts';
+import type { MemberPart, Notify } from '../contracts/member-part.ts';
+import { ServingState } from '../contracts/serving-state.ts';
 import { DamageReports } from '../healing/damage-reports.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
@@ -17,24 +22,21 @@ import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
 import type { Comparison } from '../membership/instance/compare-members.ts';
 import { openInstance } from '../membership/instance/open-instance.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
+import { finishJoin } from '../recovery/finish-join.ts';
 import type { Proposals } from '../replica/proposals.ts';
-import type { Access } from '../services/access.ts';
 import { alarmName } from '../services/maintenance.ts';
 import type { MemberContext, OpenStreams } from '../services/member-context.ts';
-import type { ProposalGate } from '../services/proposal-gate.ts';
-import { type RequestSpans, rangeAttributes } from '../services/request-spans.ts';
 import { DiskSpace } from '../space/disk-space.ts';
 import { etcdVersion, minorVersion } from '../version.ts';
+import type { CompatibilityCheck } from '../writes/compatibility-check.ts';
+import type { Write, WritePipeline } from '../writes/write-pipeline.ts';
 import { bootstrap } from './bootstrap.ts';
+import { buildParts, inLifecycleOrder, type MemberParts } from './build/build-parts.ts';
 import { healthRead, tryRead } from './health-read.ts';
-import type { MemberDeps, PartDeps } from './member-deps.ts';
 import { registerMemberMetrics } from './member-metrics.ts';
-import type { Notify } from './member-part.ts';
-import { type MemberParts, makeParts } from './member-parts.ts';
 import { registerServices } from './member-services.ts';
 import { MemberState } from './member-state.ts';
 import type { PeerRequestHandler } from './peer-request-handler.ts';
-import { ServingState } from './serving-state.ts';
 
 /**
  * A member of a cluster: its storage, its state machine and its Raft node, without sockets. {@link MemberDeps} contains
@@ -49,8 +51,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly clusterId: bigint;
   readonly streams: OpenStreams;
   readonly serving: ServingState;
-  readonly access: Access;
-  readonly gate: ProposalGate;
+  readonly access: Access & { readonly propose: ReturnType<typeof proposeThrough> };
+  readonly writes: WritePipeline;
+  readonly compatibility: CompatibilityCheck;
+  /** @deprecated Use `compatibility`. */
+  readonly gate: CompatibilityCheck;
   readonly memory: MemoryBudget;
   readonly spans: RequestSpans | undefined;
   readonly cluster: Cluster;
@@ -62,6 +67,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private readonly state: MemberState;
   private readonly instance: ClusterInstance;
   private readonly parts: MemberParts;
+  private readonly lifecycle: readonly MemberPart[];
   private readonly space: DiskSpace;
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
@@ -90,32 +96,28 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.instance = instance;
     this.space = deps.space;
     const notify: Notify = (event) => {
-      const { all, machine, replica } = this.parts;
-      for (const part of all) event(part, machine, replica);
+      for (const part of this.lifecycle) event(part, this.parts.machine, this.parts.replica);
     };
-    const flushResponses = () => this.server?.flush();
-    this.parts = makeParts({
-      deps,
-      config,
-      storage,
-      state,
-      instance,
+    this.parts = buildParts({
+      ...{ ...deps, storage, state, instance, notify },
+      config: { ...config, requestTimeoutMs: requestTimeoutMs(config) },
+      budget: this.memory,
       serving: this.serving,
-      notify,
       notifyApplied: () => {
-        for (const handler of appliedHandlers) handler(this.parts.machine, this.parts.replica);
+        for (const handler of appliedHandlers) handler(machine, replica);
       },
-      flushResponses,
+      flushResponses: () => this.server?.flush(),
       announceFlush: () => this.server?.announceFlush(),
-      requestTimeoutMs: requestTimeoutMs(config),
     });
-    const appliedHandlers = this.parts.all.flatMap((part) => part.entriesApplied?.bind(part) ?? []);
-    const { replica, streams, access, gate, slow, peerRequestHandler } = this.parts;
-    this.streams = streams;
-    this.access = access;
-    this.gate = gate;
-    this.slow = slow;
-    this.peerRequestHandler = peerRequestHandler;
+    this.lifecycle = inLifecycleOrder(this.parts);
+    const appliedHandlers = this.lifecycle.flatMap((part) => part.entriesApplied?.bind(part) ?? []);
+    const { machine, replica, writes } = this.parts;
+    this.streams = this.parts.streams;
+    this.writes = writes;
+    this.compatibility = this.gate = this.parts.compatibility;
+    this.access = Object.assign(this.parts.access, { propose: proposeThrough(writes) });
+    this.slow = this.parts.slow;
+    this.peerRequestHandler = this.parts.peerRequestHandler;
     registerMemberMetrics(
       deps.metrics,
       this,
@@ -215,10 +217,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       'cluster-id': this.clusterId,
       'cluster-version': minorVersion(this.cluster.version ?? 'to_be_decided'),
     });
-    for (const part of this.parts.all) part.start?.();
+    for (const part of this.lifecycle) part.start?.();
     await this.parts.versions.whenPublished();
     await this.instance.whenSaved();
-    if (this.storage.join !== undefined) await this.parts.finishJoin(this.storage.join);
+    if (this.storage.join !== undefined) await finishJoin(this.parts.context, this.parts.changes, this.storage.join);
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
     void this.warnIfAlone();
@@ -243,12 +245,12 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    * @internal
    */
   compareMembers(urls?: readonly string[]): Promise<Comparison> {
-    return this.parts.identity.compare(urls);
+    return this.parts.compare(urls);
   }
 
   /** Asks the members at these peer URLs whether this member has committed entries that those members do not have. */
   hasForked(urls: readonly string[]): Promise<boolean> {
-    return this.parts.identity.monitor.hasForked(urls);
+    return this.parts.instanceMonitor.hasForked(urls);
   }
 
   /** Tells whether this member has a connection to the member with this id, or is that member. */
@@ -263,13 +265,13 @@ export class Member implements MemberContext, HealthSource, VersionSource {
 
   /** Returns the factory for the meters that count the load of a gRPC method, or null if the member does not count. */
   meterFactory(path: string, type: GrpcType): MeterFactory | null {
-    return this.config.countsLoad ? this.parts.services.load.counter.meterFactory(path, type) : null;
+    return this.config.countsLoad ? this.parts.load.counter.meterFactory(path, type) : null;
   }
 
   /** Registers all services on a gRPC server. */
   serveOn(server: GrpcServer): void {
     this.server = server;
-    registerServices(server, { member: this, serving: this.serving, ...this.parts.services });
+    registerServices(server, this, this.parts);
   }
 
   /** Fails the readiness checks, and keeps the leadership away. The member still serves. */
@@ -292,7 +294,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     const collect = (error: unknown) => {
       if (!this.space.hasGivenUp) failures.push(error);
     };
-    for (const part of this.parts.all) {
+    for (const part of this.lifecycle) {
       try {
         const stopped = part.stop?.();
         // Without this condition, other work could run between two parts that stop at once.
@@ -308,12 +310,12 @@ export class Member implements MemberContext, HealthSource, VersionSource {
 
   /** The quota for new requests. */
   get quota(): Quota {
-    return this.parts.services.quota;
+    return this.parts.quota;
   }
 
   /** Replaces the peer URLs of this member in the cluster. @internal */
   async publishPeerUrls(urls: readonly string[]): Promise<void> {
-    const result = await this.parts.services.changes.update(this.memberId, urls, () => {});
+    const result = await this.parts.changes.update(this.memberId, urls, () => {});
     const advice = 'Choose a peer port other than 0.';
     if (result.kind === 'failed') this.logger.warn('failed to publish the peer port', { error: result.symbol, advice });
   }
@@ -427,6 +429,18 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return statusToJson(this.parts.node.status());
   }
 }
+
+/** Programs can call `member.access.propose`. The services call the pipeline. */
+const proposeThrough =
+  (writes: WritePipeline) =>
+  (
+    call: Write['call'],
+    field: number,
+    request: Uint8Array,
+    outcome: Write['outcome'],
+    permission?: Write['permission'],
+  ) =>
+    writes.admit({ call, field, request, outcome, permission });
 
 function closeFiles({ wal, directory, logStatusFile, skipped }: MemberStorage, backend: Backend): Promise<void> {
   const files = new CleanupStack();

@@ -5,15 +5,15 @@ import { checkDatabaseVersion, type DirectoryState, hasLog, type Join } from '@q
 import { makeClusterId, makeMemberId } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
 import type { AutopilotConfig } from '../config/autopilot-config.ts';
+import { autopilotOptions, clusterTokenDigest } from '../config/autopilot-options.ts';
 import type { MemberConfig } from '../config/config.ts';
+import type { MemberDeps } from '../contracts/member-deps.ts';
 import { checkForceHasData } from '../membership/bootstrap/decide-opening.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import { type FirstStart, joiningStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { bootstrap, type Pilot } from './bootstrap.ts';
-import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
-import type { MemberDeps } from './member-deps.ts';
 
 /** The dependencies of `openPilotedMember`. */
 export interface PilotedMemberDeps extends MemberDeps {
@@ -131,7 +131,7 @@ function clusterFlagsOf(deps: MemberDeps, config: MemberConfig): ClusterFlags {
   return {
     name,
     clusterId: ids.length === 0 ? undefined : makeClusterId(deps.sha1, ids),
-    clusterToken: clusterTokenDigest(deps, config),
+    clusterToken: clusterTokenDigest(deps.sha1, config),
     hasDefaultToken: autopilot?.hasClusterToken !== true,
     joins: autopilot !== undefined && (autopilot.onlyJoins || autopilot.joinUrls.length > 0),
   };

@@ -24,13 +24,13 @@ import {
   splitV2Store,
 } from '@quorate/state-machine';
 import { inspectDatabase, type SnapshotStore } from '@quorate/storage';
+import type { Access } from '../auth/access.ts';
+import type { MemberDeps } from '../contracts/member-deps.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
-import type { Access } from '../services/access.ts';
 import type { LeaderLeases, LeaseResult } from '../services/leader-leases.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
-import type { MemberDeps } from './member-deps.ts';
 import { type OutgoingSnapshotDeps, openOutgoingSnapshot } from './outgoing-snapshot.ts';
 
 export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logger'>, OutgoingSnapshotDeps {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { OpenStreams } from '../services/member-context.ts';
-import { ServingState } from './serving-state.ts';
 import { StallMonitor } from './stall-monitor.ts';
 
 /** Watches a follower that has committed 10 of its 12 entries, in a cluster that has committed `clusterCommit`. */

@@ -1,9 +1,9 @@
 import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
+import type { MemberPart } from '../contracts/member-part.ts';
+import type { Condition, ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { OpenStreams } from '../services/member-context.ts';
-import type { MemberPart } from './member-part.ts';
-import type { Condition, ServingState } from './serving-state.ts';
 
 export interface StallMonitorDeps {
   readonly clock: Clock;

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Deferred } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { ServingState } from '../contracts/serving-state.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { OpenStreams } from '../services/member-context.ts';
 import { recordingLogger } from '../services/testing/scripted-call.ts';
-import { ServingState } from './serving-state.ts';
 import { StallMonitor } from './stall-monitor.ts';
 
 /** Watches a healthy member of three. With the default timeout, the monitor checks every 500 ms. */

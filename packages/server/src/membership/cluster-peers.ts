@@ -2,7 +2,7 @@ import { type Clock, CodedError, type Logger, type Timer } from '@quorate/base';
 import type { ConfState } from '@quorate/raft';
 import type { AppliedEntries, RaftStatus } from '@quorate/replica/core';
 import type { ChangeOutcome, Cluster, MemberInfo } from '@quorate/state-machine';
-import type { MemberPart } from '../member/member-part.ts';
+import type { MemberPart } from '../contracts/member-part.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import { MembershipHistory } from './membership-history.ts';
 

@@ -68,15 +68,16 @@ export class Publisher {
 
   /**
    * Starts to publish the attributes, unless it has already started. Call it when a leader is known, and again after
-   * each batch of entries.
+   * each batch of entries until it returns true.
    */
-  leaderKnown(): void {
+  leaderKnown(): boolean {
     const { cluster, memberId } = this.deps;
     // A member that has just joined must first appear in the log: attributes of an unknown member stop every etcd
     // member.
-    if (this.isPublishing || this.isStopped || cluster.member(memberId) === undefined) return;
+    if (this.isPublishing || this.isStopped || cluster.member(memberId) === undefined) return this.isPublishing;
     this.isPublishing = true;
     this.publish();
+    return true;
   }
 
   /** Publishes the attributes once more, to carry a candidate. The caller repeats that if it has no effect. */

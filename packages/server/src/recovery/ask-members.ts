@@ -13,8 +13,8 @@ import type { PeerClient, PeerHash } from '@quorate/rafthttp';
 import { type Copy, damageOf, type OtherMember } from '@quorate/recovery';
 import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { Instance } from '@quorate/storage';
+import { autopilotOptions } from '../config/autopilot-options.ts';
 import type { MemberConfig } from '../config/config.ts';
-import { autopilotOptions } from '../member/make-autopilot.ts';
 import {
   decodeInstanceReport,
   encodeInstanceMessage,

@@ -2,7 +2,7 @@ import { nextUint64 } from '@quorate/base';
 import { type NewMemberDeps, startLog, writeMembership } from '@quorate/recovery';
 import type { DataDirectoryLayout } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import type { MemberDeps } from '../member/member-deps.ts';
+import type { MemberDeps } from '../contracts/member-deps.ts';
 import { describeNewCluster } from '../membership/bootstrap/first-start.ts';
 
 /**

@@ -5,7 +5,7 @@ import { ManualClock } from '@quorate/base/testing';
 import { type Join, RecoveryFile } from '@quorate/recovery';
 import { ConfChangeKind, encodePromotion } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
-import { ServingState } from '../member/serving-state.ts';
+import { ServingState } from '../contracts/serving-state.ts';
 import { finishJoin } from './finish-join.ts';
 
 const heartbeatMs = 100;

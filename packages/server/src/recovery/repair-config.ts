@@ -1,9 +1,8 @@
 import type { Permissions, RepairConfig } from '@quorate/recovery';
 import type { MemberConfig } from '../config/config.ts';
-import { openAuth } from '../member/member-auth.ts';
-import { openLessor } from '../member/member-state.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { openDatabase, protectDatabase } from '../membership/bootstrap/open-database.ts';
+import { openAuth, openLessor } from '../membership/bootstrap/open-stores.ts';
 
 /** Returns what a repair needs to know about this member. */
 export const repairConfigOf = (config: MemberConfig): RepairConfig => ({

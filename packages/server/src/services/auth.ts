@@ -14,6 +14,7 @@ import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
 import type { AuthenticatedUser, TokenProvider } from '../auth/token-provider.ts';
+import { failCall, failUnexpectedly, replyMessage } from '../calls/responses.ts';
 import type { MemberReleases } from '../membership/versions/member-releases.ts';
 import { type PasswordForm, passwordFormFor } from '../membership/versions/password-form.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
@@ -22,7 +23,6 @@ import { CallOutcome } from './call-outcome.ts';
 import type { MemberContext } from './member-context.ts';
 import { serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
-import { failCall, failUnexpectedly, replyMessage } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of the auth service, besides the member. */
@@ -126,9 +126,8 @@ const routes: readonly Route[] = [
 const userRequestBytesMax = 64 * 1024;
 
 function propose(call: UnaryCall, member: MemberContext, { field, reply }: Route, request: Uint8Array): void {
-  const { access } = member;
-  const check = request.length > userRequestBytesMax ? access.checkAdmin : undefined;
-  access.propose(call, field, request, new AuthOutcome(call, { member, reply }), check);
+  const permission = request.length > userRequestBytesMax ? member.access.checkAdmin : undefined;
+  member.writes.admit({ call, field, request, outcome: new AuthOutcome(call, { member, reply }), permission });
 }
 
 class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContext; readonly reply: Reply }> {
@@ -177,7 +176,7 @@ function preparePassword(
   proposeWith: (password: PasswordFields) => void,
   form = source.passwordForm(),
 ): void {
-  const { access, gate } = member;
+  const { access, compatibility } = member;
   const { passwords, releases } = source;
   if (passwords.isTooLong(password)) {
     failCall(call, 'PasswordTooLong');
@@ -203,9 +202,9 @@ function preparePassword(
     else proposeWith({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
   };
   const hash = () => void passwords.hash(password).then(proposeHash, failUnexpectedly(call));
-  // The gate sees only the hash. The user could not authenticate at a member that rejects the password's bytes.
+  // The check of the proposal sees only the hash. The user could not authenticate at a member that rejects the password's bytes.
   access.admit(call, access.checkUser, () =>
-    gate.unlessAffected(call, isUtf8Text(password) ? [] : ['invalid-text'], hash),
+    compatibility.unlessAffected(call, isUtf8Text(password) ? [] : ['invalid-text'], hash),
   );
 }
 
@@ -219,7 +218,7 @@ function serveAuthenticate(call: UnaryCall, request: Login, member: MemberContex
     }, failUnexpectedly(call));
   };
   serveLinearizableRead(source.reads, call, () => {
-    member.gate.unlessAffected(call, isUtf8Text(name) ? [] : ['invalid-text'], respond);
+    member.compatibility.unlessAffected(call, isUtf8Text(name) ? [] : ['invalid-text'], respond);
   });
 }
 

@@ -1,9 +1,9 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { ApplyResult } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
+import { failCall } from '../calls/responses.ts';
 import { meterOf } from '../load/request-meter.ts';
 import type { ProposalOutcome } from '../replica/proposals.ts';
-import { failCall } from './responses.ts';
 
 /**
  * Responds to a call with the result of its proposal, or with the matching error. `Context` is what a subclass needs to

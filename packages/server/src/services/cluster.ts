@@ -1,13 +1,13 @@
 import { type MessageCodec, services } from '@quorate/api';
 import { checkPeerUrls, type MemberInfo, memberMessage } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
+import { tokenOf } from '../auth/access.ts';
+import { failCall, failUnexpectedly, replyMessage } from '../calls/responses.ts';
 import type { MembershipChanges, MembershipResult } from '../membership/membership-changes.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
-import { tokenOf } from './access.ts';
 import type { MemberContext } from './member-context.ts';
 import { serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
-import { failCall, failUnexpectedly, replyMessage } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of the cluster service, besides the member. */

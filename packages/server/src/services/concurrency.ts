@@ -8,6 +8,7 @@ import {
   GrpcStatusError,
   type StreamCall,
 } from '@quorate/transport';
+import { decodeRequest, failCall, replyMessage, writeMessage } from '../calls/responses.ts';
 import type { AcquireDeps } from './concurrency/acquire.ts';
 import { campaign, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
 import type { KeyRemover } from './concurrency/key-remover.ts';
@@ -16,8 +17,7 @@ import { lock, unlock } from './concurrency/lock.ts';
 import { Waiters } from './concurrency/waiters.ts';
 import { WriteWindow } from './concurrency/write-window.ts';
 import type { MemberContext } from './member-context.ts';
-import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
-import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
+import { needsLeader, refuseStream, refuseUnlessServing } from './preconditions.ts';
 
 interface Context {
   readonly member: MemberContext;
@@ -57,7 +57,8 @@ function serveUnary<Q extends object, A extends object>(
 ): void {
   server.registerUnary(method.path, (call, bytes) => {
     const request = decodeRequest(call, method.request, copyBytes(bytes));
-    if (request === undefined || (waiters ? refuseStream(call, member) : refuseCall(call, member, false))) return;
+    if (request === undefined || (waiters ? refuseStream(call, member) : refuseUnlessServing(call, member, false)))
+      return;
     const leave = waiters?.enter(call, bytes.length);
     if (leave === 'full') {
       failCall(call, 'ErrGRPCRequestTooManyRequests', 'waiters');

@@ -1,9 +1,9 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import type { UnaryCall } from '@quorate/transport';
+import { decodeRequest, failCall, replyMessage } from '../calls/responses.ts';
 import type { Downgrades } from '../membership/versions/downgrades.ts';
 import type { MemberContext } from './member-context.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, replyMessage } from './responses.ts';
 
 /** The dependencies of Maintenance.Downgrade, besides the member. */
 export interface DowngradeSource {

@@ -1,9 +1,9 @@
 import { healthpb, services } from '@quorate/api';
 import type { GrpcServer, StreamHandler } from '@quorate/transport';
-import type { ServingState } from '../member/serving-state.ts';
+import { decodeRequest, failCall, replyMessage, writeMessage } from '../calls/responses.ts';
+import type { ServingState } from '../contracts/serving-state.ts';
 import type { MemberContext } from './member-context.ts';
-import { needsLeader, refuseCall, refuseStream } from './preconditions.ts';
-import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
+import { needsLeader, refuseStream, refuseUnlessServing } from './preconditions.ts';
 
 type ServingStatus = Pick<ServingState, 'isServing' | 'onChange'>;
 
@@ -16,7 +16,7 @@ export function registerHealth(server: GrpcServer, member: MemberContext, status
   const current = () => ({ status: status.isServing() ? servingStatus.serving : servingStatus.notServing });
   server.registerUnary(services.Health.methods.Check.path, (call, bytes) => {
     const request = decodeRequest(call, healthpb.HealthCheckRequest, bytes);
-    if (request === undefined || refuseCall(call, member, false)) return;
+    if (request === undefined || refuseUnlessServing(call, member, false)) return;
     if (!knownServices.has(request.service)) {
       failCall(call, 'HealthUnknownService');
       return;
@@ -24,7 +24,7 @@ export function registerHealth(server: GrpcServer, member: MemberContext, status
     replyMessage(call, healthpb.HealthCheckResponse, current());
   });
   server.registerUnary(services.Health.methods.List.path, (call) => {
-    if (refuseCall(call, member, false)) return;
+    if (refuseUnlessServing(call, member, false)) return;
     const statuses = new Map([...knownServices].map((name) => [name, healthpb.HealthCheckResponse.create(current())]));
     replyMessage(call, healthpb.HealthListResponse, { statuses });
   });

@@ -1,11 +1,11 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import type { StreamCall } from '@quorate/transport';
+import { leaseAttributes } from '../calls/request-spans.ts';
+import { decodeRequest, failCall, writeMessage } from '../calls/responses.ts';
 import type { LeaderLeases, LeaseResult } from './leader-leases.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader } from './preconditions.ts';
-import { leaseAttributes } from './request-spans.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, writeMessage } from './responses.ts';
 
 interface Renewal {
   readonly id: bigint;

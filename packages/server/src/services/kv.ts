@@ -7,17 +7,24 @@ import {
   putCost,
 } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
+import { compactAttributes, deleteAttributes, laterSpan, putAttributes } from '../calls/request-spans.ts';
+import {
+  decodeRequest,
+  failCall,
+  failUnexpectedly,
+  replyBuffer,
+  replyMessage,
+  responseBuffer,
+} from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
-import { admitWrite, txnOf, waitsForToken } from './admit-write.ts';
+import { txnOf } from '../writes/write-cost.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
-import { refuseCall, serveMethod } from './preconditions.ts';
+import { refuseUnlessServing, serveMethod } from './preconditions.ts';
 import { registerRange } from './range.ts';
-import { compactAttributes, deleteAttributes, putAttributes } from './request-spans.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, failUnexpectedly, replyBuffer, replyMessage, responseBuffer } from './responses.ts';
 import { type KeyValueSource, serveTxn } from './txn.ts';
 
 const methods = services.KV.methods;
@@ -34,33 +41,26 @@ export function registerKeyValue(server: GrpcServer, member: MemberContext, sour
 }
 
 function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
-  if (refuseCall(call, member, false)) return;
-  let cost = costOfPlainPut(bytes);
-  let proposal = bytes;
-  const outcome = new PutOutcome(call, source);
-  if (cost < 0) {
-    const request = decodeRequest(call, etcdserverpb.PutRequest, bytes);
-    if (request === undefined) return;
-    cost = putCost(request.key.length, request.value.length);
-    const symbol = checkPutRequest(request);
-    // When the database is full, even a malformed put fails with the error for no space
-    // (docs/spec/semantics.md#order-of-checks).
-    if (symbol !== undefined && source.quota.allows(cost)) {
-      failCall(call, symbol);
+  if (refuseUnlessServing(call, member, false)) return;
+  const { writes, spans } = member;
+  let quotaCost = costOfPlainPut(bytes);
+  let request = bytes;
+  let reads: etcdserverpb.TxnRequest | undefined;
+  if (quotaCost < 0) {
+    const put = decodeRequest(call, etcdserverpb.PutRequest, bytes);
+    if (put === undefined) return;
+    quotaCost = putCost(put.key.length, put.value.length);
+    const symbol = checkPutRequest(put);
+    if (symbol !== undefined) {
+      writes.refuseInvalid(call, symbol, quotaCost);
       return;
     }
-    if (request.prevKv || request.ignoreValue) {
-      if (waitsForToken(call, bytes, member, source, servePut)) return;
-      if (!admitWrite(call, txnOf({ requestPut: request }), outcome, member, source.store)) return;
-    }
-    proposal = canonicalEncoding(etcdserverpb.PutRequest, request, bytes);
+    if (put.prevKv || put.ignoreValue) reads = txnOf({ requestPut: put });
+    request = canonicalEncoding(etcdserverpb.PutRequest, put, bytes);
   }
-  if (!source.quota.allows(cost)) {
-    source.refuseForSpace(call);
-    return;
-  }
-  member.spans?.begin(call, 'put', bytes, putAttributes);
-  member.access.propose(call, RequestField.put, proposal, outcome);
+  const outcome = new PutOutcome(call, source);
+  const beginSpan = spans && laterSpan(spans, call, 'put', bytes, putAttributes);
+  writes.admit({ call, field: RequestField.put, request, outcome, quotaCost, beginSpan, reads });
 }
 
 class PutOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
@@ -78,7 +78,7 @@ class PutOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
 }
 
 function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
-  if (refuseCall(call, member, false)) return;
+  if (refuseUnlessServing(call, member, false)) return;
   const request = decodeRequest(call, etcdserverpb.DeleteRangeRequest, bytes);
   if (request === undefined) return;
   const symbol = checkDeleteRangeRequest(request);
@@ -86,13 +86,14 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
     failCall(call, symbol);
     return;
   }
-  if (waitsForToken(call, bytes, member, source, serveDeleteRange)) return;
   member.spans?.begin(call, 'delete_range', request, deleteAttributes);
-  const outcome = new DeleteOutcome(call, source);
-  const isPlain = request.rangeEnd.length === 0 && !request.prevKv;
-  if (!isPlain && !admitWrite(call, txnOf({ requestDeleteRange: request }), outcome, member, source.store)) return;
-  const proposal = canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes);
-  member.access.propose(call, RequestField.deleteRange, proposal, outcome);
+  member.writes.admit({
+    call,
+    field: RequestField.deleteRange,
+    request: canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes),
+    outcome: new DeleteOutcome(call, source),
+    reads: request.rangeEnd.length > 0 || request.prevKv ? txnOf({ requestDeleteRange: request }) : undefined,
+  });
 }
 
 class DeleteOutcome extends CallOutcome<UnaryCall, KeyValueSource> {
@@ -112,10 +113,13 @@ function serveCompact(
   source: KeyValueSource,
 ): void {
   member.spans?.begin(call, 'compact', request, compactAttributes);
-  const outcome = new CompactOutcome(call, { member, source, physical: request.physical });
-  const { access } = member;
-  const proposal = canonicalEncoding(etcdserverpb.CompactionRequest, request, bytes);
-  access.propose(call, RequestField.compaction, proposal, outcome, access.checkAdmin);
+  member.writes.admit({
+    call,
+    field: RequestField.compaction,
+    request: canonicalEncoding(etcdserverpb.CompactionRequest, request, bytes),
+    outcome: new CompactOutcome(call, { member, source, physical: request.physical }),
+    permission: member.access.checkAdmin,
+  });
 }
 
 interface CompactContext {

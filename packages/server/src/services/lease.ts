@@ -1,34 +1,24 @@
 import { canonicalEncoding, type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
 import { nextUint64, type Random, type Steps } from '@quorate/base';
-import {
-  type ApplyResult,
-  type Identity,
-  type LeaseExpiry,
-  type Lessor,
-  leaseCost,
-  type Quota,
-} from '@quorate/state-machine';
+import { type ApplyResult, type Identity, type LeaseExpiry, type Lessor, leaseCost } from '@quorate/state-machine';
 import { type GrpcServer, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
+import type { Recheck } from '../auth/access.ts';
+import { grantAttributes, laterSpan, leaseAttributes } from '../calls/request-spans.ts';
+import { failCall, failUnexpectedly, replyChunks, replyMessage } from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
-import type { Recheck } from './access.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { KeepAliveStream } from './keep-alive.ts';
 import type { LeaderLeases } from './leader-leases.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall, refuseStream, serveMethod } from './preconditions.ts';
-import { grantAttributes, leaseAttributes } from './request-spans.ts';
+import { refuseStream, refuseUnlessServing, serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
-import { failCall, failUnexpectedly, replyChunks, replyMessage } from './responses.ts';
 
 /** The dependencies of the lease service, besides the member. */
 export interface LeaseSource {
   readonly lessor: Lessor;
   readonly expiry: LeaseExpiry;
   readonly leaderLeases: LeaderLeases;
-  readonly quota: Quota;
   readonly random: Random;
-  /** Raises the NOSPACE alarm, unless it is raised already, and then fails the call. */
-  refuseForSpace(call: UnaryCall): void;
 }
 
 const methods = services.Lease.methods;
@@ -38,20 +28,30 @@ const listedLeaseBytes = 20;
 
 /** Serves etcdserverpb.Lease. Only the leader can renew leases and report their remaining TTL. */
 export function registerLease(server: GrpcServer, member: MemberContext, source: LeaseSource): void {
-  const { access, spans } = member;
+  const { access, writes, spans } = member;
   serveMethod(server, member, methods.LeaseGrant, (call, { id: wantedId, ttl }) => {
-    if (!source.quota.allows(leaseCost)) return source.refuseForSpace(call);
     // The id is random, so it must be generated before the proposal and be part of the entry.
     const id = wantedId === 0n ? generateId(source) : wantedId;
-    const proposal = etcdserverpb.LeaseGrantRequest.encode({ id, ttl });
     call.note?.({ lease: id.toString(16) });
-    spans?.begin(call, 'lease_grant', { id, ttl }, grantAttributes);
-    access.propose(call, RequestField.leaseGrant, proposal, new LeaseOutcome(call, member), access.checkUser);
+    writes.admit({
+      call,
+      field: RequestField.leaseGrant,
+      request: etcdserverpb.LeaseGrantRequest.encode({ id, ttl }),
+      outcome: new LeaseOutcome(call, member),
+      quotaCost: leaseCost,
+      beginSpan: spans && laterSpan(spans, call, 'lease_grant', { id, ttl }, grantAttributes),
+      permission: access.checkUser,
+    });
   });
   serveMethod(server, member, methods.LeaseRevoke, (call, request, bytes) => {
     spans?.begin(call, 'lease_revoke', request.id, leaseAttributes);
-    const proposal = canonicalEncoding(etcdserverpb.LeaseRevokeRequest, request, bytes);
-    access.propose(call, RequestField.leaseRevoke, proposal, new LeaseOutcome(call, member), access.checkUser);
+    writes.admit({
+      call,
+      field: RequestField.leaseRevoke,
+      request: canonicalEncoding(etcdserverpb.LeaseRevokeRequest, request, bytes),
+      outcome: new LeaseOutcome(call, member),
+      permission: access.checkUser,
+    });
   });
   serveMethod(server, member, methods.LeaseTimeToLive, (call, { id, keys: wantsKeys }) => {
     const check = (identity: Identity) =>
@@ -61,7 +61,7 @@ export function registerLease(server: GrpcServer, member: MemberContext, source:
     });
   });
   server.registerUnary(methods.LeaseLeases.path, (call) => {
-    if (!refuseCall(call, member, false)) serveLeases(call, member, source);
+    if (!refuseUnlessServing(call, member, false)) serveLeases(call, member, source);
   });
   server.registerStream(methods.LeaseKeepAlive.path, (call) => {
     if (!refuseStream(call, member)) new KeepAliveStream(call, member, source.leaderLeases);

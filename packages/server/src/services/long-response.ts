@@ -26,12 +26,12 @@ import {
   type StreamCall,
   type UnaryCall,
 } from '@quorate/transport';
-import { addressOf } from './call-address.ts';
-import { reportRefusal } from './call-refusals.ts';
-import { damageErrorOf } from './damaged-pages.ts';
+import { addressOf } from '../calls/call-address.ts';
+import { reportRefusal } from '../calls/call-refusals.ts';
+import { damageErrorOf } from '../calls/damaged-pages.ts';
+import { failCall, replyChunks, shortRequestBytes } from '../calls/responses.ts';
 import type { MemberContext } from './member-context.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { failCall, replyChunks, shortRequestBytes } from './responses.ts';
 
 /** A response that holds less memory is covered by the limit for open calls. */
 const uncountedBytesMax = shortRequestBytes;

@@ -10,16 +10,17 @@ import { concatBytes, copyBytes, equalBytes, messageOf } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
+import { failAtDamage } from '../calls/damaged-pages.ts';
+import { decodeRequest, failCall, replyMessage } from '../calls/responses.ts';
+import type { Digest } from '../contracts/member-deps.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { etcdVersion } from '../version.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { failAtDamage } from './damaged-pages.ts';
 import { type DowngradeSource, serveDowngrade } from './downgrade.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall, serveMethod } from './preconditions.ts';
+import { refuseUnlessServing, serveMethod } from './preconditions.ts';
 import { makeHeader } from './response-header.ts';
-import { decodeRequest, failCall, replyMessage } from './responses.ts';
-import { type Digest, SnapshotStreams } from './snapshot-streams.ts';
+import { SnapshotStreams } from './snapshot-streams.ts';
 
 export interface KeyValueHash {
   readonly hash: number;
@@ -58,7 +59,7 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
   /** Serves a method for administrators: rejects the call on a learner, and fails it when the handler rejects. */
   const serveAdmin = (path: string, handle: (call: UnaryCall, bytes: Uint8Array) => Promise<void>) => {
     server.registerUnary(path, (call, bytes) => {
-      if (refuseCall(call, member, false)) return;
+      if (refuseUnlessServing(call, member, false)) return;
       const request = member.access.isAuthEnabled ? copyBytes(bytes) : bytes;
       member.access.asAdmin(call, () => {
         handle(call, request).catch((error: unknown) => failUnexpectedly(call, member, error));
@@ -72,7 +73,7 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
     sha256: () => source.sha256(),
   });
   server.registerUnary(methods.Status.path, (call, bytes) => {
-    if (refuseCall(call, member, true)) return;
+    if (refuseUnlessServing(call, member, true)) return;
     const asksForInstance = equalBytes(bytes, instanceRequest);
     member.access.asUser(call, () => serveStatus(call, member, source, asksForInstance));
   });
@@ -106,7 +107,7 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
 }
 
 function serveSnapshot(call: StreamCall, member: MemberContext, snapshots: SnapshotStreams): void {
-  if (refuseCall(call, member, true)) return;
+  if (refuseUnlessServing(call, member, true)) return;
   call.onMessage(() => {});
   call.onEnd(() => {});
   member.access.asAdmin(call, () => {
@@ -180,13 +181,8 @@ function serveAlarm(
     return;
   }
   const proposal = canonicalEncoding(etcdserverpb.AlarmRequest, request, bytes);
-  access.propose(
-    call,
-    RequestField.alarm,
-    proposal,
-    outcome,
-    action === AlarmAction.GET ? access.checkUser : access.checkAdmin,
-  );
+  const permission = action === AlarmAction.GET ? access.checkUser : access.checkAdmin;
+  member.writes.admit({ call, field: RequestField.alarm, request: proposal, outcome, permission });
 }
 
 class AlarmOutcome extends CallOutcome<UnaryCall, MemberContext> {

@@ -1,10 +1,11 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { Clock, Logger, Refusals, SliceScheduler } from '@quorate/base';
+import type { Access } from '../auth/access.ts';
+import type { RequestSpans } from '../calls/request-spans.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
-import type { ServingState } from '../member/serving-state.ts';
-import type { Access } from './access.ts';
-import type { ProposalGate } from './proposal-gate.ts';
-import type { RequestSpans } from './request-spans.ts';
+import type { ServingState } from '../contracts/serving-state.ts';
+import type { CompatibilityCheck } from '../writes/compatibility-check.ts';
+import type { WritePipeline } from '../writes/write-pipeline.ts';
 
 interface OpenStream {
   readonly end: (symbol: ErrorSymbol) => void;
@@ -75,7 +76,8 @@ export interface MemberContext {
   readonly streams: OpenStreams;
   readonly serving: Pick<ServingState, 'kind' | 'problem' | 'keepsDamage'>;
   readonly access: Access;
-  readonly gate: ProposalGate;
+  readonly writes: WritePipeline;
+  readonly compatibility: CompatibilityCheck;
   readonly memory: MemoryBudget;
   /** The recorder of tracing spans. The value is undefined unless tracing is enabled. */
   readonly spans: RequestSpans | undefined;
@@ -86,8 +88,6 @@ export interface MemberContext {
   isLearner(): boolean;
   /** Returns the term of the last applied entry. */
   appliedTerm(): number;
-  /** Returns the number of this member's writes that have no result yet. */
-  pendingWrites(): number;
   /** Returns the current revision of the store. */
   revision(): number;
 }

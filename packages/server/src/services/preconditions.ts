@@ -1,7 +1,7 @@
 import type { Method } from '@quorate/api';
 import type { Call, GrpcServer, UnaryCall } from '@quorate/transport';
+import { decodeRequest, failCall } from '../calls/responses.ts';
 import type { MemberContext } from './member-context.ts';
-import { decodeRequest, failCall } from './responses.ts';
 
 /**
  * Another member could not answer these calls, or tools need them to find the other members. A renewal needs no disk.
@@ -15,7 +15,7 @@ const callsWhileStalled =
  * that ask for this member itself, and renewals.
  * @returns true when the call has been rejected.
  */
-export function refuseCall(call: Call, member: MemberContext, servedByLearner: boolean): boolean {
+export function refuseUnlessServing(call: Call, member: MemberContext, servedByLearner: boolean): boolean {
   if (!servedByLearner && member.isLearner()) {
     failCall(call, 'ErrGRPCNotSupportedForLearner');
     return true;
@@ -32,7 +32,7 @@ export function refuseCall(call: Call, member: MemberContext, servedByLearner: b
 }
 
 /**
- * Serves a unary method that a learner rejects. The handler gets only calls that pass {@link refuseCall} and decode.
+ * Serves a unary method that a learner rejects. The handler gets only calls that pass {@link refuseUnlessServing} and decode.
  */
 export function serveMethod<Request>(
   server: GrpcServer,
@@ -41,7 +41,7 @@ export function serveMethod<Request>(
   handle: (call: UnaryCall, request: Request, bytes: Uint8Array) => void,
 ): void {
   server.registerUnary(method.path, (call, bytes) => {
-    const request = refuseCall(call, member, false) ? undefined : decodeRequest(call, method.request, bytes);
+    const request = refuseUnlessServing(call, member, false) ? undefined : decodeRequest(call, method.request, bytes);
     if (request !== undefined) handle(call, request, bytes);
   });
 }
@@ -55,7 +55,7 @@ export function refuseStream(call: Call, member: MemberContext): boolean {
     failCall(call, 'ErrGRPCStopped');
     return true;
   }
-  return refuseCall(call, member, false);
+  return refuseUnlessServing(call, member, false);
 }
 
 /** Returns whether the client requires a member that knows its leader. */

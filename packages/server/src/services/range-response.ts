@@ -1,8 +1,8 @@
 import { writeField, writeVarint } from '@quorate/api';
 import { type Encoded, encodeField, inlineBytesMax, type RangeResult } from '@quorate/state-machine';
 import type { UnaryCall } from '@quorate/transport';
+import { replyBuffer, responseBuffer } from '../calls/responses.ts';
 import type { HeaderBytes } from './header-bytes.ts';
-import { replyBuffer, responseBuffer } from './responses.ts';
 
 function writeKeyValueHead(length: number, target: Uint8Array, at: number): number {
   target[at] = 0x12;

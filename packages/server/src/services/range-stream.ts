@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@quorate/api';
 import { Fifo, type Steps } from '@quorate/base';
 import { encodeField, KeyValueList, type MvccStore, type RangeReader } from '@quorate/state-machine';
 import type { StreamCall } from '@quorate/transport';
-import type { Recheck } from './access.ts';
+import type { Recheck } from '../auth/access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { LongResponse, type LongResponseDeps } from './long-response.ts';
 import { rangeParts } from './range-response.ts';

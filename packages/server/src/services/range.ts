@@ -10,17 +10,17 @@ import {
   type MvccStore,
 } from '@quorate/state-machine';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
+import type { Recheck } from '../auth/access.ts';
+import { failOrThrow } from '../calls/damaged-pages.ts';
+import { rangeAttributes, streamedRangeAttributes } from '../calls/request-spans.ts';
+import { decodeRequest, failCall } from '../calls/responses.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
-import type { Recheck } from './access.ts';
-import { failOrThrow } from './damaged-pages.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { LongResponse, type LongResponseDeps } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall } from './preconditions.ts';
+import { refuseUnlessServing } from './preconditions.ts';
 import { rangeParts, replyGet, replyShortRange } from './range-response.ts';
 import { streamRange } from './range-stream.ts';
-import { rangeAttributes, streamedRangeAttributes } from './request-spans.ts';
-import { decodeRequest, failCall } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of range requests, besides the member. */
@@ -64,7 +64,7 @@ function failsHealthProbe({ key, rangeEnd, serializable }: etcdserverpb.RangeReq
 
 function serveRange(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: RangeSource): void {
   const request = decodeRequest(call, etcdserverpb.RangeRequest, bytes);
-  if (request === undefined || refuseCall(call, member, request.serializable)) return;
+  if (request === undefined || refuseUnlessServing(call, member, request.serializable)) return;
   const symbol =
     member.serving.kind !== 'serving' && failsHealthProbe(request, member)
       ? 'ErrGRPCUnhealthy'
@@ -155,7 +155,7 @@ function readRange(
 
 function serveRangeStream(call: StreamCall, bytes: Uint8Array, member: MemberContext, source: RangeSource): void {
   const request = decodeRequest(call, etcdserverpb.RangeRequest, bytes);
-  if (request === undefined || refuseCall(call, member, false)) return;
+  if (request === undefined || refuseUnlessServing(call, member, false)) return;
   const symbol = checkRangeRequest(request) ?? checkRangeStreamRequest(request);
   if (symbol !== undefined) {
     failCall(call, symbol);

@@ -1,6 +1,6 @@
 import { type Call, metered, whenAvailable } from '@quorate/transport';
+import { failCall } from '../calls/responses.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
-import { failCall } from './responses.ts';
 
 /**
  * Runs `read` once this member has applied everything committed before, and the connection accepts the response. Fails

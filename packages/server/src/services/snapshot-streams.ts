@@ -2,15 +2,10 @@ import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
 import { allocateUnsafe, type Clock, copyBytes } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
-import { reportRefusal } from './call-refusals.ts';
+import { reportRefusal } from '../calls/call-refusals.ts';
+import { failCall } from '../calls/responses.ts';
+import type { Digest } from '../contracts/member-deps.ts';
 import { fieldLength } from './header-bytes.ts';
-import { failCall } from './responses.ts';
-
-/** A hash that is computed from several parts. */
-export interface Digest {
-  update(bytes: Uint8Array): void;
-  finish(): Uint8Array;
-}
 
 export interface SnapshotStreamsDeps {
   readonly clock: Clock;

@@ -9,79 +9,74 @@ import {
   isReadOnlyTxn,
   isSerializableTxn,
   putsDeletedKey,
-  type Quota,
   readTxn,
   type TxnResult,
   txnCost,
 } from '@quorate/state-machine';
 import type { UnaryCall } from '@quorate/transport';
+import { laterSpan, txnAttributes } from '../calls/request-spans.ts';
+import { decodeRequest, replyBuffer, responseBuffer, shortRequestBytes } from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
-import { admitWrite, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { enclosedResponse, enclosingTxn, hasSucceeded } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import { LongResponse, replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
-import { refuseCall } from './preconditions.ts';
+import { refuseUnlessServing } from './preconditions.ts';
 import type { RangeSource } from './range.ts';
-import { txnAttributes } from './request-spans.ts';
-import { decodeRequest, failCall, replyBuffer, responseBuffer, shortRequestBytes } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
 
 /** The dependencies of the key-value service, besides the member. */
 export interface KeyValueSource extends RangeSource {
-  readonly quota: Quota;
   readonly txnOpsMax: number;
-  /** Raises the NOSPACE alarm, unless it is raised already, and then fails the call. */
-  refuseForSpace(call: UnaryCall): void;
 }
 
 const { TxnRequest, TxnResponseRaw } = etcdserverpb;
 
 /** Serves KV.Txn. */
 export function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
-  if (refuseCall(call, member, false) || waitsForToken(call, bytes, member, source, serveTxn)) return;
+  if (refuseUnlessServing(call, member, false)) return;
   const { access } = member;
-  const denial = bytes.length > shortRequestBytes ? access.authorize(call, access.checkUser) : undefined;
-  if (denial !== undefined) {
-    failCall(call, denial, denial === 'ErrGRPCUserEmpty' ? 'request-without-user' : undefined);
-    return;
-  }
+  // Only a user may make the member decode a long transaction, whether it reads or writes.
+  if (access.isAuthEnabled && bytes.length > shortRequestBytes && !hasUser(call, bytes, member, source)) return;
   const request = decodeRequest(call, TxnRequest, bytes, source.txnOpsMax);
   if (request === undefined) return;
-  if (!source.quota.allows(txnCost(request))) {
-    source.refuseForSpace(call);
-    return;
-  }
   const symbol = checkTxnRequest(request, source.txnOpsMax);
-  if (symbol !== undefined) {
-    failCall(call, symbol);
-    return;
-  }
-  member.spans?.begin(call, 'txn', request, txnAttributes);
-  if (isReadOnlyTxn(request)) serveRead(call, request, bytes, member, source);
+  if (symbol !== undefined) member.writes.refuseInvalid(call, symbol, txnCost(request));
+  else if (isReadOnlyTxn(request)) serveRead(call, request, bytes, member, source);
   else serveWrite(call, request, bytes, member, source);
+}
+
+/** Returns false if the call has failed, or if it is served again after the entry of its token. */
+function hasUser(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): boolean {
+  let owned = bytes;
+  if (!member.access.waitForToken(call, () => serveTxn(call, owned, member, source)))
+    return member.access.identifyWriter(call, bytes.length) !== undefined;
+  owned = copyBytes(bytes);
+  return false;
 }
 
 function serveWrite(
   call: UnaryCall,
   request: etcdserverpb.TxnRequest,
   bytes: Uint8Array,
-  member: MemberContext,
+  { writes, access, compatibility, spans }: MemberContext,
   source: KeyValueSource,
 ): void {
-  const { access, gate } = member;
   const proposal = canonicalEncoding(TxnRequest, request, bytes);
-  const enclosing = enclosingTxn(request, proposal, gate.admitsOldReleases);
-  const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source);
-  if (!admitWrite(call, request, outcome, member, source.store)) return;
-  if (!putsDeletedKey(request)) {
-    access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
-    return;
-  }
-  const owned = copyBytes(enclosing ?? proposal);
-  const propose = () => access.propose(call, RequestField.txn, owned, outcome);
-  access.asUser(call, () => gate.unlessAffected(call, ['delete-and-put'], propose));
+  const enclosing = enclosingTxn(request, proposal, compatibility.admitsOldReleases);
+  const differs = putsDeletedKey(request);
+  writes.admit({
+    call,
+    field: RequestField.txn,
+    request: enclosing ?? proposal,
+    outcome: new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source),
+    quotaCost: txnCost(request),
+    beginSpan: spans && laterSpan(spans, call, 'txn', request, txnAttributes),
+    permission: differs ? access.checkUser : undefined,
+    reads: request,
+    differences: differs ? ['delete-and-put'] : undefined,
+  });
 }
 
 function serveRead(
@@ -92,6 +87,7 @@ function serveRead(
   source: KeyValueSource,
 ): void {
   const { access } = member;
+  member.spans?.begin(call, 'txn', request, txnAttributes);
   const mayReadNow = isSerializableTxn(request) || source.reads.isReadable();
   if (mayReadNow && !access.isAuthEnabled && isShort(request)) {
     const response = new LongResponse(source.responses, call);

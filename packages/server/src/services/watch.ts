@@ -2,13 +2,13 @@ import { AnyIdWatchRequest, type ErrorSymbol, errors, grpcStatusName, services, 
 import { copyBytes } from '@quorate/base';
 import type { WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
+import { reportRefusal } from '../calls/call-refusals.ts';
+import { type RequestSpan, type RequestSpans, watchAttributes } from '../calls/request-spans.ts';
+import { decodeRequest, failCall } from '../calls/responses.ts';
 import { meterOf } from '../load/request-meter.ts';
-import { reportRefusal } from './call-refusals.ts';
 import { LongResponse } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseStream } from './preconditions.ts';
-import { type RequestSpan, type RequestSpans, watchAttributes } from './request-spans.ts';
-import { decodeRequest, failCall } from './responses.ts';
 
 /**
  * Serves etcdserverpb.Watch: passes the client's requests to the watch hub and sends the hub's messages to the client.

@@ -13,9 +13,9 @@ import {
 } from '@quorate/gateway';
 import { encodeFamilies, type MetricsRegistry } from '@quorate/telemetry';
 import { type GrpcServer, GrpcStatusError, metadataOf, type Peer, type RequestMetadata } from '@quorate/transport';
+import { requestFieldsMax } from '../calls/responses.ts';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
-import { requestFieldsMax } from '../services/responses.ts';
 import { loadDashboard } from './dashboard-files.ts';
 import { commandLine, processVariables, profileCpu, profileHeap } from './process-debug.ts';
 

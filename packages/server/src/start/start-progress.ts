@@ -1,6 +1,6 @@
 import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
-import type { StartStep } from '../member/start-step.ts';
+import type { StartStep } from '../contracts/start-step.ts';
 
 /** A shorter start reports nothing. */
 export const reportEveryMs = 5_000;

@@ -6,7 +6,7 @@ import { noPeers } from '@quorate/replica/core';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { type PasswordHashing, Passwords } from '../auth/passwords.ts';
 import { SimpleTokens } from '../auth/simple-tokens.ts';
-import type { MemberDeps } from '../member/member-deps.ts';
+import type { MemberDeps } from '../contracts/member-deps.ts';
 import { noNames } from '../membership/bootstrap/testing/peers.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
 

@@ -65,7 +65,7 @@ export const autopilotModel = [
     name: 'former leader forwards its decision',
     why: 'The next leader executes a membership change that the former leader chose with outdated information.',
     detectedAt: 1,
-    edits: [edit('member/make-autopilot.js', 'proposeOnce(change, term,', 'proposeOnce(change, undefined,')],
+    edits: [edit('member/build/autopilot.js', 'proposeOnce(change, term,', 'proposeOnce(change, undefined,')],
   },
   {
     name: 'repairs overlap',

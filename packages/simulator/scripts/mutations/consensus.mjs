@@ -106,8 +106,8 @@ export const consensus = [
     detectedAt: 168,
     edits: [
       edit(
-        'member/make-replica.js',
-        'new RequestIds(storage.memberId, deps.clock.wallMs())',
+        'member/build/replication.js',
+        'new RequestIds(storage.memberId, clock.wallMs())',
         'new RequestIds(storage.memberId, 0)',
       ),
     ],
@@ -118,7 +118,7 @@ export const consensus = [
     seeds: 20,
     detectedAt: 2,
     edits: [
-      edit('member/make-replica.js', 'new RequestIds(storage.memberId, deps.clock.wallMs())', 'new RequestIds(0n, 0)'),
+      edit('member/build/replication.js', 'new RequestIds(storage.memberId, clock.wallMs())', 'new RequestIds(0n, 0)'),
     ],
   },
 ];

@@ -128,6 +128,6 @@ export const watches = [
     why: 'The watches read the old database, which gets no more changes.',
     seeds: 20,
     detectedAt: 5,
-    edits: [edit('member/member-parts.js', 'hub.restore(state.store);', '')],
+    edits: [edit('member/build/requests.js', 'hub.restore(state.store);', '')],
   },
 ];

@@ -10,6 +10,7 @@ import { MetricsRegistry } from '@quorate/telemetry';
 import { SimpleTokens } from '../../auth/simple-tokens.ts';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
+import type { MemberDeps } from '../../contracts/member-deps.ts';
 import {
   type CallSettings,
   recordingLogger,
@@ -19,7 +20,6 @@ import {
 import { memberDeps } from '../../testing/member-deps.ts';
 import { etcdVersion } from '../../version.ts';
 import type { Member } from '../member.ts';
-import type { MemberDeps } from '../member-deps.ts';
 import { openPilotedMember, type PilotedMemberDeps } from '../open-piloted-member.ts';
 
 export interface TimedSettings {

@@ -5,7 +5,7 @@ import { type Backend, type BackendOptions, openBackend } from '@quorate/storage
 import { formatDuration } from '@quorate/text-formats';
 import { batchIntervalMsDefault, type MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
-import type { MemberDeps, PartDeps } from '../../member/member-deps.ts';
+import type { MemberDeps, PartDeps } from '../../contracts/member-deps.ts';
 
 export type DatabaseDeps = Pick<
   MemberDeps,

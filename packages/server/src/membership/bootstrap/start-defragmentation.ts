@@ -1,6 +1,6 @@
 import { humanBytes } from '@quorate/base';
 import { type Backend, databaseSizeFields } from '@quorate/storage';
-import type { MemberDeps } from '../../member/member-deps.ts';
+import type { MemberDeps } from '../../contracts/member-deps.ts';
 import { findNoSpace } from '../../space/find-no-space.ts';
 
 /** Defragments the database before the member starts if that frees at least `thresholdBytes`. 0 disables it. */

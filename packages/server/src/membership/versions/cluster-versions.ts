@@ -3,7 +3,7 @@ import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/co
 import { compareVersions } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 import { minorVersion } from '../../version.ts';
 import type { Candidate } from '../instance/candidate.ts';
 import { Publisher, type PublisherDeps } from '../publisher.ts';
@@ -31,6 +31,7 @@ export class ClusterVersions implements MemberPart {
   private readonly storage: StorageVersion;
   /** The last term in which this member was the leader and has applied an entry of that term. */
   private ledTerm = 0;
+  private isPublishing = false;
 
   constructor(deps: ClusterVersionsDeps, config: MemberConfig & { readonly requestTimeoutMs: number }) {
     this.deps = deps;
@@ -84,7 +85,7 @@ export class ClusterVersions implements MemberPart {
       this.ledTerm = term;
       this.monitor.firstCommitInTerm();
     }
-    this.maybePublish(leader);
+    if (!this.isPublishing) this.maybePublish(leader);
   }
 
   logCompleted({ leader }: RaftStatus): void {
@@ -92,7 +93,7 @@ export class ClusterVersions implements MemberPart {
   }
 
   private maybePublish(leader: bigint): void {
-    if (leader !== 0n && this.deps.mayPublish()) this.publisher.leaderKnown();
+    if (leader !== 0n && this.deps.mayPublish()) this.isPublishing = this.publisher.leaderKnown();
   }
 
   clusterVersionChanged(previous: string | undefined, version: string): void {

@@ -1,7 +1,7 @@
 import { type DifferenceId, encodeByteText, hasDifference, knownDifferences } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
 import { type Cluster, compareVersions, type Divergence, memberIdText } from '@quorate/state-machine';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 import { isOldVersion } from './cluster-version.ts';
 import type { MemberRelease, MemberReleases } from './member-releases.ts';
 

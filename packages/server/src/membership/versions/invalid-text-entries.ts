@@ -1,6 +1,6 @@
 import type { AppliedEntries, RaftStatus, Snapshotter } from '@quorate/replica/core';
 import type { AuthStore } from '@quorate/state-machine';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 
 export interface InvalidTextEntriesDeps {
   readonly auth: Pick<AuthStore, 'isEnabled' | 'records'>;

@@ -2,7 +2,7 @@ import { type DifferenceId, etcdVersion, hasDifference, mayHaveDifference } from
 import type { Clock } from '@quorate/base';
 import type { PeerVersion } from '@quorate/rafthttp';
 import { type Cluster, compareVersions, isStarted, type MemberInfo, memberIdText } from '@quorate/state-machine';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 import { withoutPatch } from './cluster-version.ts';
 import { oldestVersionOf } from './entry-form.ts';
 import { pollVersions, type VersionPollDeps } from './member-versions.ts';

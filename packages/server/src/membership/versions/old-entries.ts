@@ -1,7 +1,7 @@
 import { mayHaveDifference } from '@quorate/api';
 import type { AppliedEntries, RaftStatus, Snapshotter } from '@quorate/replica/core';
 import type { AuthStore, Cluster } from '@quorate/state-machine';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 import { isOldVersion } from './cluster-version.ts';
 
 export interface OldEntriesDeps {

@@ -11,7 +11,7 @@ import {
   type StreamHandler,
   type UnaryHandler,
 } from '@quorate/transport';
-import { addressOf } from '../call-address.ts';
+import { addressOf } from '../../calls/call-address.ts';
 import { ShownRanges, shownLengthMax, tryDecode } from './request-keys.ts';
 import { subjectOf } from './request-subject.ts';
 

@@ -1,6 +1,6 @@
 import { AnyIdWatchRequest, decodeUtf8, encodeBase64, etcdserverpb, type MessageCodec, services } from '@quorate/api';
 import { boundedText } from '@quorate/base';
-import { decodeRequest } from '../responses.ts';
+import { decodeRequest } from '../../calls/responses.ts';
 
 /** A range of keys as text: UTF-8, or base64 with the prefix `base64:`. */
 export interface ShownRange {

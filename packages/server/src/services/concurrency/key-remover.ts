@@ -2,7 +2,7 @@ import { decodeStored, etcdserverpb } from '@quorate/api';
 import { backoffMs, type Clock, copyBytes, type Logger, type Random, withTimeout } from '@quorate/base';
 import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import { Cancellation } from '@quorate/transport';
-import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberPart } from '../../contracts/member-part.ts';
 import type { MemberReleases } from '../../membership/versions/member-releases.ts';
 import { type Proposals, proposeRequest, RequestField } from '../../replica/proposals.ts';
 import { enclosingTxn } from '../enclosing-txn.ts';

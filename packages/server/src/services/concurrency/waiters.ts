@@ -1,6 +1,6 @@
 import type { Connection } from '@quorate/replica/core';
 import type { Call } from '@quorate/transport';
-import { connectionOf } from '../call-address.ts';
+import { connectionOf } from '../../calls/call-address.ts';
 
 /** A waiter has a watch, local calls and promises. */
 const waiterBytes = 16 * 1024;

@@ -1,5 +1,5 @@
 import type { Attributes } from '@opentelemetry/api';
-import type { SpanAttributes } from '../../services/request-spans.ts';
+import type { SpanAttributes } from '../../calls/request-spans.ts';
 
 /**
  * These attributes of spans are 64-bit integers. OpenTelemetry's library does not support them, so they are texts

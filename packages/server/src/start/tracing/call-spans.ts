@@ -28,7 +28,7 @@ import {
   type RequestSpans,
   type SpanAttributes,
   spanTextLengthMax,
-} from '../../services/request-spans.ts';
+} from '../../calls/request-spans.ts';
 import { toAttributes } from './attributes.ts';
 
 const propagator = new W3CTraceContextPropagator();

@@ -4,7 +4,7 @@ import { ExportResultCode } from '@opentelemetry/core';
 import { type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
 import { etcdserverpb } from '@quorate/api';
 import { MetricsRegistry } from '@quorate/telemetry';
-import { rangeAttributes, spanTextLengthMax } from '../../services/request-spans.ts';
+import { rangeAttributes, spanTextLengthMax } from '../../calls/request-spans.ts';
 import { spanQueue } from './span-queue.ts';
 
 test('spans that do not fit into the queue and spans of a failed batch are counted', async () => {

@@ -1,0 +1,128 @@
+import { readBarrier } from '@quorate/replica/core';
+import { makeMemberId } from '@quorate/state-machine';
+import { fixedPeerUrls } from '../../config/any-port.ts';
+import { CopyCheck } from '../../membership/address/copy-check.ts';
+import { otherListedUrls } from '../../membership/address/other-listed-urls.ts';
+import { ClusterPeers } from '../../membership/cluster-peers.ts';
+import { enableInitialAuth } from '../../membership/initial-auth.ts';
+import { compareMembers } from '../../membership/instance/compare-members.ts';
+import { InstanceHandler } from '../../membership/instance/instance-handler.ts';
+import { InstanceMonitor } from '../../membership/instance/instance-monitor.ts';
+import { hasLeaderEntries } from '../../membership/instance/open-instance.ts';
+import { OtherHistories } from '../../membership/instance/other-histories.ts';
+import { MembershipChanges } from '../../membership/membership-changes.ts';
+import type { PublisherDeps } from '../../membership/publisher.ts';
+import { ClusterVersions } from '../../membership/versions/cluster-versions.ts';
+import { DivergenceReports } from '../../membership/versions/divergence-reports.ts';
+import { InvalidTextEntries } from '../../membership/versions/invalid-text-entries.ts';
+import { MemberReleases } from '../../membership/versions/member-releases.ts';
+import { versionPollTimeoutMs } from '../../membership/versions/member-versions.ts';
+import { OldEntries } from '../../membership/versions/old-entries.ts';
+import { makeLostLogGuard } from './lost-log-guard.ts';
+import type { PartContext } from './part-context.ts';
+import type { ReplicationParts } from './replication.ts';
+
+export type ClusterParts = Readonly<ReturnType<typeof buildCluster>>;
+
+/** Builds the parts that know the other members: their addresses, their releases and their histories. */
+export function buildCluster(context: PartContext, { snapshotter, policy }: ReplicationParts) {
+  const { config, storage, instance, replica, memberId, cluster, firstPeers } = context;
+  const activeSince = (id: bigint) => replica.network.activeSince(id);
+  const releases = new MemberReleases({ ...context, activeSince }, versionPollTimeoutMs(config));
+  const peers = new ClusterPeers(context);
+  const matchOf = (id: bigint) => replica.matchOf(id);
+  const changes = new MembershipChanges({ ...context, network: { activeSince }, matchOf }, config);
+
+  const history = historyOf(context);
+  const firstUrls = firstPeers.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
+  /** Asks the members at these peer URLs, and by default the other listed members, whose data is newer. */
+  const compare = (urls: readonly string[] = cluster.members.length > 0 ? otherListedUrls(history) : firstUrls) =>
+    compareMembers(history, urls, config.electionMs);
+  const lostLogGuard = makeLostLogGuard(context, async () => (await compare()).evidence);
+
+  const versions = new ClusterVersions(
+    {
+      ...context,
+      snapshotter,
+      isLeader: () => replica.isLeader,
+      firstCandidate: () => instance.firstCandidate(),
+      mayPublish: () => lostLogGuard.isComplete,
+      prepare: initialAuthOf(context),
+    },
+    config,
+  );
+  const divergences = new DivergenceReports({ ...context, releases, caughtUp: versions.published });
+  for (const [index, divergence] of storage.doubtfulEntries ?? []) divergences.entryDiverged(divergence, index);
+  return {
+    ...{ releases, peers, changes, compare, lostLogGuard, versions, divergences },
+    ...buildIdentity(history, versions),
+    oldEntries: new OldEntries({ ...context, snapshotter, canSave: (index) => policy.canSave(index) }),
+    invalidTexts: new InvalidTextEntries({ ...context, snapshotter }),
+  };
+}
+
+/** Returns the member as the comparisons of histories see it. */
+function historyOf(context: PartContext) {
+  const { state, replica, raftStorage, appliedIndex } = context;
+  return {
+    ...context,
+    // After a start the database is ahead of the entries that raft has replayed.
+    appliedIndex: () => Math.max(appliedIndex(), state.backend.consistentIndex),
+    replayedIndex: appliedIndex,
+    raft: replica,
+    revision: () => state.store.currentRevision,
+    lastEntry: () => ({ index: raftStorage.lastIndex(), term: raftStorage.term(raftStorage.lastIndex()) }),
+    catchUp: async () => (await readBarrier(replica)) === undefined,
+  };
+}
+
+/** Builds the parts that exchange the instance id with other members, and that find a copy of this member. */
+function buildIdentity(member: ReturnType<typeof historyOf>, versions: ClusterVersions) {
+  const { config, instance, replica, raftStorage } = member;
+  const instanceMonitor = new InstanceMonitor(
+    {
+      ...member,
+      others: new OtherHistories(member),
+      propose: (candidate) => versions.proposeCandidate(candidate),
+      isConnected: (id) => replica.network.activeSince(id) !== undefined,
+      hasFollowed: () => hasLeaderEntries(raftStorage),
+    },
+    config,
+  );
+  void versions.published.then(async () => {
+    instance.caughtUp(member.replayedIndex());
+    await instance.whenSaved();
+    instanceMonitor.hurry();
+    if (instance.record.restoredRevision === undefined) return;
+    // The log reports its own failure.
+    await replica.whenLogDurable().then(
+      () => instance.logHasGrown(),
+      () => {},
+    );
+  });
+  const copyCheck = new CopyCheck(member, {
+    electionMs: config.electionMs,
+    advertisedUrls: fixedPeerUrls(config),
+    listenUrls: config.listenPeerUrls.map(({ href }) => href),
+    clientUrls: config.advertiseClientUrls.map(({ href }) => href),
+  });
+  void versions.published.then(() => copyCheck.served());
+  const instanceHandler = new InstanceHandler({ ...member, monitor: instanceMonitor, copyCheck }, config);
+  return { instanceMonitor, copyCheck, instanceHandler };
+}
+
+/** Returns the step that enables authentication in a new cluster, if the member is configured for that. */
+function initialAuthOf(context: PartContext): PublisherDeps['prepare'] {
+  const { config, instance, replica, store, initialRootPassword: rootPassword } = context;
+  if (rootPassword === undefined) return undefined;
+  const ownUrls = config.initialCluster.get(config.name) ?? [];
+  const deps = {
+    ...context,
+    rootPassword,
+    catchUp: () => readBarrier(replica),
+    isFounder: context.memberId === makeMemberId(context.sha1, ownUrls, config.initialClusterToken),
+    isRestored: () => ['restored', 'forced'].includes(instance.current.origin),
+    hasKeys: () => store().currentRevision > 1,
+  };
+  return (form) => enableInitialAuth(deps, form);
+}
