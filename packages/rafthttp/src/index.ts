@@ -32,11 +32,11 @@ export {
   type RaftPeerSource,
   type WaitingPeerSource,
 } from './peer-source.ts';
-export { storeErrorText } from './protocol/error-text.ts';
-export { makeWaitingHandler } from './routes/json-routes.ts';
 export {
   type ListeningPeerTransport,
   makePeerTransport,
   type PeerTransportDeps,
   type PeerTransportOptions,
-} from './transport/peer-transport.ts';
+} from './peer-transport.ts';
+export { storeErrorText } from './protocol/error-text.ts';
+export { makeWaitingHandler } from './routes/json-routes.ts';

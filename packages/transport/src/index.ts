@@ -15,6 +15,7 @@ export type { UnaryCallback } from './client/unary-client-call.ts';
 export type { Compress, Decompress, DecompressFailure } from './grpc/compression.ts';
 export { base64Encode, emptyMetadata, Metadata } from './grpc/metadata.ts';
 export { GrpcStatus, GrpcStatusError, grpcStatusNames } from './grpc/status.ts';
+export { createGrpcServer, type GrpcServer, type GrpcServerDeps } from './grpc-server.ts';
 export type { HeaderField } from './hpack/header-field.ts';
 export { HpackDecoder } from './hpack/hpack-decoder.ts';
 export {
@@ -45,7 +46,6 @@ export type {
   UnaryCall,
   UnaryHandler,
 } from './server/calls.ts';
-export { createGrpcServer, type GrpcServer, type GrpcServerDeps } from './server/grpc-server.ts';
 export type { HttpFallback, HttpRequest, HttpResponse } from './server/http-fallback.ts';
 export { metered } from './server/metered.ts';
 export { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from './server/observed-call.ts';

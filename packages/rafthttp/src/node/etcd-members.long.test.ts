@@ -19,9 +19,9 @@ import { TlsMaterial } from '@quorate/tls/node';
 import { Authority, CertificateFolder, tlsSettings } from '@quorate/tls/testing';
 import { makePeerClient } from '../client/http-peer-client.ts';
 import type { PeerDialer } from '../peer-http.ts';
+import { type ListeningPeerTransport, makePeerTransport } from '../peer-transport.ts';
 import { type Bootstrap, makeBootstrap } from '../testing/bootstrap.ts';
 import { RaftMember } from '../testing/raft-member.ts';
-import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
 import { NodePeerDialer } from './node-peer-dialer.ts';
 import { listenPeers, type PeerListener } from './peer-listener.ts';
 

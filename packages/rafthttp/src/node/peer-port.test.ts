@@ -16,10 +16,10 @@ import { NodeClock } from '@quorate/base/node';
 import { createMessage, MessageType } from '@quorate/raft';
 import { encodeMessage } from '../codec/message-codec.ts';
 import { encodeSizedMessage } from '../codec/message-stream-codec.ts';
+import { type ListeningPeerTransport, makePeerTransport } from '../peer-transport.ts';
 import { implementationName, PeerHeader } from '../protocol/headers.ts';
 import { encodeRenewRequests, encodeRenewResponses } from '../protocol/lease-codec.ts';
 import { RecordingSource } from '../testing/recording-source.ts';
-import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
 import { NodePeerDialer } from './node-peer-dialer.ts';
 import { listenPeers, type PeerListener } from './peer-listener.ts';
 

@@ -12,10 +12,10 @@ import type { TlsSettings } from '@quorate/tls';
 import { selfSignedFiles, TlsMaterial } from '@quorate/tls/node';
 import { Authority, CertificateFolder, tlsSettings } from '@quorate/tls/testing';
 import type { PeerLimits } from '../peer-limits.ts';
+import { type ListeningPeerTransport, makePeerTransport } from '../peer-transport.ts';
 import { makeBootstrap } from '../testing/bootstrap.ts';
 import { RaftMember } from '../testing/raft-member.ts';
 import { countedSnapshot, RecordingSource } from '../testing/recording-source.ts';
-import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
 import { NodePeerDialer } from './node-peer-dialer.ts';
 import { listenPeers, type PeerListener } from './peer-listener.ts';
 

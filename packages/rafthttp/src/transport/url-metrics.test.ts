@@ -4,9 +4,9 @@ import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { MetricsRegistry } from '@quorate/telemetry';
 import { defaultPeerLimits } from '../peer-limits.ts';
+import { makePeerTransport } from '../peer-transport.ts';
 import { FakeNetwork } from '../testing/fake-network.ts';
 import { RecordingSource } from '../testing/recording-source.ts';
-import { makePeerTransport } from './peer-transport.ts';
 
 test('a peer is reachable while a probe succeeds at one of its current URLs', async (t) => {
   const clock = new ManualClock();

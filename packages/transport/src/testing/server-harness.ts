@@ -9,11 +9,11 @@ import {
   silentLogger,
 } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { createGrpcServer, type GrpcServer } from '../grpc-server.ts';
 import type { HeaderField } from '../hpack/header-field.ts';
 import { HpackDecoder } from '../hpack/hpack-decoder.ts';
 import { FrameType } from '../http2/constants.ts';
 import type { StreamCall, UnaryCall } from '../server/calls.ts';
-import { createGrpcServer, type GrpcServer } from '../server/grpc-server.ts';
 import type { HttpFallback } from '../server/http-fallback.ts';
 import type { GrpcServerSettings } from '../server/server-options.ts';
 import { CapturedStream } from './captured-stream.ts';

@@ -10,20 +10,20 @@ import {
   SliceScheduler,
   type Timer,
 } from '@quorate/base';
-import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
-import { GrpcStatus } from '../grpc/status.ts';
-import type { ByteStream } from '../http2/byte-stream.ts';
-import { FlushScheduler } from '../http2/flush-scheduler.ts';
-import { StreamBytes } from '../http2/stream-bytes.ts';
-import type { LocalCall } from '../local/local-call.ts';
-import { LocalClient } from '../local/local-client.ts';
-import type { GrpcType, StreamHandler, UnaryHandler } from './calls.ts';
-import { EndedCalls } from './ended-calls.ts';
-import type { HttpFallback } from './http-fallback.ts';
-import { Route, RouteTable } from './route.ts';
-import { ServerConnection, type ServerShared } from './server-connection.ts';
-import { completeServerOptions, type GrpcServerOptions, type GrpcServerSettings } from './server-options.ts';
-import { SharedMemory } from './shared-memory.ts';
+import { DeadlineWheel } from './grpc/deadline-wheel.ts';
+import { GrpcStatus } from './grpc/status.ts';
+import type { ByteStream } from './http2/byte-stream.ts';
+import { FlushScheduler } from './http2/flush-scheduler.ts';
+import { StreamBytes } from './http2/stream-bytes.ts';
+import type { LocalCall } from './local/local-call.ts';
+import { LocalClient } from './local/local-client.ts';
+import type { GrpcType, StreamHandler, UnaryHandler } from './server/calls.ts';
+import { EndedCalls } from './server/ended-calls.ts';
+import type { HttpFallback } from './server/http-fallback.ts';
+import { Route, RouteTable } from './server/route.ts';
+import { ServerConnection, type ServerShared } from './server/server-connection.ts';
+import { completeServerOptions, type GrpcServerOptions, type GrpcServerSettings } from './server/server-options.ts';
+import { SharedMemory } from './server/shared-memory.ts';
 
 export interface GrpcServerDeps {
   readonly clock: Clock;

@@ -1,18 +1,18 @@
 import { checkPeerUrls, etcdVersion } from '@quorate/api';
 import { type Clock, type Logger, type Metrics, noMetrics, RateLimitedLogger } from '@quorate/base';
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
-import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
-import { defaultPeerLimits, type PeerLimits } from '../peer-limits.ts';
-import { isMisdirected, type MemberPeerSource, type PeerTransport, type RaftPeerSource } from '../peer-source.ts';
-import { decodeUrls, PeerHeader, type ReadHeader } from '../protocol/headers.ts';
-import { makePeerRoutes } from '../routes/peer-routes.ts';
-import { Peer, Remote } from './peer.ts';
-import type { PeerContext } from './peer-context.ts';
-import { PeerMetrics } from './peer-metrics.ts';
-import { isForRaft, type PeerRegistry } from './peer-registry.ts';
-import { Reports } from './reports.ts';
-import type { StreamKind } from './stream-kind.ts';
-import { UrlMetrics } from './url-metrics.ts';
+import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from './peer-http.ts';
+import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts';
+import { isMisdirected, type MemberPeerSource, type PeerTransport, type RaftPeerSource } from './peer-source.ts';
+import { decodeUrls, PeerHeader, type ReadHeader } from './protocol/headers.ts';
+import { makePeerRoutes } from './routes/peer-routes.ts';
+import { Peer, Remote } from './transport/peer.ts';
+import type { PeerContext } from './transport/peer-context.ts';
+import { PeerMetrics } from './transport/peer-metrics.ts';
+import { isForRaft, type PeerRegistry } from './transport/peer-registry.ts';
+import { Reports } from './transport/reports.ts';
+import type { StreamKind } from './transport/stream-kind.ts';
+import { UrlMetrics } from './transport/url-metrics.ts';
 
 /** The dependencies of `makePeerTransport`. */
 export interface PeerTransportDeps {
