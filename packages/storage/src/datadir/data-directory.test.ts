@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { hasCode, type LogFields, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { scratchDir } from '@quorate/harness';
-import { DataDirectory, hasMemberData } from './data-directory.ts';
+import { hasMemberData } from '../wal/read-wal.ts';
+import { DataDirectory } from './data-directory.ts';
 import { layoutOf } from './layout.ts';
 
 test('the data directory has the layout of etcd', () => {

@@ -10,7 +10,6 @@ import {
   parentOf,
   reasonOf,
 } from '@quorate/base';
-import { walExists } from '../wal/read-wal.ts';
 import { type DirectoryUse, type LockWait, lockDirectory } from './directory-lock.ts';
 import { type DataDirectoryLayout, restoreDirectoryName } from './layout.ts';
 import { recoverReplacedFile } from './replace-file.ts';
@@ -93,13 +92,6 @@ export class DataDirectory {
   close(): Promise<void> {
     return this.held.close();
   }
-}
-
-/**
- * Tells whether a member has used the directory before: a log exists. The configured initial cluster is ignored then.
- */
-export function hasMemberData(deps: Pick<DataDirectoryDeps, 'disk'>, layout: DataDirectoryLayout): Promise<boolean> {
-  return walExists(deps, layout.wal);
 }
 
 /** Creates the directory with its parents, durably, and checks with a file `.touch` that it is writable. */

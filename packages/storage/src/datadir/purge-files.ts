@@ -1,6 +1,4 @@
-import type { WalDeps } from '../wal/types.ts';
-
-type FileDeps = Pick<WalDeps, 'disk' | 'logger'>;
+import type { DataDirectoryDeps } from './data-directory.ts';
 
 /**
  * Removes files that are no longer needed and logs `message` for each. A file that cannot be removed does not stop the
@@ -8,7 +6,7 @@ type FileDeps = Pick<WalDeps, 'disk' | 'logger'>;
  * @returns the names of the removed files.
  */
 export async function removeFiles(
-  { disk, logger }: FileDeps,
+  { disk, logger }: DataDirectoryDeps,
   directory: string,
   names: readonly string[],
   message: string,
@@ -33,7 +31,7 @@ export async function removeFiles(
  * @returns the names of the removed files.
  */
 export async function purgeFiles(
-  deps: FileDeps,
+  deps: DataDirectoryDeps,
   directory: string,
   suffix: string,
   countMax: number,

@@ -1,3 +1,2 @@
-export * from './backup-file.ts';
 export * from './snapshot-codec.ts';
 export * from './snapshot-store.ts';

@@ -1,5 +1,6 @@
 import { assert, findDamage, hasCode, messageOf } from '@quorate/base';
-import { copyFile } from '../snap/backup-file.ts';
+import { copyFile } from '../backup-file.ts';
+import type { DataDirectoryLayout } from '../datadir/layout.ts';
 import { decodeEntry, decodeHardState, decodeWalMetadata, decodeWalSnapshot } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type ReadEnd, RecordReader, type RecordView } from './record-reader.ts';
@@ -33,6 +34,13 @@ const copyShareMax = 1 / 4;
 export async function walExists({ disk }: Pick<WalDeps, 'disk'>, directory: string): Promise<boolean> {
   if (!(await disk.exists(directory))) return false;
   return (await disk.list(directory)).some((name) => name.endsWith('.wal'));
+}
+
+/**
+ * Tells whether a member has used the directory before: a log exists. The configured initial cluster is ignored then.
+ */
+export function hasMemberData(deps: Pick<WalDeps, 'disk'>, layout: DataDirectoryLayout): Promise<boolean> {
+  return walExists(deps, layout.wal);
 }
 
 /**

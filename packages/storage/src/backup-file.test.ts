@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { WatchedDisk } from '../testing/watched-disk.ts';
 import { copyFile, copySnapshot, verifySnapshotDigest } from './backup-file.ts';
+import { WatchedDisk } from './testing/watched-disk.ts';
 
 function sha256() {
   const hash = createHash('sha256');
