@@ -291,3 +291,6 @@ export interface Scenario {
 export function electionMsOf({ flags }: Scenario): number {
   return Number(flags[0]?.findLast((flag) => flag.startsWith('--election-timeout='))?.split('=')[1] ?? 1_000);
 }
+
+/** The flag that limits the size of databases. */
+export const quotaFlag = 'quota-backend-bytes';

@@ -2,10 +2,10 @@ import { etcdserverpb, type healthpb, type Method, services } from '@quorate/api
 import type { Random } from '@quorate/base';
 import { pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
-import { keyPrefix } from '../clients/key-space.ts';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { keyPrefix } from '../key-space.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 const settings = { timeoutMs: 2_000 };
 const retryMs = 200;

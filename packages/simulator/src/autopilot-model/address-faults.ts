@@ -1,5 +1,5 @@
 import { between, chance, pick } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { type Image, memberDirectory, readImage, writeImage } from './disk-image.ts';
 import { disturbanceMsMax, type PilotedCluster } from './piloted-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { latin1FromBytes, latin1ToBytes, type MemoryDisk, nextBelow } from '@quorate/base';
 import { between, chance, pick } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { databaseOf, removeStamps } from '../faults/corrupt-files.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { type Image, memberDirectory, readImage, writeImage } from './disk-image.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';
 

@@ -1,5 +1,5 @@
 import type { MemoryDisk } from '@quorate/base';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 /** The files of a member, by their paths within its directory. */
 export type Image = ReadonlyMap<string, Uint8Array>;

@@ -1,7 +1,7 @@
 import { latin1FromBytes, latin1ToBytes, type Random } from '@quorate/base';
 import { between, chance, pick, type SimulatedDisk, sourceOf } from '@quorate/simulated-io';
 import { SimulatedCluster, type SimulationDeps } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { defaultScenario } from '../scenario-file.ts';
 import { History } from './history.ts';
 

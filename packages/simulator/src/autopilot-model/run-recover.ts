@@ -4,7 +4,7 @@ import { planRecovery } from '@quorate/recovery';
 import { chance } from '@quorate/simulated-io';
 import { MemberRecovery, type MemberRecoveryDeps, type MemberRecoveryOptions } from 'quorate/parts';
 import { RpcClient } from '../clients/rpc-client.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';
 
 const { MemberAdd, MemberRemove } = services.Cluster.methods;

@@ -1,7 +1,7 @@
 import { concatBytes, nextBelow } from '@quorate/base';
 import { between, chance, pick, type SimulatedDisk, sourceOf, steadyClock } from '@quorate/simulated-io';
 import { instancePath, layoutOf, readInstanceRecord, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';
 import { rotHeader } from './data-faults.ts';
 import { History } from './history.ts';

@@ -1,6 +1,6 @@
 import { latin1FromBytes } from '@quorate/base';
-import { keyPrefix } from '../clients/key-space.ts';
 import type { History, Violation } from '../history/history.ts';
+import { keyPrefix } from '../key-space.ts';
 import { checkHeaders } from './headers.ts';
 import { checkKeyValueOrder } from './key-value-order.ts';
 import { checkMirrors } from './mirrors.ts';

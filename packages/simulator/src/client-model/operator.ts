@@ -4,7 +4,7 @@ import { between, chance, pick, sourceOf, steadyClock } from '@quorate/simulated
 import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
 import { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';
 import type { Scenario } from '../scenario.ts';
 import { ChangeLog, dataPrefix } from './change-log.ts';

@@ -3,7 +3,7 @@ import { type CancelSignal, Client, EtcdError } from '@quorate/client';
 import { chance, exponential, pick, SimulatedClock } from '@quorate/simulated-io';
 import { ClientProcess } from '../clients/client-process.ts';
 import { SimulatedChannel } from '../clients/simulated-channel.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { Model } from './model.ts';
 
 /** Pure code is compiled without the types of the platform. */

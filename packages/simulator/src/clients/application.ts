@@ -1,11 +1,11 @@
 import { latin1FromBytes, nextBelow, utf8ToBytes } from '@quorate/base';
 import { bytes, Client, EtcdError, type Lock, type Mirror, op } from '@quorate/client';
 import { chance, exponential, SimulatedClock } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { GuardedWrite, MirrorView } from '../history/history.ts';
+import { keyPrefix, keyPrefixEnd } from '../key-space.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientProcess } from './client-process.ts';
-import { keyPrefix, keyPrefixEnd } from './key-space.ts';
 import { SimulatedChannel } from './simulated-channel.ts';
 
 export interface ApplicationDeps extends Omit<ClientDeps<GuardedWrite>, 'rpc'> {

@@ -1,6 +1,6 @@
 import type { Random } from '@quorate/base';
 import type { Network } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { RpcClient } from './rpc-client.ts';
 
 /** The dependencies of every kind of client. */

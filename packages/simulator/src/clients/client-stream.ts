@@ -1,7 +1,7 @@
 import type { Method } from '@quorate/api';
 import type { Network } from '@quorate/simulated-io';
 import { GrpcStatus, type LocalStream, type RequestMetadata } from '@quorate/transport';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 /** The time until both ends detect a broken connection. */
 const brokenAfterMs = 200;

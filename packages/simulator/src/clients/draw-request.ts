@@ -2,8 +2,8 @@ import { etcdserverpb } from '@quorate/api';
 import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
 import { chance, pick } from '@quorate/simulated-io';
 import type { KeyValueRequest } from '../history/history.ts';
+import { allKeys, keyPrefix, keyPrefixEnd } from '../key-space.ts';
 import type { WriteProfile } from '../scenario.ts';
-import { allKeys, keyPrefix, keyPrefixEnd } from './key-space.ts';
 
 /** The knowledge of the client that draws a request. */
 export interface ClientKnowledge {

@@ -2,12 +2,12 @@ import { etcdserverpb, services } from '@quorate/api';
 import { utf8FromBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
-import { drawComplexRead, drawComplexRequest } from '../all-requests/draw-complex-request.ts';
 import { methodOf } from '../checkers/operations.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { WriteProfile } from '../scenario.ts';
 import type { ClientDeps } from './client-deps.ts';
+import { drawComplexRead, drawComplexRequest } from './draw-complex-request.ts';
 import { drawRead, drawRequest } from './draw-request.ts';
 import { type CallOutcome, memberOf } from './rpc-client.ts';
 

@@ -1,8 +1,8 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
 import { between, chance, exponential, pick } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { askTimeToLive, grantLease, renewLease } from './renew-lease.ts';
 

@@ -2,9 +2,9 @@ import { etcdserverpb, mvccpb, services } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import type { MirrorView } from '../history/history.ts';
+import { keyPrefix, keyPrefixEnd } from '../key-space.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientStream } from './client-stream.ts';
-import { keyPrefix, keyPrefixEnd } from './key-space.ts';
 
 const timeoutMs = 3_000;
 const retryMs = 100;

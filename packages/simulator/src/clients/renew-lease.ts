@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { ClientStream } from './client-stream.ts';
 import type { RpcClient } from './rpc-client.ts';
 

@@ -2,7 +2,7 @@ import { errors, type Method, services } from '@quorate/api';
 import type { Timer } from '@quorate/base';
 import type { Network } from '@quorate/simulated-io';
 import { GrpcStatus, GrpcStatusError, type Peer } from '@quorate/transport';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { ClientStream } from './client-stream.ts';
 
 /** The result of a call, as far as its client can know. */

@@ -3,7 +3,7 @@ import type { Timer } from '@quorate/base';
 import type { Channel } from '@quorate/client';
 import type { Network } from '@quorate/simulated-io';
 import { type ClientStream as ClientEnd, type ConnectionObserver, GrpcStatus } from '@quorate/transport';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { ClientProcess } from './client-process.ts';
 import { ClientStream } from './client-stream.ts';
 import { statusOf } from './rpc-client.ts';

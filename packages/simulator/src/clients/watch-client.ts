@@ -1,11 +1,11 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { WatchRecord } from '../history/history.ts';
+import { allKeys, keyPrefix, keyPrefixEnd } from '../key-space.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientStream, type StreamHandlers } from './client-stream.ts';
-import { allKeys, keyPrefix, keyPrefixEnd } from './key-space.ts';
 
 export interface WatchClientDeps extends ClientDeps<WatchRecord> {
   readonly nextId: () => number;

@@ -14,10 +14,10 @@ import { type PasswordHashing, Passwords, SimpleTokens } from 'quorate/parts';
 import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';
 import type { Violation } from '../history/history.ts';
+import { type DownCause, SimulatedNode } from '../member/simulated-node.ts';
 import { InexactReports } from '../network/inexact-reports.ts';
 import { type PeerNetworks, peerClientOf, redialMs, SimulatedPeerNetwork } from '../network/simulated-peer-network.ts';
 import type { Scenario } from '../scenario.ts';
-import { type DownCause, SimulatedNode } from './simulated-node.ts';
 import { SuspectNodes } from './suspect-nodes.ts';
 
 /** The functions that a simulation needs from outside. None of them depends on time or chance. */

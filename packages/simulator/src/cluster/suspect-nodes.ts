@@ -1,5 +1,5 @@
 import { type Message, MessageType } from '@quorate/raft';
-import type { SimulatedNode } from './simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 /** Messages with which a member that has lost data could harm other members. */
 const harmfulMessages = new Set<MessageType>([

@@ -3,7 +3,7 @@ import { latin1FromBytes, latin1ToBytes, nextBelow } from '@quorate/base';
 import { between, chance, pick } from '@quorate/simulated-io';
 import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { SnapshotSaver } from '../restore/snapshot-saver.ts';
 import type { DiskCluster } from './disk-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { type InspectedFile, nextBelow, type Random } from '@quorate/base';
 import { chance, pick } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { pageBytes, usedPages } from './database-hits.ts';
 import type { DiskCluster } from './disk-cluster.ts';
 import type { Files } from './verdict.ts';

@@ -1,9 +1,9 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { equalBytes, type InspectedFile, latin1FromBytes } from '@quorate/base';
 import type { Entry, Message } from '@quorate/raft';
-import { DurableMessages } from '../checkers/durable-messages.ts';
+import { DurableMessages } from '../cluster/durable-messages.ts';
 import type { NodeObserver } from '../cluster/simulated-cluster.ts';
-import type { DownCause, SimulatedNode } from '../cluster/simulated-node.ts';
+import type { DownCause, SimulatedNode } from '../member/simulated-node.ts';
 import { newestMeta, pageBytes, pageOf } from './database-hits.ts';
 import { checkpointAgeMs, type DiskCluster } from './disk-cluster.ts';
 import { filesOf } from './disk-faults.ts';

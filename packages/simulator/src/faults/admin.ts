@@ -2,8 +2,8 @@ import { etcdserverpb, type Method, services } from '@quorate/api';
 import { GrpcStatus } from '@quorate/transport';
 import { type CallOutcome, describeOutcome, type Login, memberOf, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { Operation } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { mayCorrupt } from './corrupt-files.ts';
 
 const timeoutMs = 5_000;

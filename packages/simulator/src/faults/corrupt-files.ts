@@ -1,7 +1,7 @@
 import { nextBelow, type Random } from '@quorate/base';
 import { sourceOf } from '@quorate/simulated-io';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 /** The time until the node restarts. */
 const downMs = 50;

@@ -1,9 +1,7 @@
 import { nextBelow, type Random } from '@quorate/base';
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
-import type { Fault, LeaderChange, RestorePlan, Scenario } from '../scenario.ts';
+import { type Fault, type LeaderChange, quotaFlag, type RestorePlan, type Scenario } from '../scenario.ts';
 
-/** The flag that limits the size of databases. */
-export const quotaFlag = 'quota-backend-bytes';
 /** The share of runs in which an administrator saves snapshots. */
 const saveRate = 0.08;
 /** The shares of these runs, and of all others, that restore a cluster at the end. */

@@ -1,5 +1,5 @@
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { Fault } from '../scenario.ts';
 import { databaseOf } from './corrupt-files.ts';
 

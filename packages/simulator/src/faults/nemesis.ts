@@ -1,7 +1,7 @@
 import { type Message, MessageType } from '@quorate/raft';
 import { rootLogin, type Users } from '../clients/users.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { SnapshotSaver } from '../restore/snapshot-saver.ts';
 import type { Fault, Scenario, Trigger } from '../scenario.ts';
 import { Admin, type OperationRecorder } from './admin.ts';

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { Admin } from './admin.ts';
 import type { AlarmClient } from './alarm-client.ts';
 

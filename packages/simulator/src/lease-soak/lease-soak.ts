@@ -2,10 +2,10 @@ import { etcdserverpb, services } from '@quorate/api';
 import { grantLease, renewLease } from '../clients/renew-lease.ts';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { AlarmClient } from '../faults/alarm-client.ts';
 import { withFlags } from '../faults/fault-script.ts';
 import type { LeaseRecord } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { LeaderChange, LeaseSoakPlan } from '../scenario.ts';
 
 const timeoutMs = 5_000;

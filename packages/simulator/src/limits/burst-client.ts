@@ -3,7 +3,7 @@ import { nextBelow, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { chance, exponential, pick } from '@quorate/simulated-io';
 import type { ClientDeps } from '../clients/client-deps.ts';
 import { type CallOutcome, describeOutcome } from '../clients/rpc-client.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { burstPrefix } from './draw-limits.ts';
 
 export interface BurstPut {

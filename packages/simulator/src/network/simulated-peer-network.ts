@@ -10,7 +10,7 @@ import {
 } from '@quorate/rafthttp';
 import type { Network, SimulatedDisk } from '@quorate/simulated-io';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { admits } from './admits.ts';
 import type { InexactReports } from './inexact-reports.ts';
 import { sendSnapshot } from './snapshot-transfer.ts';

@@ -2,7 +2,7 @@ import { CodedError } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { decodeMessage, encodeMessage, type PeerSource } from '@quorate/rafthttp';
 import type { Network } from '@quorate/simulated-io';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { admits } from './admits.ts';
 
 /** A transfer fails when the other member is silent for this time. */

@@ -5,7 +5,7 @@ import { areEqual } from '../checkers/difference.ts';
 import { ClientStream } from '../clients/client-stream.ts';
 import type { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { type DatabaseContent, liveKeys } from './database-content.ts';
 
 /** The context of the checks of a restored cluster. */

@@ -5,7 +5,7 @@ import { GrpcStatus } from '@quorate/transport';
 import { ClientStream } from '../clients/client-stream.ts';
 import { type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { SavedSnapshot } from './check-snapshot.ts';
 import { readDatabase } from './database-content.ts';
 

@@ -2,7 +2,7 @@ import { services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
 import { between, chance, pick } from '@quorate/simulated-io';
 import { type CallOutcome, describeOutcome } from '../clients/rpc-client.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { TrialContext } from './trial-context.ts';
 
 const { Put, Range } = services.KV.methods;

@@ -1,6 +1,6 @@
 import { between, chance, pick } from '@quorate/simulated-io';
 import { revocationsOf } from '../checkers/leases.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import { isolate } from './leader-failures.ts';
 import type { TrialContext } from './trial-context.ts';
 

@@ -3,8 +3,8 @@ import { utf8ToBytes } from '@quorate/base';
 import { askTimeToLive, grantLease, renewLease } from '../clients/renew-lease.ts';
 import { type CallOutcome, describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 
 const { KV, Lease, Maintenance } = services;
 const timeoutMs = 3_000;

@@ -1,6 +1,6 @@
 import type { Random } from '@quorate/base';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { TrialClient } from './trial-client.ts';
 
 /** What the steps of a trial use. */

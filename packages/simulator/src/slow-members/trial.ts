@@ -3,7 +3,7 @@ import { nextBelow, type Random } from '@quorate/base';
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import { revocationsOf } from '../checkers/leases.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
 import type { TrialName, TrialPlan } from '../scenario.ts';
 import { hangingDisks } from './hanging-disks.ts';
 import { coveredWrites, lostRequests, slowElection } from './leader-failures.ts';

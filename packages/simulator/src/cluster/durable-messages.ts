@@ -1,6 +1,6 @@
 import { type Entry, type Message, MessageType } from '@quorate/raft';
-import type { NodeObserver, SimulatedCluster } from '../cluster/simulated-cluster.ts';
-import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { SimulatedNode } from '../member/simulated-node.ts';
+import type { NodeObserver, SimulatedCluster } from './simulated-cluster.ts';
 
 /** The state that a node has claimed to have on disk, in the latest term of such a claim. */
 interface Claim {

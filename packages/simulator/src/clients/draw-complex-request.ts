@@ -1,9 +1,9 @@
 import { etcdserverpb } from '@quorate/api';
 import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
 import { chance, pick } from '@quorate/simulated-io';
-import { type ClientKnowledge, drawInnerRange, drawRange } from '../clients/draw-request.ts';
-import { allKeys, bulkKeys, keyPrefix, keyPrefixEnd } from '../clients/key-space.ts';
 import type { KeyValueRequest } from '../history/history.ts';
+import { allKeys, bulkKeys, keyPrefix, keyPrefixEnd } from '../key-space.ts';
+import { type ClientKnowledge, drawInnerRange, drawRange } from './draw-request.ts';
 
 const { Compare, CompareResult, CompareTarget, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } = etcdserverpb;
 const { SortOrder, SortTarget } = etcdserverpb;
