@@ -1,7 +1,7 @@
 import { reasonOf } from '@quorate/base';
 import { createLogger, type ProgramLogger } from '@quorate/telemetry/node';
 import { type Explanation, nearestName } from 'quorate/config';
-import { explainError } from './advice.ts';
+import { explainError } from './command-line/advice.ts';
 import type { Command, CommandTree, Program } from './command-line/command.ts';
 import { explainFlagMistake } from './command-line/explain-mistake.ts';
 import { findCommand } from './command-line/find-command.ts';

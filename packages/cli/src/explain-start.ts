@@ -6,8 +6,8 @@ import {
   type UsageError,
   type UsageErrorData,
 } from 'quorate/config';
-import { explainError } from './advice.ts';
 import type { CommandAdvisor } from './command-advice.ts';
+import { explainError } from './command-line/advice.ts';
 import type { Program } from './command-line/command.ts';
 import { didYouMean } from './command-line/suggest-command.ts';
 import { tellPerson } from './command-line/tell-person.ts';

@@ -37,8 +37,11 @@ export async function runQuorate(args: readonly string[], program: Program): Pro
     case 'etcdctl':
       return (await import('./ctl/main.ts')).runCtl(command === 'ctl' ? 'quorate ctl' : command, rest, program);
     case 'utl':
-    case 'etcdutl':
-      return (await import('./utl/main.ts')).runUtl(command === 'utl' ? 'quorate utl' : command, rest, program);
+    case 'etcdutl': {
+      const { runUtl } = await import('./utl/main.ts');
+      const loadCtl = async () => (await import('./ctl/main.ts')).tree;
+      return runUtl(command === 'utl' ? 'quorate utl' : command, rest, program, loadCtl);
+    }
     case 'help':
       return (await import('./help.ts')).runHelp(rest, program, (other) => runQuorate(other, program));
     default: {

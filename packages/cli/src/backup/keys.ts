@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { generateKey } from '@quorate/backup/parts';
 import { encodingOf } from '@quorate/base';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { withExitCodes } from '../utl/failures.ts';
 
 /** Reads a file of age's keys, which has one in each line, and comments after `#`. */

@@ -15,10 +15,10 @@ import {
 import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { cleanUpOnSignal } from '../clean-up-on-signal.ts';
+import { badArguments } from '../command-line/arguments.ts';
 import { badFeature, ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { localTime } from '../local-time.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readKeyFile } from './keys.ts';

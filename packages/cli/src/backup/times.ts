@@ -1,6 +1,6 @@
 import { parseDurationMs } from '@quorate/text-formats';
+import { badArguments } from '../command-line/arguments.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { localTime, offsetMs } from '../local-time.ts';
 import { examples, readWrittenTime, type WrittenTime, weekdays } from './written-time.ts';
 

@@ -12,8 +12,8 @@ import {
   writeCertificate,
 } from '@quorate/tls/node';
 import { durationOf } from '../backup/times.ts';
+import { badArguments } from '../command-line/arguments.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';
 import { type Authority, type Port, ports } from './cluster-record.ts';
 

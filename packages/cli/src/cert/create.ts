@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { join, posix, win32 } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@quorate/text-formats';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import {
   broughtAuthority,

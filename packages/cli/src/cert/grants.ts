@@ -1,7 +1,7 @@
 import type { Client } from '@quorate/client';
 import { printable, shellWord } from '@quorate/text-formats';
+import { badArguments } from '../command-line/arguments.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { failure } from './cluster-folder.ts';
 
 /** The rights that `add-user` gives a user in the running cluster. */

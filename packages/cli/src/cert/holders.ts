@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '@quorate/text-formats';
 import { durationOf } from '../backup/times.ts';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { changeCluster, findHolder } from './change-cluster.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { domainToASCII } from 'node:url';
 import { canonicalAddress } from '@quorate/text-formats';
-import { badArguments } from '../ctl/arguments.ts';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Address, Port } from './cluster-record.ts';
 
 export const memberSyntax = 'NAME=HOST[:CLIENT_PORT[:PEER_PORT]][,HOST]...';

@@ -1,6 +1,6 @@
 import { isAbsolute } from 'node:path';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { broughtAuthority, hasKey, ownAuthorityWarnings, provideAuthority, requireSeparate } from './authorities.ts';
 import { changeCluster, requireCurrentMembers } from './change-cluster.ts';
 import { type ClusterFolder, failure } from './cluster-folder.ts';

@@ -1,9 +1,9 @@
 import { createPublicKey } from 'node:crypto';
 import { join } from 'node:path';
 import { normalizeCertificates } from '@quorate/tls/node';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { hasKey, newAuthority, timeText, validityFlag, validityOf } from './authorities.ts';
 import { ClusterFolder, failure } from './cluster-folder.ts';

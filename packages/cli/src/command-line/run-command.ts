@@ -51,7 +51,7 @@ export async function runCommand(tree: CommandTree, args: readonly string[], pro
 const mistakes = () => import('./explain-mistake.ts');
 
 async function explain(program: Program, message: string, explanation: Explanation): Promise<void> {
-  (await import('../advice.ts')).explainError(program, message, explanation);
+  (await import('./advice.ts')).explainError(program, message, explanation);
 }
 
 async function reportUnknownCommand(

@@ -1,8 +1,8 @@
 import { services } from '@quorate/api';
 import { advice } from '@quorate/base';
 import { callPolicies } from '@quorate/client';
+import { badArguments, parseInteger } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
-import { badArguments, parseInteger } from './arguments.ts';
 import { withSession } from './session.ts';
 
 const { MemberList } = services.Cluster.methods;

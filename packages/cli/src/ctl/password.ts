@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import type { ReadStream } from 'node:tty';
 import { encodingOf } from '@quorate/base';
+import { badArguments } from '../command-line/arguments.ts';
 import type { Program } from '../command-line/command.ts';
 import { readLine } from '../command-line/read-line.ts';
-import { badArguments } from './arguments.ts';
 
 /** Returns the first line of a file, or an empty text without a file. */
 export function passwordFromFile(path: string): string {

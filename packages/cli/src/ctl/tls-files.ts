@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { halfPairError, problemOfPair } from '@quorate/tls/node';
+import { badArguments } from '../command-line/arguments.ts';
 import { systemErrorText } from '../system-error.ts';
-import { badArguments } from './arguments.ts';
 
 /** The paths of the flags `--cert`, `--key` and `--cacert`. */
 export interface TlsFiles {

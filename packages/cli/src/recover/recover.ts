@@ -13,9 +13,9 @@ import {
 } from '@quorate/recovery';
 import { parseMemberUrl, printable } from '@quorate/text-formats';
 import { type DirectoryPaths, type MemberRecovery, type MemberRecoveryOptions, openRecovery } from 'quorate/parts';
+import { badArguments } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../command-line/command.ts';
 import { readLine } from '../command-line/read-line.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { readMemberSettings } from './member-settings.ts';
 import { withMembership } from './membership.ts';

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { attempt, encodingOf } from '@quorate/base';
-import { badArguments } from '../ctl/arguments.ts';
+import { badArguments } from '../command-line/arguments.ts';
 
 /** What a service of systemd starts a member with. */
 export interface Unit {

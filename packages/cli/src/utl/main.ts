@@ -8,11 +8,17 @@ export const tree: CommandTree = {
   help: { hidesRootFlags: false, repeatsErrors: true },
 };
 
-/** Runs `etcdutl` with these arguments. @returns the exit code */
-export function runUtl(programName: string, args: readonly string[], program: Program): Promise<number> {
-  const related = async () => ({
-    ...(await import('../ctl/main.ts')).tree,
-    program: programName.replace(/utl$/, 'ctl'),
-  });
+/**
+ * Runs `etcdutl` with these arguments.
+ * @param loadCtl returns the commands of `etcdctl`, which the advice for an unknown command may name
+ * @returns the exit code
+ */
+export function runUtl(
+  programName: string,
+  args: readonly string[],
+  program: Program,
+  loadCtl: () => Promise<CommandTree>,
+): Promise<number> {
+  const related = async () => ({ ...(await loadCtl()), program: programName.replace(/utl$/, 'ctl') });
   return runCommand({ ...tree, program: programName, related }, args, program);
 }

@@ -15,9 +15,9 @@ import {
   type WalDeps,
   zeroSnapshot,
 } from '@quorate/storage';
+import { badArguments } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { goQuote } from '../command-line/go-text.ts';
-import { badArguments } from '../ctl/arguments.ts';
 import { consoleLog } from './console-log.ts';
 import { changeDatabase, checkExists, lockTimeoutOf, openDatabase, openOrExit } from './database-file.ts';
 import { failureText, withExitCodes } from './failures.ts';

@@ -1,10 +1,10 @@
 import { hasCode, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom, sha256 } from '@quorate/base/node';
 import { restoreSnapshot } from 'quorate/parts';
+import { badArguments, onlyArgument } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
 import { tellPerson } from '../command-line/tell-person.ts';
-import { badArguments, onlyArgument } from '../ctl/arguments.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
 import { layoutOfFlags, newMemberOf } from './new-member-flags.ts';

@@ -5,11 +5,11 @@ import { type Cursor, type Database, type ReadTransaction, Slice } from '@quorat
 import { checkRevision, KeySet, storageVersion } from '@quorate/recovery';
 import { KeyValueFields } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, isRevisionKey, readCommitted, tombstoneKeyBytes } from '@quorate/storage';
+import { onlyArgument } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { goQuote } from '../command-line/go-text.ts';
 import { print, readFormat } from '../command-line/output.ts';
 import { Progress } from '../command-line/progress.ts';
-import { onlyArgument } from '../ctl/arguments.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { checkExists, lockTimeoutOf } from './database-file.ts';
 import { withExitCodes } from './failures.ts';

@@ -1,7 +1,7 @@
 import { type Command, lazyModule, type Run } from '../../command-line/command.ts';
 import { flag } from '../../command-line/flag.ts';
 import { snapshotCommand } from '../../utl/commands.ts';
-import { consistencyFlag } from './key-flags.ts';
+import { consistencyFlag } from '../key-flags.ts';
 
 const group = 'Cluster maintenance commands';
 

@@ -1,7 +1,7 @@
 import { shellWord } from '@quorate/text-formats';
 import { type Command, lazyModule } from '../../command-line/command.ts';
 import { flag } from '../../command-line/flag.ts';
-import { delFlags, getFlags, putFlags, watchFlags } from './key-flags.ts';
+import { delFlags, getFlags, putFlags, watchFlags } from '../key-flags.ts';
 
 const group = 'Key-value commands';
 

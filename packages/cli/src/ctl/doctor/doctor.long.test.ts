@@ -10,7 +10,7 @@ import { waitUntil } from '@quorate/testing/network';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { startQuorate } from 'quorate';
 import { runProgram } from '../../command-line/testing/run-program.ts';
-import { runUtl } from '../../utl/main.ts';
+import { utl } from '../../utl/testing/run-utl.ts';
 import { runCtl } from '../main.ts';
 
 interface Report {
@@ -63,7 +63,7 @@ test('data directories and their overviews name the member to recover from', asy
   const member = await startQuorate({ dataDir, flags: { 'unsafe-no-fsync': true } });
   t.after(() => member.stop());
   const endpoints = `--endpoints=${member.clientUrls}`;
-  const inspected = await runProgram((program) => runUtl('utl', ['inspect', '-w', 'json', dataDir], program));
+  const inspected = await utl('inspect', '-w', 'json', dataDir);
   await writeFile(older, inspected.stdout);
   await ctl(`${endpoints} put a 1`);
   await member.stop();

@@ -1,7 +1,7 @@
 import { diagnose } from '@quorate/doctor';
+import { badArguments } from '../../command-line/arguments.ts';
 import { type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
-import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { commandWriter } from './command-writer.ts';
 import { readDirectory } from './observe/directories.ts';

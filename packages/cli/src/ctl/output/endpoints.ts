@@ -1,9 +1,9 @@
 import { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
+import { goJson, messageJson } from '../../command-line/go-json.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import type { Rendering } from '../../command-line/output.ts';
 import type { Table } from '../../command-line/table.ts';
-import { goJson, messageJson } from './go-json.ts';
 import { headerFields } from './response.ts';
 
 const { HashKVResponse, StatusResponse } = etcdserverpb;

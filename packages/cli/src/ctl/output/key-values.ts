@@ -1,7 +1,7 @@
 import { etcdserverpb, mvccpb } from '@quorate/api';
+import { goJson, messageJson, RawJson } from '../../command-line/go-json.ts';
 import { goQuote, hexEscaped, hexId } from '../../command-line/go-text.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
-import { goJson, messageJson, RawJson } from './go-json.ts';
 import { headerFields, responseRendering } from './response.ts';
 
 const { DeleteRangeResponse, PutResponse, RangeResponse, ResponseHeader, TxnResponse, WatchResponse } = etcdserverpb;

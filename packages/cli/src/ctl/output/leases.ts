@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@quorate/api';
+import { goJson, messageJson } from '../../command-line/go-json.ts';
 import { goQuote, hexId } from '../../command-line/go-text.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
-import { goJson, messageJson } from './go-json.ts';
 import { headerFields, type Response, responseRendering } from './response.ts';
 
 const { LeaseRevokeResponse, ResponseHeader } = etcdserverpb;

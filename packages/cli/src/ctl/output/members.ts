@@ -1,8 +1,8 @@
 import { etcdserverpb, type MessageCodec } from '@quorate/api';
+import { goJson, messageJson, RawJson } from '../../command-line/go-json.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import type { Rendering } from '../../command-line/output.ts';
 import type { Table } from '../../command-line/table.ts';
-import { goJson, messageJson, RawJson } from './go-json.ts';
 import { headerFields, type Response, responseRendering } from './response.ts';
 
 const { MemberListResponse } = etcdserverpb;

@@ -1,6 +1,6 @@
 import type { etcdserverpb, MessageCodec } from '@quorate/api';
+import { messageJson } from '../../command-line/go-json.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
-import { messageJson } from './go-json.ts';
 
 /** A response of the API with its header. */
 export interface Response {

@@ -1,6 +1,6 @@
 import { type Method, services } from '@quorate/api';
+import { badUsage } from '../../command-line/arguments.ts';
 import type { Invocation } from '../../command-line/command.ts';
-import { badUsage } from '../arguments.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import { headerFields, type Response, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';

@@ -1,9 +1,9 @@
 import { type KeyRecord, type LeaseTtls, recordOf, type StoredKey } from '@quorate/transfer';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { DifferenceExit, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';

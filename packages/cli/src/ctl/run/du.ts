@@ -9,6 +9,7 @@ import {
 } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import { textField } from '@quorate/transfer';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { badFeature, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { shownName } from '../../command-line/go-text.ts';
@@ -16,7 +17,6 @@ import { jsonLine } from '../../command-line/output.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { alignColumns, type Table } from '../../command-line/table.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { type Session, withSession } from '../session.ts';
 

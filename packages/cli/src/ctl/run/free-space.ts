@@ -10,9 +10,9 @@ import {
   type Responder,
   type ViewedMember,
 } from '@quorate/doctor';
+import { badArguments } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
-import { badArguments } from '../arguments.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import { visitMembers } from '../doctor/observe/observe.ts';
 import { Prober } from '../doctor/observe/prober.ts';

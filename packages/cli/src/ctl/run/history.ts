@@ -3,10 +3,10 @@ import { repeat, setRefreshableTimer } from '@quorate/base';
 import { nodeClock, unrefClock } from '@quorate/base/node';
 import { bytes, CompactedError, type KeyValue } from '@quorate/client';
 import { textField } from '@quorate/transfer';
+import { onlyArgument } from '../../command-line/arguments.ts';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { goQuote, hexId } from '../../command-line/go-text.ts';
 import { jsonLine } from '../../command-line/output.ts';
-import { onlyArgument } from '../arguments.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
 

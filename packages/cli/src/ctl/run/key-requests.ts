@@ -1,10 +1,10 @@
 import { etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
 import { sleep } from '@quorate/base/node';
+import { badArguments, badUsage, leaseId } from '../../command-line/arguments.ts';
 import { badFeature, type Program } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments, badUsage, leaseId } from '../arguments.ts';
 
 /** The requests of `get`, `put` and `del`, for the commands themselves and for the lines of `txn`. */
 

@@ -1,9 +1,9 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { timeoutSignal } from '@quorate/base/node';
 import { shellWord } from '@quorate/text-formats';
+import { badArguments, onlyArgument, parseInteger } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { deleteRendering, putRendering, rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 import { deleteRequest, putRequest, rangeRequest } from './key-requests.ts';

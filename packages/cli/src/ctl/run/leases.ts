@@ -1,9 +1,9 @@
 import { apiError, services } from '@quorate/api';
 import { sleep, timeoutSignal } from '@quorate/base/node';
 import { parseDurationMs } from '@quorate/text-formats';
+import { badArguments, leaseId, onlyArgument, parseInteger } from '../../command-line/arguments.ts';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
-import { badArguments, leaseId, onlyArgument, parseInteger } from '../arguments.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import {
   grantRendering,

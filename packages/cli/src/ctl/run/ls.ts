@@ -1,12 +1,12 @@
 import { type etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
 import { PermissionDeniedError } from '@quorate/client';
 import { textField } from '@quorate/transfer';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import type { Invocation } from '../../command-line/command.ts';
 import { shownName } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { jsonLine } from '../../command-line/output.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { readableRanges, within } from '../readable-ranges.ts';
 import { type Session, withSession } from '../session.ts';
 

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { badArguments, badUsage, onlyArgument } from '../../command-line/arguments.ts';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
-import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { readMemberId } from '../member-id.ts';
 import { headerFields, responseRendering } from '../output/response.ts';

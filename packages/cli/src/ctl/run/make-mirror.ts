@@ -2,9 +2,9 @@ import { etcdserverpb, services } from '@quorate/api';
 import { repeat } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
 import { bytes, type Client, type KeyEvent } from '@quorate/client';
+import { badArguments, onlyArgument } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
-import { badArguments, onlyArgument } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { type Session, withSession } from '../session.ts';
 

@@ -1,10 +1,10 @@
 import { type Method, services } from '@quorate/api';
 import { quorumOf } from '@quorate/base';
 import { parseMemberUrls } from '@quorate/text-formats';
+import { badArguments, badUsage, onlyArgument } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
-import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { readMemberId } from '../member-id.ts';
 import { type MembersResponse, memberListRendering, membersRendering } from '../output/members.ts';
 import { withSession } from '../session.ts';

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { endingSignals } from '../../signal-policy.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 

@@ -1,10 +1,10 @@
 import { type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
 import { sleep } from '@quorate/base/node';
 import { PermissionDeniedError } from '@quorate/client';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import type { Invocation } from '../../command-line/command.ts';
 import { jsonLine, missingFormat } from '../../command-line/output.ts';
 import { redraw } from '../../command-line/screen.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { loadLines, loadOrders, sortedReport } from '../output/load.ts';

@@ -1,12 +1,12 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { badUsage, parseInteger } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation, type Program } from '../../command-line/command.ts';
 import { findCommand } from '../../command-line/find-command.ts';
 import { goQuote, goUnquote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
-import { badUsage, parseInteger } from '../arguments.ts';
-import { delFlags, getFlags, putFlags } from '../commands/key-flags.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
+import { delFlags, getFlags, putFlags } from '../key-flags.ts';
 import { transactionRendering } from '../output/key-values.ts';
 import { withSession } from '../session.ts';
 import { InputLines, splitWords } from './input-lines.ts';

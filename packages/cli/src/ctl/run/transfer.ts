@@ -1,10 +1,10 @@
 import { printable } from '@quorate/text-formats';
 import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
+import { badUsage } from '../../command-line/arguments.ts';
 import { badFeature, ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badUsage } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
 import { checkedInput } from '../transfer/input-file.ts';

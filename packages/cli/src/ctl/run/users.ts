@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
+import { badArguments, badUsage, onlyArgument } from '../../command-line/arguments.ts';
 import type { Invocation, Program } from '../../command-line/command.ts';
-import { badArguments, badUsage, onlyArgument } from '../arguments.ts';
 import { responseRendering } from '../output/response.ts';
 import { askPassword, passwordFromFile } from '../password.ts';
 import { withSession } from '../session.ts';

@@ -10,14 +10,14 @@ import {
   type KeySelector,
   type Watch,
 } from '@quorate/client';
+import { badArguments, badUsage } from '../../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { bytesOf } from '../../command-line/words.ts';
-import { badArguments, badUsage } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
-import { watchFlags } from '../commands/key-flags.ts';
+import { watchFlags } from '../key-flags.ts';
 import { watchRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 import { InputLines, splitWords } from './input-lines.ts';

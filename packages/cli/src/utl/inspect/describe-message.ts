@@ -1,7 +1,7 @@
 import { type AnyMessageCodec, type Field, type JsonOutput, toJson } from '@quorate/api';
 import { equalBytes, utf8FromBytes } from '@quorate/base';
+import { isZero } from '../../command-line/go-json.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import { isZero } from '../../ctl/output/go-json.ts';
 
 /** A decoded value: a text for people, and a value for programs. */
 export interface Shown {

@@ -1,11 +1,11 @@
 import { readFile, stat } from 'node:fs/promises';
 import type { Directory, ListedMember, LogPosition, UnusableDirectory } from '@quorate/doctor';
 import { memberIdFromText } from '@quorate/state-machine';
+import { badArguments } from '../../../command-line/arguments.ts';
 import { ExitError, type Program } from '../../../command-line/command.ts';
 import { failureText, isOperational, lockedText } from '../../../utl/failures.ts';
 import { readOverview } from '../../../utl/inspect/inspect.ts';
 import { overviewJson } from '../../../utl/inspect/overview.ts';
-import { badArguments } from '../../arguments.ts';
 
 /** A larger file is no output of `utl inspect`, but probably a database. */
 const overviewBytesMax = 1024 * 1024;

@@ -1,5 +1,5 @@
 import type { Explanation } from 'quorate/config';
-import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation } from './command.ts';
 
 export function badArguments(message: string, explanation?: ErrorOptions & Explanation): ExitError {
   return new ExitError(exitCodes.badArguments, message, explanation);

@@ -1,5 +1,5 @@
 // `txn` and the interactive mode of `watch` also read these flags from their input.
-import { type Flag, flag } from '../../command-line/flag.ts';
+import { type Flag, flag } from '../command-line/flag.ts';
 
 export const consistencyFlag = flag(
   'consistency',

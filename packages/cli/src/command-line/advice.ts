@@ -1,7 +1,7 @@
 import { adviceFor } from '@quorate/base';
 import type { Explanation } from 'quorate/config';
-import type { Program } from './command-line/command.ts';
-import { tellPerson } from './command-line/tell-person.ts';
+import type { Program } from './command.ts';
+import { tellPerson } from './tell-person.ts';
 
 /** Node.js writes `ENOENT: no such file or directory, open 'a.db'`. */
 const nodeFileError = /\bE[A-Z]+: ([^,]+), (\w+)(?: '([^']*)')?(?: -> '([^']*)')?/;
