@@ -1,6 +1,6 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
 import { shareErrorClass } from '@quorate/base';
-import type { Outage } from './connection/outage.ts';
+import type { Outage } from './outage.ts';
 
 export type { ErrorSymbol } from '@quorate/api';
 

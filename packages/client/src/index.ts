@@ -20,11 +20,12 @@ export { callPolicies } from './connection/caller.ts';
 export type { Channel, ClientDeps } from './connection/channel.ts';
 export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';
+export type { Key, KeySelector } from './key-selector.ts';
+export type { KeySpace } from './key-space.ts';
 export { bytes, type JsonCodec, json, type StandardSchema, text, type ValueCodec } from './keys/codecs.ts';
 export { type Condition, compare, type Operator } from './keys/compare.ts';
-export type { KeySpace } from './keys/key-space.ts';
 export type { KeyValue } from './keys/key-value.ts';
-export type { Key, KeyName, KeySelector } from './keys/namespace.ts';
+export type { KeyName } from './keys/namespace.ts';
 export type {
   DeleteResult,
   DeleteSettings,
@@ -45,7 +46,6 @@ export {
 } from './keys/transaction.ts';
 export type { Lease } from './leases/lease.ts';
 export type { LeaseInfo, Leases } from './leases/leases.ts';
-export type { RegisterOptions, Registration, RegistrationState } from './leases/registration.ts';
 export type { Candidate, LeaderTask, LeadOptions } from './locks/candidate.ts';
 export type { Election, Leadership } from './locks/election.ts';
 export type { Lock } from './locks/lock.ts';
@@ -53,6 +53,7 @@ export type { LockOptions, QueueOptions } from './locks/owner-queue.ts';
 export type { RunCoordinator, RunCoordinatorOptions } from './locks/run-coordinator.ts';
 export type { ChangeListener, Mirror, MirrorOptions } from './mirror/mirror.ts';
 export { type ConnectOptions, connect, type Pem, type TlsOptions } from './node/connect.ts';
+export type { RegisterOptions, Registration, RegistrationState } from './registration/registration.ts';
 export type { ReadyOptions } from './wait-until-ready.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';
 export type { ResetEvent, SnapshotWatchOptions, Watch, WatchBatch, WatchOptions } from './watch/watch.ts';

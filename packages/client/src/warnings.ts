@@ -1,5 +1,5 @@
 import { isThenable, requireOptions, requireSignal } from './arguments.ts';
-import { isKey, type KeySelector } from './keys/namespace.ts';
+import { isKey, type KeySelector } from './key-selector.ts';
 import { type KnownOptions, knownOptions } from './known-options.ts';
 
 /** A client reports no more than this number of different mistakes. */

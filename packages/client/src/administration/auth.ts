@@ -2,7 +2,8 @@ import { authpb, type Method, services } from '@quorate/api';
 import { choose } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
-import { type KeySelector, rootNamespace } from '../keys/namespace.ts';
+import type { KeySelector } from '../key-selector.ts';
+import { rootNamespace } from '../keys/namespace.ts';
 
 const { methods } = services.Auth;
 const { PermissionType } = authpb;

@@ -1,7 +1,7 @@
 import type { KeyRange } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
-import type { KeySelector } from '../keys/namespace.ts';
+import type { KeySelector } from '../key-selector.ts';
 
 /** A key with the prefix of its namespace, in latin1. These strings have the order of their bytes. */
 export type KeyId = string;

@@ -1,10 +1,10 @@
 import { errorSymbolOf } from '@quorate/api';
 import { backoffMs, type Clock, nextBelow, type Random, type Reason, type Timer } from '@quorate/base';
 import { UnavailableError } from '../errors.ts';
+import type { Outage } from '../outage.ts';
 import type { ClientDeps } from './channel.ts';
 import { type Endpoint, EndpointConnection } from './endpoint-connection.ts';
 import { LatencyMonitor } from './latency-monitor.ts';
-import type { Outage } from './outage.ts';
 import { SilenceMonitor, type SilenceOptions } from './silence-monitor.ts';
 
 export interface BalancerOptions extends SilenceOptions {

@@ -1,8 +1,8 @@
 import type { Clock, Random } from '@quorate/base';
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { Warnings } from '../warnings.ts';
-import type { Beginnings } from '../watch/beginnings.ts';
 import type { Balancer } from './balancer.ts';
+import type { Beginnings } from './beginnings.ts';
 import type { TokenSource } from './token-source.ts';
 
 /** Options that every call has. */

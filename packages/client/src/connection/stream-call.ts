@@ -1,11 +1,11 @@
 import { GrpcStatus } from '@quorate/api';
 import type { ClientStream, RequestMetadata } from '@quorate/transport';
 import { EtcdError } from '../errors.ts';
+import type { Outage } from '../outage.ts';
 import type { Waiter } from './balancer.ts';
 import type { CallerParts } from './call-types.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
 import { failureOf, isEndpointFailure } from './failure.ts';
-import type { Outage } from './outage.ts';
 
 export interface StreamHandlers {
   /** Only a member with a leader opens the stream, and it ends the stream when it has none for a while. */

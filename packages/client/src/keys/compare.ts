@@ -1,8 +1,9 @@
 import { etcdserverpb, type Init } from '@quorate/api';
 import { leaseIdOf } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
+import type { KeySelector } from '../key-selector.ts';
 import type { ValueCodec } from './codecs.ts';
-import type { KeySelector, Namespace } from './namespace.ts';
+import type { Namespace } from './namespace.ts';
 
 const { Compare, CompareResult, CompareTarget } = etcdserverpb;
 

@@ -1,12 +1,12 @@
-import type { ClientParts } from '../client-parts.ts';
 import { InvalidRequestError } from '../errors.ts';
+import type { Warnings } from '../warnings.ts';
 import { codecWithWarnings, type ValueCodec } from './codecs.ts';
 import { KeyValueReader } from './key-value.ts';
 import type { Namespace } from './namespace.ts';
 
 /** Returns a reader for a codec that comes from the program. @throws InvalidRequestError */
 export function createReader<Value>(
-  { warnings }: ClientParts,
+  { warnings }: { readonly warnings: Warnings },
   namespace: Namespace,
   codec: ValueCodec<Value>,
 ): KeyValueReader<Value> {

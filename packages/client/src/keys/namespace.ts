@@ -1,16 +1,8 @@
 import { decodeUtf8Lossy, encodeUtf8Shared, type KeyRange, prefixRangeEnd } from '@quorate/api';
 import { concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
+import { isKey, type Key, type KeySelector } from '../key-selector.ts';
 import { decodeText } from './decode-text.ts';
-
-/** A key: text, or bytes if the key is not UTF-8. */
-export type Key = string | Uint8Array;
-
-/**
- * Selects one key, all keys that begin with a prefix, or a range of keys. A range includes its first key and excludes
- * its end. `{ prefix: '' }` selects all keys.
- */
-export type KeySelector = Key | { readonly prefix: Key } | { readonly from: Key; readonly to?: Key | undefined };
 
 /** The name of a key in results. */
 export interface KeyName {
@@ -23,11 +15,6 @@ export interface KeyName {
 
 const firstKey = Uint8Array.of(0);
 const noEnd = firstKey;
-
-/** Tells keys from other selectors. In Jest, a Buffer may be no instance of the test's Uint8Array. */
-export function isKey(selector: KeySelector): selector is Key {
-  return typeof selector === 'string' || ArrayBuffer.isView(selector);
-}
 
 /** @throws InvalidRequestError */
 export function bytesOf(key: Key): Uint8Array {
@@ -88,3 +75,8 @@ export class Namespace {
 }
 
 export const rootNamespace: Namespace = new Namespace(emptyBytes);
+
+/** Quotes a key with the prefix of its namespace, so that the reader of a log can find the key in the cluster. */
+export function quoteKey({ prefix }: Namespace, key: string): string {
+  return JSON.stringify(decodeUtf8Lossy(prefix, 0, prefix.length) + key);
+}

@@ -3,9 +3,10 @@ import { assert } from '@quorate/base';
 import { choose, leaseIdOf, requireOptions } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { InvalidRequestError } from '../errors.ts';
+import { isKey, type Key, type KeySelector } from '../key-selector.ts';
 import { text, type ValueCodec } from './codecs.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
-import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
+import type { Namespace } from './namespace.ts';
 
 const { RangeRequest, PutRequest, DeleteRangeRequest, SortOrder, SortTarget } = etcdserverpb;
 

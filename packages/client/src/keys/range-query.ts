@@ -7,9 +7,9 @@ import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError, EtcdError } from '../errors.ts';
 import { interruptible, untilEnd } from '../interruptible.ts';
+import type { KeySelector } from '../key-selector.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { decodeRangeResponse } from './key-value-spans.ts';
-import type { KeySelector } from './namespace.ts';
 import { isDescending, type RangeFilters, rangeRequest, revisionOf } from './operations.ts';
 
 const { Range } = services.KV.methods;

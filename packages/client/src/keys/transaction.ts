@@ -1,13 +1,14 @@
 import { etcdserverpb, services } from '@quorate/api';
-import type { ClientParts } from '../client-parts.ts';
 import type { RepeatableCallOptions } from '../connection/call-types.ts';
-import { callPolicies } from '../connection/caller.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { InvalidRequestError } from '../errors.ts';
+import type { Key, KeySelector } from '../key-selector.ts';
 import { knownOptions } from '../known-options.ts';
+import type { Leases } from '../leases/leases.ts';
+import type { Warnings } from '../warnings.ts';
 import { codecForValue, type ValueCodec } from './codecs.ts';
 import { type Condition, compareRequests } from './compare.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
-import type { Key, KeySelector } from './namespace.ts';
 import {
   type DeleteResult,
   type DeleteSettings,
@@ -102,6 +103,13 @@ export interface CommitOptions extends RepeatableCallOptions {
   readonly idempotent?: boolean | undefined;
 }
 
+/** The parts of a client that a transaction uses. */
+interface TransactionParts {
+  readonly caller: Caller;
+  readonly leases: Leases;
+  readonly warnings: Warnings;
+}
+
 /**
  * A transaction. If all conditions are true, the cluster executes the operations of `do`. Otherwise it executes the
  * operations of `else`. All operations run at one revision. The builder is immutable. The method `do` is not named
@@ -113,7 +121,7 @@ export class Transaction<
   Else extends readonly Operation<Value | Stored>[] = readonly [],
   Stored = never,
 > {
-  private readonly parts: ClientParts;
+  private readonly parts: TransactionParts;
   private readonly reader: KeyValueReader<Value>;
   private readonly conditions: readonly Condition<Value>[];
   private readonly thenOperations: Then;
@@ -121,7 +129,7 @@ export class Transaction<
   private isExtended = false;
 
   constructor(
-    parts: ClientParts,
+    parts: TransactionParts,
     reader: KeyValueReader<Value>,
     conditions: readonly Condition<Value>[],
     thenOperations: Then,

@@ -1,8 +1,9 @@
 import { latin1FromBytes } from '@quorate/base';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
+import type { KeySelector } from '../key-selector.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
-import { bytesOf, type KeyName, type KeySelector } from '../keys/namespace.ts';
+import { bytesOf, type KeyName } from '../keys/namespace.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
 import type { QueueEntry } from './holder-limit.ts';

@@ -1,6 +1,5 @@
-import { decodeUtf8Lossy } from '@quorate/api';
 import type { KeyValue } from '../keys/key-value.ts';
-import type { Namespace } from '../keys/namespace.ts';
+import { type Namespace, quoteKey } from '../keys/namespace.ts';
 
 /** A key that a lock or a campaign waits for. */
 export type QueueKey = Pick<KeyValue, 'key' | 'keyBytes' | 'lease'>;
@@ -11,11 +10,6 @@ export type QueueKey = Pick<KeyValue, 'key' | 'keyBytes' | 'lease'>;
  */
 export function isForeignKey({ key, lease }: QueueKey): boolean {
   return lease === 0n || !(key.endsWith(`/${lease.toString(16)}`) || key.endsWith(`/${lease}`));
-}
-
-/** Quotes a key with the prefix of its namespace, so that the reader of a log can find the key in the cluster. */
-export function quoteKey({ prefix }: Namespace, key: string): string {
-  return JSON.stringify(decodeUtf8Lossy(prefix, 0, prefix.length) + key);
 }
 
 /** Explains why a foreign key blocks a queue, and what the program can do about it. */

@@ -9,11 +9,12 @@ import { bytes } from '../keys/codecs.ts';
 import { compare, compareRequests } from '../keys/compare.ts';
 import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import type { Namespace } from '../keys/namespace.ts';
+import { quoteKey } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
 import { retryPause } from '../retry-pause.ts';
 import { BlockerWatches, keyWatchesMax } from './blocker-watches.ts';
-import { describeForeignKey, isForeignKey, type QueueKey, quoteKey } from './foreign-key.ts';
+import { describeForeignKey, isForeignKey, type QueueKey } from './foreign-key.ts';
 import { guardKey } from './guard-key.ts';
 import { encodeLimit, findBlockers, type QueueEntry, requireLimit } from './holder-limit.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
-import type { KeySelector } from '../keys/namespace.ts';
+import type { KeySelector } from '../key-selector.ts';
 import { lost, statusOf, track } from '../testing/scripted-members.ts';
 import { ScriptedStore } from '../testing/scripted-store.ts';
 import type { MirrorOptions } from './mirror.ts';

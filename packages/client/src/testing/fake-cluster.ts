@@ -3,11 +3,11 @@ import { SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { ClientStream, ConnectionObserver, UnaryCallback } from '@quorate/transport';
 import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
+import { Beginnings } from '../connection/beginnings.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
 import { type FetchToken, TokenSource } from '../connection/token-source.ts';
 import { Warnings } from '../warnings.ts';
-import { Beginnings } from '../watch/beginnings.ts';
 
 /** The response of a fake server: bytes, a status, or nothing. */
 export type FakeResponse = Uint8Array | { readonly code: number; readonly message: string } | 'none';

@@ -5,16 +5,16 @@ import { Fifo } from '@quorate/base';
 import { choose, isThenable, requireFunction } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
-import type { ClientParts } from '../client-parts.ts';
 import { isOutage } from '../connection/failure.ts';
 import { ClusterReplacedError, CompactedError, EtcdError, InvalidRequestError, UnavailableError } from '../errors.ts';
+import type { KeySelector } from '../key-selector.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
-import type { KeySelector } from '../keys/namespace.ts';
 import { RangeQuery } from '../keys/range-query.ts';
 import { withJson } from '../with-json.ts';
 import { filterTypes, type KeyEvent, readEvent } from './key-event.ts';
 import { isFutureRevision, SeenHistory } from './seen-history.ts';
 import type { MultiplexedWatch } from './watch-multiplexer.ts';
+import type { WatchParts } from './watch-parts.ts';
 import { WatchPosition } from './watch-position.ts';
 
 const { WatchCreateRequest } = etcdserverpb;
@@ -88,7 +88,7 @@ const done = { done: true, value: undefined } as const;
  * the watch once, or pass a callback to `forEach`.
  */
 export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, MultiplexedWatch {
-  private readonly parts: ClientParts;
+  private readonly parts: WatchParts;
   private readonly reader: KeyValueReader<unknown>;
   private readonly selector: KeySelector;
   private readonly range: KeyRange;
@@ -124,7 +124,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   readonly created: Promise<void>;
 
   constructor(
-    parts: ClientParts,
+    parts: WatchParts,
     reader: KeyValueReader<unknown>,
     selector: KeySelector,
     options: WatchOptions & { readonly snapshot?: boolean },

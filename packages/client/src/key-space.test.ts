@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { services } from '@quorate/api';
-import { lost, statusOf, track } from '../testing/scripted-members.ts';
-import { onlyOnce, ScriptedStore } from '../testing/scripted-store.ts';
-import { op } from './transaction.ts';
+import { op } from './keys/transaction.ts';
+import { lost, statusOf, track } from './testing/scripted-members.ts';
+import { onlyOnce, ScriptedStore } from './testing/scripted-store.ts';
 
 const { Range, Txn } = services.KV.methods;
 

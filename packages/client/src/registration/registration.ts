@@ -7,16 +7,17 @@ import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { isOutage } from '../connection/failure.ts';
 import { ClosedError, LeaseLostError } from '../errors.ts';
+import type { Key } from '../key-selector.ts';
 import { bytes } from '../keys/codecs.ts';
 import { type Condition, compare } from '../keys/compare.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
-import type { Key, Namespace } from '../keys/namespace.ts';
+import type { Namespace } from '../keys/namespace.ts';
+import { quoteKey } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
-import { quoteKey } from '../locks/foreign-key.ts';
+import type { Lease } from '../leases/lease.ts';
 import { retryPause } from '../retry-pause.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
-import type { Lease } from './lease.ts';
 
 /**
  * The state of a registration:

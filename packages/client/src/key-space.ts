@@ -1,30 +1,19 @@
 import { services } from '@quorate/api';
 import { copyBytes, delay } from '@quorate/base';
-import { requireFunction, timeoutOr } from '../arguments.ts';
-import type { AtomicTransaction } from '../atomic/atomic-transaction.ts';
-import { runAtomically } from '../atomic/run-atomically.ts';
-import { withCallerStack } from '../caller-stack.ts';
-import type { ClientParts } from '../client-parts.ts';
-import type { CallOptions } from '../connection/call-types.ts';
-import { callPolicies } from '../connection/caller.ts';
-import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from '../errors.ts';
-import { knownOptions } from '../known-options.ts';
-import { type RegisterOptions, Registration } from '../leases/registration.ts';
-import { Candidate, type LeaderTask, type LeadOptions } from '../locks/candidate.ts';
-import { Election, type Leadership } from '../locks/election.ts';
-import { Lock } from '../locks/lock.ts';
-import { type LockOptions, type OwnedKey, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
-import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordinator.ts';
-import { runLocked } from '../locks/run-locked.ts';
-import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
-import { conflictPause } from '../retry-pause.ts';
-import type { KeyEvent } from '../watch/key-event.ts';
-import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import { beginUpdate, bytes, codecForValue, type JsonCodec, runUpdate, type ValueCodec } from './codecs.ts';
-import { compare } from './compare.ts';
-import { createReader } from './create-reader.ts';
-import type { KeyValue, KeyValueReader } from './key-value.ts';
-import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
+import { requireFunction, timeoutOr } from './arguments.ts';
+import type { AtomicTransaction } from './atomic/atomic-transaction.ts';
+import { runAtomically } from './atomic/run-atomically.ts';
+import { withCallerStack } from './caller-stack.ts';
+import type { ClientParts } from './client-parts.ts';
+import type { CallOptions } from './connection/call-types.ts';
+import { callPolicies } from './connection/caller.ts';
+import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from './errors.ts';
+import { isKey, type Key, type KeySelector } from './key-selector.ts';
+import { beginUpdate, bytes, codecForValue, type JsonCodec, runUpdate, type ValueCodec } from './keys/codecs.ts';
+import { compare } from './keys/compare.ts';
+import { createReader } from './keys/create-reader.ts';
+import type { KeyValue, KeyValueReader } from './keys/key-value.ts';
+import type { Namespace } from './keys/namespace.ts';
 import {
   type DeleteResult,
   type DeleteSettings,
@@ -38,9 +27,21 @@ import {
   readDelete,
   readPut,
   rejectIfRevision,
-} from './operations.ts';
-import { type RangeOptions, RangeQuery, type ReadOptions, setReadOptions } from './range-query.ts';
-import { op, Transaction } from './transaction.ts';
+} from './keys/operations.ts';
+import { type RangeOptions, RangeQuery, type ReadOptions, setReadOptions } from './keys/range-query.ts';
+import { op, Transaction } from './keys/transaction.ts';
+import { knownOptions } from './known-options.ts';
+import { Candidate, type LeaderTask, type LeadOptions } from './locks/candidate.ts';
+import { Election, type Leadership } from './locks/election.ts';
+import { Lock } from './locks/lock.ts';
+import { type LockOptions, type OwnedKey, OwnerQueue, type QueueOptions } from './locks/owner-queue.ts';
+import { RunCoordinator, type RunCoordinatorOptions } from './locks/run-coordinator.ts';
+import { runLocked } from './locks/run-locked.ts';
+import { Mirror, type MirrorOptions } from './mirror/mirror.ts';
+import { type RegisterOptions, Registration } from './registration/registration.ts';
+import { conflictPause } from './retry-pause.ts';
+import type { KeyEvent } from './watch/key-event.ts';
+import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from './watch/watch.ts';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
 
