@@ -1,14 +1,14 @@
 import { render } from 'preact';
 import { Gateway } from '../gateway/gateway.ts';
+import { App } from './app.tsx';
 import { takeLinkSecret } from './login/link-secret.ts';
-import { Session } from './login/session.ts';
 import { ClusterMonitor } from './monitor/cluster-monitor.ts';
-import { App } from './shell/app.tsx';
 import { DashboardContext } from './shell/context.ts';
+import type { Drafts } from './shell/drafts.ts';
 import { Notices } from './shell/notices.ts';
 import { Router } from './shell/router.ts';
+import { Session } from './shell/session.ts';
 import { ThemeChoice } from './shell/theme.ts';
-import type { Drafts } from './value/drafts.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {

@@ -1,9 +1,9 @@
 import { ThemeChoice } from '@quorate/dashboard/parts';
 import { render } from 'preact';
-import { Address } from './address.ts';
-import { AddressContext } from './context.ts';
-import { handleKey } from './keys.ts';
 import { Page } from './panels/page.tsx';
+import { Address } from './state/address.ts';
+import { AddressContext } from './state/context.ts';
+import { handleKey } from './state/keys.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {

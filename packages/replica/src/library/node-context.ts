@@ -3,7 +3,7 @@ import type { PeerDialer, PeerHandler } from '@quorate/rafthttp';
 import type { GuardedDisk } from '../log/guarded-disk.ts';
 import type { FailureName } from '../loop/outcomes.ts';
 import type { Replica } from '../loop/replica.ts';
-import type { Contacts } from './cluster/contacts.ts';
+import type { Contacts } from './contacts.ts';
 import type { ReplicaError } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import type { SnapshotDeps } from './state/snapshot-stream.ts';

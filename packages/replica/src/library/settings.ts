@@ -3,7 +3,11 @@ import { parseMemberUrl } from '@quorate/text-formats';
 import type { CallOptions, Codec, Machine, ReplicaOptions } from './api.ts';
 import { jsonCodec } from './format/json-codec.ts';
 import { invalid } from './replica-error.ts';
-import type { Address } from './state/membership.ts';
+
+export interface Address {
+  readonly id: string;
+  readonly url: string;
+}
 
 /** The checked options, with their defaults. */
 export interface Settings extends Address {

@@ -1,9 +1,9 @@
 import { BusiestClient } from '../load/busiest-client.tsx';
 import { MemberPlots, MetricsPlots } from '../load/plots.tsx';
 import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
-import { Examined } from '../monitor/examined.tsx';
 import { counts } from '../monitor/reported-members.ts';
 import { useDashboard } from '../shell/context.ts';
+import { Examined } from '../shell/examined.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { Alarms } from './alarms.tsx';
 import { Autopilot } from './autopilot.tsx';

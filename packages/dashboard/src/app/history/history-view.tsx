@@ -7,8 +7,8 @@ import { useDashboard } from '../shell/context.ts';
 import { formatNumber } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { ContentView } from '../value/content-view.tsx';
+import { DifferenceView } from '../value/difference-view.tsx';
 import { ReviewDialog } from '../value/review-dialog.tsx';
-import { DifferenceView } from './difference-view.tsx';
 import { KeyHistory, type Version } from './key-history.ts';
 
 function verb({ type, previous }: Version, isOldest: boolean): string {

@@ -6,7 +6,6 @@ import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatNumber } from '../shell/format.ts';
 import { KeyName } from '../shell/text.tsx';
-import { ValuePane } from '../value/value-pane.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
 import { FollowingNote, useFollowedTree } from './followed-tree.tsx';
@@ -15,6 +14,7 @@ import { SearchResults } from './search-results.tsx';
 import { SizeSummary, useTreeSizes } from './size-summary.tsx';
 import { ExportDialog, ImportDialog } from './transfer-dialogs.tsx';
 import { TreeView } from './tree-view.tsx';
+import { ValuePane } from './value-pane.tsx';
 
 type OpenDialog = 'create' | 'delete' | 'export' | 'import';
 

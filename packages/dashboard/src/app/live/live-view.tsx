@@ -2,13 +2,13 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { displayName, fromText, preview } from '../../gateway/bytes.ts';
 import { isOutage } from '../../gateway/errors.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
-import { DifferenceView } from '../history/difference-view.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatCount } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
+import { DifferenceView } from '../value/difference-view.tsx';
 import { kubernetesTitle } from '../value/kubernetes.ts';
 import { LiveChanges, type TimedChange, type WatchState, watchesMax } from './live-changes.ts';
 

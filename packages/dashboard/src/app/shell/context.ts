@@ -1,11 +1,11 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Gateway } from '../../gateway/gateway.ts';
-import type { Session } from '../login/session.ts';
 import type { ClusterMonitor } from '../monitor/cluster-monitor.ts';
-import type { Drafts } from '../value/drafts.ts';
+import type { Drafts } from './drafts.ts';
 import type { Notices } from './notices.ts';
 import type { Router } from './router.ts';
+import type { Session } from './session.ts';
 import type { ThemeChoice } from './theme.ts';
 
 /** The objects that live as long as the page. */

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type KeyValue, saveKey } from '../../gateway/keys.ts';
-import { DifferenceView } from '../history/difference-view.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog, stayOpen } from '../shell/dialog.tsx';
 import { KeyName } from '../shell/text.tsx';
+import { DifferenceView } from './difference-view.tsx';
 import { LeaseInfo } from './lease-info.tsx';
 
 const labels = {

@@ -3,7 +3,7 @@ import { phrasesOf } from '../../lessons/caption.ts';
 import { etcdFunctions } from '../../model/etcd-functions.ts';
 import { type FunctionName, functionFiles } from '../../model/functions.ts';
 import type { Frame } from '../../model/views.ts';
-import { usePlayer } from '../context.ts';
+import { usePlayer } from '../state/context.ts';
 
 const withCode = (text: string) => text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>));
 

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import { panelOf } from '../../lessons/caption.ts';
 import { type Action, refusalOf } from '../../model/actions.ts';
-import { usePlayer } from '../context.ts';
+import { usePlayer } from '../state/context.ts';
 
 /** The pixels that a highlight takes beside its element. */
 const markWidth = 4;

@@ -3,7 +3,7 @@ import { messageTypeName } from '@quorate/raft';
 import { allMembers, coveredAt, isPlainHeartbeat } from '../../model/queries.ts';
 import type { Flight, Frame, NodeView } from '../../model/views.ts';
 import { nameOf } from '../../model/words.ts';
-import { useAddress, useMarked, usePlayer } from '../context.ts';
+import { useAddress, useMarked, usePlayer } from '../state/context.ts';
 import { useCard } from './controls.tsx';
 import { VoterTags } from './voters.tsx';
 

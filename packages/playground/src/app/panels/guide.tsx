@@ -3,8 +3,8 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { lessons } from '../../lessons/index.ts';
 import type { Lesson } from '../../lessons/lesson.ts';
 import { nodesMax } from '../../model/actions.ts';
-import { lessonLink } from '../address.ts';
-import { useAddress, usePlayer } from '../context.ts';
+import { lessonLink } from '../state/address.ts';
+import { useAddress, usePlayer } from '../state/context.ts';
 import { Caption } from './caption.tsx';
 import { Switch } from './controls.tsx';
 

@@ -3,7 +3,7 @@ import { useMemo } from 'preact/hooks';
 import { lastIndexOf, syncedIndexOf } from '../../model/queries.ts';
 import { cellsMax, type LogView, type NodeView } from '../../model/views.ts';
 import { nameOf } from '../../model/words.ts';
-import { useMarked, usePlayer } from '../context.ts';
+import { useMarked, usePlayer } from '../state/context.ts';
 import { Scroller } from './controls.tsx';
 import { VoterTags } from './voters.tsx';
 

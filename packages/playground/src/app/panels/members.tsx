@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { membersIn } from '../../model/queries.ts';
 import type { Frame } from '../../model/views.ts';
 import { nameOf } from '../../model/words.ts';
-import { usePlayer } from '../context.ts';
+import { usePlayer } from '../state/context.ts';
 import { ActionButton, Card, Switch } from './controls.tsx';
 
 const parts = ['voter', 'learner', 'no member'] as const;

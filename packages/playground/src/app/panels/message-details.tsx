@@ -5,7 +5,7 @@ import { type Entry, type Message, MessageType, messageTypeName } from '@quorate
 import { delayMs } from '../../cluster/flights.ts';
 import { entryViewOf } from '../../cluster/register.ts';
 import { nameOf } from '../../model/words.ts';
-import { usePlayer } from '../context.ts';
+import { usePlayer } from '../state/context.ts';
 import { ActionButton, Card } from './controls.tsx';
 
 const entriesShownMax = 6;

@@ -4,7 +4,7 @@ import type { NodeAction } from '../../model/actions.ts';
 import { leaderOf, nodeOf } from '../../model/queries.ts';
 import type { DiskView, HardStateView, NodeView } from '../../model/views.ts';
 import { entriesOf, membersOf, nameOf } from '../../model/words.ts';
-import { useMarked, usePlayer } from '../context.ts';
+import { useMarked, usePlayer } from '../state/context.ts';
 import { ActionButton, Card } from './controls.tsx';
 
 /** Returns the selected node, or the first one in a frame that lacks it. */

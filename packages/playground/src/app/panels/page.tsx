@@ -2,8 +2,8 @@ import { saveFile, type ThemeChoice, ThemeSelect } from '@quorate/dashboard/part
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { traceOf } from '../../cluster/run.ts';
 import { type Panel, panelsOf } from '../../lessons/caption.ts';
-import { lessonLink } from '../address.ts';
-import { useAddress, usePlayer } from '../context.ts';
+import { lessonLink } from '../state/address.ts';
+import { useAddress, usePlayer } from '../state/context.ts';
 import { Diagram } from './diagram.tsx';
 import { Guide } from './guide.tsx';
 import { Logs } from './logs.tsx';

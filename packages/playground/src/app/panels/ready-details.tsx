@@ -4,7 +4,7 @@ import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
 import type { ReadyTask, ReadyView } from '../../model/views.ts';
 import { counted, entriesOf, messagesOf, nameOf } from '../../model/words.ts';
-import { useMarked } from '../context.ts';
+import { useMarked } from '../state/context.ts';
 import { Card } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';
 import { describeHardState, useSelectedNode } from './node-details.tsx';

@@ -2,8 +2,8 @@ import { useComputed } from '@preact/signals';
 import { etcdFunctions } from '../../model/etcd-functions.ts';
 import type { Frame } from '../../model/views.ts';
 import { nameOf } from '../../model/words.ts';
-import { useMarked, usePlayer } from '../context.ts';
-import { type Speed, speeds } from '../player.ts';
+import { useMarked, usePlayer } from '../state/context.ts';
+import { type Speed, speeds } from '../state/player.ts';
 import { Card, Switch } from './controls.tsx';
 
 const historyLength = 10;

@@ -15,7 +15,7 @@ import {
 } from '../../model/stores.ts';
 import type { NodeView } from '../../model/views.ts';
 import { entriesFromTo, listOf, nameOf } from '../../model/words.ts';
-import { useAddress, useMarked } from '../context.ts';
+import { useAddress, useMarked } from '../state/context.ts';
 import { Card, Scroller } from './controls.tsx';
 import { colourOf, Legend } from './logs.tsx';
 import { useSelectedNode } from './node-details.tsx';

@@ -1,7 +1,7 @@
 import { useComputed } from '@preact/signals';
 import { leaderOf, membersIn } from '../../model/queries.ts';
 import { nameOf } from '../../model/words.ts';
-import { useMarked, usePlayer } from '../context.ts';
+import { useMarked, usePlayer } from '../state/context.ts';
 import { Card } from './controls.tsx';
 
 /** Tells in a joint configuration whether a node is an old voter, a new voter or both. */

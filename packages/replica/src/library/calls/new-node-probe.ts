@@ -1,7 +1,7 @@
 import { type Description, isOtherCluster } from '../cluster/description.ts';
 import { survey } from '../cluster/survey.ts';
 import type { NodeContext } from '../node-context.ts';
-import type { Address } from '../state/membership.ts';
+import type { Address } from '../settings.ts';
 import type { Call } from './calls.ts';
 
 /**

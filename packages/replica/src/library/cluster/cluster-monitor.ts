@@ -1,8 +1,9 @@
 import { PeriodicTask, quorumOf } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { changedUrlAdvice, emptyDirectoryAdvice, lostMajorityAdvice } from '../replica-error.ts';
+import type { Address } from '../settings.ts';
 import { otherInitialStateError } from '../state/founders.ts';
-import { type Address, Membership } from '../state/membership.ts';
+import { Membership } from '../state/membership.ts';
 import { type Description, isOtherCluster } from './description.ts';
 import { otherCluster } from './first-start.ts';
 import { type Survey, survey, surveyContacts } from './survey.ts';

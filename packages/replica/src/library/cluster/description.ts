@@ -1,9 +1,10 @@
 import { utf8FromBytes } from '@quorate/base';
 import { gatedHandler, type PeerHandler } from '@quorate/rafthttp';
+import type { Contacts } from '../contacts.ts';
 import { parseJson } from '../format/items.ts';
 import type { NodeDeps } from '../node-context.ts';
-import type { Address, Member } from '../state/membership.ts';
-import type { Contacts } from './contacts.ts';
+import type { Address } from '../settings.ts';
+import type { Member } from '../state/membership.ts';
 
 /** What a node tells others about itself and its cluster. */
 export interface Description extends Address {

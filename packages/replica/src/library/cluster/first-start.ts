@@ -1,7 +1,8 @@
 import { delay } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { onlyMachineAdvice, ReplicaError } from '../replica-error.ts';
-import { type Address, hashOf, Membership } from '../state/membership.ts';
+import type { Address } from '../settings.ts';
+import { hashOf, Membership } from '../state/membership.ts';
 import { recoveredInstance, recoveryInstance, storedPositionOf } from '../state/stored-position.ts';
 import { survey, surveyContacts } from './survey.ts';
 

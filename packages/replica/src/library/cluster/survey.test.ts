@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Contacts } from '../contacts.ts';
 import { descriptionOf, makeContext, memberOf } from '../testing/make-context.ts';
-import { Contacts } from './contacts.ts';
 import { survey } from './survey.ts';
 
 test('a survey asks the other nodes, and explains each missing description', async () => {

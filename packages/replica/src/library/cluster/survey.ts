@@ -1,6 +1,6 @@
 import { messageOf } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
-import type { Address } from '../state/membership.ts';
+import type { Address } from '../settings.ts';
 import { type Description, fetchDescription } from './description.ts';
 
 export interface Survey {

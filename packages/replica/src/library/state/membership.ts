@@ -1,11 +1,7 @@
 import { utf8ToBytes } from '@quorate/base';
 import { type ConfChange, ConfChangeType } from '@quorate/raft';
 import { jsonBytes } from '../format/items.ts';
-
-export interface Address {
-  readonly id: string;
-  readonly url: string;
-}
+import type { Address } from '../settings.ts';
 
 /** A member passes through these stages only in this order, so that a repeated change has no effect. */
 const stages = ['learner', 'catching-up', 'voter', 'removed'] as const;

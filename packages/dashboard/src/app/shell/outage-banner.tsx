@@ -1,10 +1,10 @@
 import { type Finding, isFailure } from '@quorate/doctor';
 import { explain } from '../../gateway/errors.ts';
-import { useDashboard } from '../shell/context.ts';
-import { formatNumber } from '../shell/format.ts';
-import { formatRoute } from '../shell/router.ts';
-import { DashboardLink } from './dashboard-link.tsx';
-import { type Examination, endpointOf } from './examine-cluster.ts';
+import { DashboardLink } from '../monitor/dashboard-link.tsx';
+import { type Examination, endpointOf } from '../monitor/examine-cluster.ts';
+import { useDashboard } from './context.ts';
+import { formatNumber } from './format.ts';
+import { formatRoute } from './router.ts';
 
 /** Besides the critical findings, every view shows these. */
 const absenceCodes: readonly Finding['code'][] = [

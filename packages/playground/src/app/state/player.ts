@@ -1,13 +1,13 @@
 import { batch, computed, type ReadonlySignal, signal } from '@preact/signals';
 import { messageOf } from '@quorate/base';
-import { limits, Run } from '../cluster/run.ts';
-import { partsOf } from '../lessons/caption.ts';
-import type { Scene } from '../lessons/lesson.ts';
-import { normalSpeed, type Pace, paceOf, speedFactorOf } from '../lessons/pace.ts';
-import { framesOfScene, type Performance } from '../lessons/perform.ts';
-import { type Action, defaultSettings } from '../model/actions.ts';
-import { nodeOf } from '../model/queries.ts';
-import type { Frame } from '../model/views.ts';
+import { limits, Run } from '../../cluster/run.ts';
+import { partsOf } from '../../lessons/caption.ts';
+import type { Scene } from '../../lessons/lesson.ts';
+import { normalSpeed, type Pace, paceOf, speedFactorOf } from '../../lessons/pace.ts';
+import { framesOfScene, type Performance } from '../../lessons/perform.ts';
+import { type Action, defaultSettings } from '../../model/actions.ts';
+import { nodeOf } from '../../model/queries.ts';
+import type { Frame } from '../../model/views.ts';
 import { runSteps } from './run-steps.ts';
 
 /** Simulated milliseconds in a second, while the cluster is busy. */

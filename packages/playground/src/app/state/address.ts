@@ -1,12 +1,12 @@
 import { signal } from '@preact/signals';
 import type { Timer } from '@quorate/base';
 import { pageClock } from '@quorate/dashboard/parts';
-import { Run } from '../cluster/run.ts';
-import { lessons } from '../lessons/index.ts';
-import type { Lesson } from '../lessons/lesson.ts';
-import { perform } from '../lessons/perform.ts';
-import { cleanLink, decodeReplay, encodeReplay, fingerprintOf, LinkError, replayOf } from '../link.ts';
-import { defaultSettings, type Settings } from '../model/actions.ts';
+import { Run } from '../../cluster/run.ts';
+import { lessons } from '../../lessons/index.ts';
+import type { Lesson } from '../../lessons/lesson.ts';
+import { perform } from '../../lessons/perform.ts';
+import { cleanLink, decodeReplay, encodeReplay, fingerprintOf, LinkError, replayOf } from '../../link.ts';
+import { defaultSettings, type Settings } from '../../model/actions.ts';
 import { Player } from './player.ts';
 import { runSteps } from './run-steps.ts';
 

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { useDashboard } from '../shell/context.ts';
-import type { Examination } from './examine-cluster.ts';
+import type { Examination } from '../monitor/examine-cluster.ts';
+import { useDashboard } from './context.ts';
 
 /** Asks for a login once, and offers it again if the user declines. */
 function SignIn() {

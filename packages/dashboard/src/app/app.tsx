@@ -1,17 +1,17 @@
 import type { FunctionComponent } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { AccessView } from '../access/access-view.tsx';
-import { ClusterView } from '../cluster/cluster-view.tsx';
-import { KeysView } from '../keys/keys-view.tsx';
-import { LeasesView } from '../leases/leases-view.tsx';
-import { LiveView } from '../live/live-view.tsx';
-import { LoadView } from '../load/load-view.tsx';
-import { LoginDialog } from '../login/login-dialog.tsx';
-import { OutageBanner } from '../monitor/outage-banner.tsx';
-import { useDashboard } from './context.ts';
-import { NoticeArea } from './notice-area.tsx';
-import { formatRoute, type View, views } from './router.ts';
-import { ThemeSelect } from './theme-select.tsx';
+import { AccessView } from './access/access-view.tsx';
+import { ClusterView } from './cluster/cluster-view.tsx';
+import { KeysView } from './keys/keys-view.tsx';
+import { LeasesView } from './leases/leases-view.tsx';
+import { LiveView } from './live/live-view.tsx';
+import { LoadView } from './load/load-view.tsx';
+import { LoginDialog } from './login/login-dialog.tsx';
+import { useDashboard } from './shell/context.ts';
+import { NoticeArea } from './shell/notice-area.tsx';
+import { OutageBanner } from './shell/outage-banner.tsx';
+import { formatRoute, type View, views } from './shell/router.ts';
+import { ThemeSelect } from './shell/theme-select.tsx';
 
 const pages: Readonly<Record<View, { readonly title: string; readonly Content: FunctionComponent }>> = {
   keys: { title: 'Keys', Content: KeysView },

@@ -2,7 +2,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { formatCount, formatNumber } from '../shell/format.ts';
 import { Line, ScrollArea } from '../shell/text.tsx';
-import { comparableTexts } from '../value/content.ts';
+import { comparableTexts } from './content.ts';
 import { compareLines, type DifferenceLine, editsMax, withContext } from './difference.ts';
 
 const signs = { same: ' ', added: '+', removed: '−' } as const;

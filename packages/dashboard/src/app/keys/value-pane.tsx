@@ -9,11 +9,11 @@ import { Facts } from '../shell/facts.tsx';
 import { formatNumber } from '../shell/format.ts';
 import { Loaded } from '../shell/load.tsx';
 import { KeyName } from '../shell/text.tsx';
-import { ContentView } from './content-view.tsx';
-import { CopyDialog } from './copy-dialog.tsx';
-import { Editor } from './editor.tsx';
-import { useFollowedKey } from './followed-key.ts';
-import { LeaseInfo } from './lease-info.tsx';
+import { ContentView } from '../value/content-view.tsx';
+import { CopyDialog } from '../value/copy-dialog.tsx';
+import { Editor } from '../value/editor.tsx';
+import { useFollowedKey } from '../value/followed-key.ts';
+import { LeaseInfo } from '../value/lease-info.tsx';
 
 interface ValuePaneProps {
   readonly selected: ByteString;
