@@ -201,16 +201,47 @@ test('no files import each other in a circle', () => {
   assert.deepEqual(importCircles(textsOf([...Object.keys(layers).map(folderOf), 'bench', 'conformance', 'fuzz'])), []);
 });
 
+/**
+ * Returns the circles among the entries of each folder, at every depth. An entry is a file or a whole subfolder, so a
+ * circle may also lead through a file beside the subfolders.
+ * @param {Map<string, string>} texts the sources by their paths
+ */
+function folderCircles(texts) {
+  const folders = new Set();
+  for (const path of texts.keys()) {
+    for (let folder = posix.dirname(path); folder !== '.'; folder = posix.dirname(folder)) folders.add(`${folder}/`);
+  }
+  return [...folders].flatMap((folder) => {
+    const inside = new Map([...texts].filter(([path]) => path.startsWith(folder)));
+    const entryOf = (path) => (path.startsWith(folder) ? folder + path.slice(folder.length).split('/')[0] : path);
+    return importCircles(inside, entryOf);
+  });
+}
+
 /** Some folders of these packages still depend on each other. Do not add a package. */
-const withFolderCircles = ['autopilot', 'cli', 'client', 'rafthttp', 'server', 'simulator', 'storage', 'transport'];
+const withFolderCircles = ['server'];
 
 test('the folders of a package do not import each other in a circle', () => {
-  const names = Object.keys(layers).filter((name) => !withFolderCircles.includes(name));
-  const inFolders = [...textsOf(names.map(folderOf))].filter(([path]) => /\/src\/.+\//.test(path) && !isTestCode(path));
-  assert.deepEqual(
-    importCircles(new Map(inFolders), (path) => path.replace(/(\/src\/[^/]+)\/.*/, '$1')),
-    [],
-  );
+  const circles = Object.keys(layers)
+    .filter((name) => !withFolderCircles.includes(name))
+    .map((name) => [...textsOf([folderOf(name)])].filter(([path]) => !isTestCode(path.slice(path.indexOf('/src/')))))
+    .flatMap((texts) => folderCircles(new Map(texts)));
+  assert.deepEqual(circles, []);
+});
+
+test('the check reports circles of nested folders, and circles through a file beside them', () => {
+  const texts = new Map([
+    ['src/app/main.ts', "import './panels/page.ts';"],
+    ['src/app/panels/page.ts', "import '../state/player.ts';\nimport '../context.ts';"],
+  ]);
+  const circlesWith = (path, text) => folderCircles(new Map([...texts, [path, text]]));
+  assert.deepEqual(folderCircles(texts), []);
+  assert.deepEqual(circlesWith('src/app/state/keys.ts', "import '../panels/logs.ts';"), [
+    'src/app/panels -> src/app/state -> src/app/panels',
+  ]);
+  assert.deepEqual(circlesWith('src/app/context.ts', "import './panels/logs.ts';"), [
+    'src/app/panels -> src/app/context.ts -> src/app/panels',
+  ]);
 });
 
 test('the check reports a circle through types, exports and dynamic imports', () => {
