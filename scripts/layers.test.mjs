@@ -218,12 +218,8 @@ function folderCircles(texts) {
   });
 }
 
-/** Some folders of these packages still depend on each other. Do not add a package. */
-const withFolderCircles = ['server'];
-
 test('the folders of a package do not import each other in a circle', () => {
   const circles = Object.keys(layers)
-    .filter((name) => !withFolderCircles.includes(name))
     .map((name) => [...textsOf([folderOf(name)])].filter(([path]) => !isTestCode(path.slice(path.indexOf('/src/')))))
     .flatMap((texts) => folderCircles(new Map(texts)));
   assert.deepEqual(circles, []);

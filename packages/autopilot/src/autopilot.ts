@@ -7,8 +7,8 @@ import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
 import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
 import type { AutopilotDeps, PilotedMember } from './contract.ts';
 import { AddressKeeper, type OwnAddress } from './members/address-keeper.ts';
-import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
+import { ChangeRequests, type ChangeRequestsOptions } from './members/change-requests.ts';
 import { HashComparison } from './members/hash-comparison.ts';
 import { missingVoters } from './members/working-majority.ts';
 import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
@@ -30,7 +30,7 @@ export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly address?: OwnAddress | undefined;
 }
 
-export interface RunningAutopilotOptions extends AdmissionsOptions {
+export interface RunningAutopilotOptions extends ChangeRequestsOptions {
   /** A digest of `--initial-cluster-token`. */
   readonly clusterToken: string;
 }
@@ -43,7 +43,7 @@ export class Autopilot {
     readonly isStopped: () => boolean;
   };
   private readonly options: RunningAutopilotOptions;
-  private readonly admissions: Admissions;
+  private readonly changeRequests: ChangeRequests;
   private readonly addresses: AddressKeeper | undefined;
   private readonly comparison: HashComparison;
   private readonly tasks: PeriodicTask[] = [];
@@ -58,7 +58,7 @@ export class Autopilot {
     this.options = options;
     this.comparison = new HashComparison(this.deps, options);
     this.addresses = deps.address && new AddressKeeper({ ...this.deps, address: deps.address }, options);
-    this.admissions = new Admissions(this.deps, options);
+    this.changeRequests = new ChangeRequests(this.deps, options);
     deps.metrics.gauge('quorate_autopilot_enabled', '1 on a member that runs the autopilot.').set(1);
     deps.metrics
       .gauge('quorate_autopilot_compacts', '1 if the autopilot compacts the history.')
@@ -134,7 +134,7 @@ export class Autopilot {
   /** Handles a request of another autopilot. @throws CodedError peer/bad-message */
   async handle(text: string): Promise<string> {
     const request = decodeRequest(text);
-    if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
+    if (request.kind !== 'status') return encodeMessage(await this.changeRequests.handle(request));
     const { member, joinToken, address } = this.deps;
     const { sought, soughtUrls } = request;
     const found = sought === undefined ? undefined : await this.addresses?.search({ sought, soughtUrls });

@@ -1,9 +1,9 @@
 import { delay } from '@quorate/base';
 import type { AutopilotOptions } from '../contract.ts';
-import type { AdmissionsDeps } from './admissions.ts';
+import type { ChangeRequestsDeps } from './change-requests.ts';
 import { missingCredentials } from './credentials.ts';
 
-export interface PromotionDeps extends AdmissionsDeps {
+export interface PromotionDeps extends ChangeRequestsDeps {
   /** Tells whether the last comparison has found this member's data on a majority. */
   readonly isVerified: () => boolean;
   readonly isStopped: () => boolean;

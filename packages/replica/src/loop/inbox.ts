@@ -3,7 +3,7 @@ import { type Message, MessageType, type RawNode } from '@quorate/raft';
 import { type Candidacy, Fitness } from './candidacy.ts';
 import type { Failover } from './failover.ts';
 import type { LeaderContact } from './leader-contact.ts';
-import type { Overload } from './overload.ts';
+import type { QueueLimits } from './queue-limits.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
 import type { Successors } from './successors.ts';
@@ -19,7 +19,7 @@ export interface InboxDeps {
   readonly successors: Successors;
   readonly failover: Failover;
   readonly candidacy: Candidacy;
-  readonly overload: Overload;
+  readonly queueLimits: QueueLimits;
 }
 
 /** The messages of other members that raft has not seen, in the order of their arrival. */
@@ -64,20 +64,20 @@ export class Inbox {
   }
 
   private stepProposals(): void {
-    const { role, overload } = this.deps;
-    if (role.isTransferring() || (role.isLeader && overload.refusesEntries())) return;
+    const { role, queueLimits } = this.deps;
+    if (role.isTransferring() || (role.isLeader && queueLimits.refusesEntries())) return;
     const proposals = this.heldProposals;
     this.heldProposals = [];
     for (const proposal of proposals) this.step(proposal);
   }
 
   private step(received: Message): void {
-    const { logger, node, restore, voters, leaderContact, successors, failover, candidacy, overload } = this.deps;
+    const { logger, node, restore, voters, leaderContact, successors, failover, candidacy, queueLimits } = this.deps;
     leaderContact.received(received);
     if (!voters.admits(received)) return;
     const message = restore.filter(received);
     if (message === undefined || !failover.admits(message)) return;
-    if (message.type === MessageType.MsgApp && overload.refusesEntries()) return;
+    if (message.type === MessageType.MsgApp && queueLimits.refusesEntries()) return;
     // A leader accepts no proposals during a transfer, so a hopeless one must not begin.
     if (message.type === MessageType.MsgTransferLeader && !successors.canTakeOver(message.from)) return;
     if (message.type === MessageType.MsgTimeoutNow) {

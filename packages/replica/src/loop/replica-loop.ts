@@ -8,7 +8,6 @@ import {
   toConfState,
 } from '@quorate/raft';
 import type { PeerTransport } from '@quorate/rafthttp';
-import { Admission } from './admission.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { Candidacy } from './candidacy.ts';
 import {
@@ -25,16 +24,17 @@ import { LeaderContact } from './leader-contact.ts';
 import { LogWriter } from './log-writer.ts';
 import { noPeers } from './no-peers.ts';
 import type { Failures } from './outcomes.ts';
-import { Overload } from './overload.ts';
 import { PendingReads } from './pending-reads.ts';
 import { Priorities } from './priorities.ts';
 import type { Proposer } from './proposer.ts';
+import { QueueLimits } from './queue-limits.ts';
 import { sortMessages } from './ready-messages.ts';
 import { ReplicaRole } from './replica-role.ts';
 import { SnapshotRestore } from './snapshot-restore.ts';
 import { Successors } from './successors.ts';
 import { Ticker } from './ticker.ts';
 import { WorkingVoters, withFitness } from './working-voters.ts';
+import { WriteTurns } from './write-turns.ts';
 
 const readRetryMs = 500;
 const resolved = Promise.resolve();
@@ -61,8 +61,8 @@ export class ReplicaLoop<Result, Failure, Author> {
   private readonly limits: ReplicaLimits;
   protected readonly failures: Failures<Failure>;
   protected readonly proposer: Proposer<Result, Failure, Author>;
-  protected readonly overload: Overload;
-  protected readonly admission: Admission<Result, Failure, Author>;
+  protected readonly queueLimits: QueueLimits;
+  protected readonly turns: WriteTurns<Result, Failure, Author>;
   protected readonly ticker: Ticker;
   /**
    * A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a
@@ -107,14 +107,14 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.failures = proposer.failures;
     const applyGap = () => this.commitIndex - machine.appliedIndex;
     const unsyncedBytes = () => this.writer.unsyncedBytes;
-    const overload = new Overload({ machine, proposer, applyGap, unsyncedBytes }, { ...options, ...this.limits });
-    this.overload = overload;
+    const queueLimits = new QueueLimits({ machine, proposer, applyGap, unsyncedBytes }, { ...options, ...this.limits });
+    this.queueLimits = queueLimits;
     const isApplying = () => this.applying.isBusy;
     const onWork = () => this.schedule();
     const onRequest = () => this.scheduleProposal();
     const isAlone = () => this.role.isAlone;
-    this.admission = new Admission(
-      { ...deps, overload, isApplying, isAlone, onWork, onRequest },
+    this.turns = new WriteTurns(
+      { ...deps, queueLimits, isApplying, isAlone, onWork, onRequest },
       { ...options, ...this.limits },
     );
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
@@ -160,7 +160,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     const failover = new Failover({ clock, logger, node, role, candidacy, priorities, run }, options);
     this.failover = failover;
     this.inbox = new Inbox(
-      { logger, node, role, restore, voters, leaderContact, successors, failover, candidacy, overload },
+      { logger, node, role, restore, voters, leaderContact, successors, failover, candidacy, queueLimits },
       this.limits.receivedMessagesMax,
     );
     this.ticker = this.makeTicker();
@@ -225,7 +225,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     };
     const onNewLeader = () => {
       this.voters.leaderChanged();
-      this.admission.leaderChanged();
+      this.turns.leaderChanged();
       metrics.leaderChanged();
     };
     const activeSince = (id: bigint) => this.network.activeSince(id);
@@ -245,7 +245,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.ticker.stop();
     this.failover.stop();
     this.applying.stop();
-    this.admission.stop();
+    this.turns.stop();
     this.confirmation.roleChanged(false);
     this.reads.failAll(this.failures.stopped);
   }
@@ -303,7 +303,7 @@ export class ReplicaLoop<Result, Failure, Author> {
   /** Fails the calls that have timed out, and asks for a read index again if a response is overdue. */
   private expireCalls(nowMs: number): void {
     this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
-    this.admission.tick(nowMs);
+    this.turns.tick(nowMs);
     if (this.reads.tick(nowMs, this.failures.timeout)) this.needsReadIndex = true;
     this.schedule();
   }
@@ -348,7 +348,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     if (this.role.leader === 0n) return;
     if (
       !this.proposer.isEmpty &&
-      !this.admission.isThrottled() &&
+      !this.turns.isThrottled() &&
       !this.role.isTransferring() &&
       !this.role.isLeaderDisconnected() &&
       (this.role.isLeader || !this.ticker.isReconnecting()) &&
@@ -480,7 +480,7 @@ export class ReplicaLoop<Result, Failure, Author> {
     this.proposer.reportCompleted(nowMs);
     const repeated = this.proposer.appliedThrough(term);
     if (repeated > 0) this.deps.metrics.proposalsRepeated?.(repeated);
-    this.admission.entriesApplied(nowMs);
+    this.turns.entriesApplied(nowMs);
     // The queued proposals may have waited for the results of earlier ones.
     if (isNewTerm && !this.proposer.isEmpty) this.schedule();
   }

@@ -1,20 +1,20 @@
 import type { ConfChange, ConfState } from '@quorate/raft';
-import type { AdmissionStatus } from './admission.ts';
 import { Fitness } from './candidacy.ts';
 import type { Connection } from './fair-queue.ts';
 import type { PendingRead, ProposalOutcome } from './outcomes.ts';
 import { type ConfirmedIndex, ReplicaLoop } from './replica-loop.ts';
 import type { OwnDelays } from './speed-meter.ts';
+import type { WriteTurnsStatus } from './write-turns.ts';
 
 /** Adds to the loop what an application calls: proposals, reads and the state of raft. */
 export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result, Failure, Author> {
   /** The number of proposals without a result. */
   get pendingProposals(): number {
-    return this.proposer.pending + this.admission.status.delayedRequests;
+    return this.proposer.pending + this.turns.status.delayedRequests;
   }
 
-  get admissionStatus(): AdmissionStatus {
-    return this.admission.status;
+  get admissionStatus(): WriteTurnsStatus {
+    return this.turns.status;
   }
 
   /** The current raft configuration. */
@@ -162,7 +162,7 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
 
   /** Fails the waiting reads, and the proposals that raft does not have. None of them has had an effect. */
   failUnstarted(failure: Failure): void {
-    this.admission.failUnproposed(failure);
+    this.turns.failUnproposed(failure);
     this.reads.failAll(failure);
   }
 
@@ -189,8 +189,8 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
     connection?: Connection,
     extraBytes = 0,
   ): void {
-    if (connection === undefined) this.admission.add(kind, request, call, author);
-    else this.admission.addFairly(connection, kind, request, call, author, extraBytes);
+    if (connection === undefined) this.turns.add(kind, request, call, author);
+    else this.turns.addFairly(connection, kind, request, call, author, extraBytes);
   }
 
   /**
@@ -200,13 +200,13 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
    */
   proposeAsLeader(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
     const { isLeader, term } = this.role;
-    if (isLeader) this.admission.add(kind, request, call, author, term);
+    if (isLeader) this.turns.add(kind, request, call, author, term);
     else call.failed(this.failures.dropped);
   }
 
   /** Proposes an entry that the encoder cannot build. `encode` builds its data around the request id. */
   proposeEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
-    this.admission.addEntry(encode, call);
+    this.turns.addEntry(encode, call);
   }
 
   /**
@@ -215,7 +215,7 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
    * @returns a function that stops waiting for the result.
    */
   proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
-    return this.admission.addConfChange(change, call, term);
+    return this.turns.addConfChange(change, call, term);
   }
 
   /** Runs `read` once this member has applied everything that was committed before this call. */
@@ -228,11 +228,11 @@ export class Replica<Result, Failure, Author = never> extends ReplicaLoop<Result
       read.readable();
       return;
     }
-    if (this.overload.refusesRead(this.reads.size)) {
+    if (this.queueLimits.refusesRead(this.reads.size)) {
       read.failed(this.failures.overloaded);
       return;
     }
-    this.admission.readQueued();
+    this.turns.readQueued();
     this.reads.add(read, this.ticker.lastTickMs);
     this.schedule();
   }

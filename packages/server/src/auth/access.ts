@@ -62,8 +62,9 @@ export class Access {
   }
 
   /**
-   * Returns the user of a write, or fails the call. It does not wait for the entry of a token; see {@link waitForToken}.
-   * Short requests without a user fail when they are applied, as in etcd. Long requests must not fill the log.
+   * Returns the user of a write, or fails the call. It does not wait for the entry of a token; see
+   * {@link waitForToken}. Short requests without a user fail when they are applied, as in etcd. Long requests must not
+   * fill the log.
    */
   identifyWriter(call: Caller, requestBytes: number, check?: PermissionCheck): Identity | undefined {
     const identity = this.identityOfCall(call);

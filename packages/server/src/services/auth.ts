@@ -202,7 +202,8 @@ function preparePassword(
     else proposeWith({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
   };
   const hash = () => void passwords.hash(password).then(proposeHash, failUnexpectedly(call));
-  // The check of the proposal sees only the hash. The user could not authenticate at a member that rejects the password's bytes.
+  // The check of the proposal sees only the hash. The user could not authenticate at a member that rejects the
+  // password's bytes.
   access.admit(call, access.checkUser, () =>
     compatibility.unlessAffected(call, isUtf8Text(password) ? [] : ['invalid-text'], hash),
   );

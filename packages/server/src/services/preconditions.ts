@@ -32,7 +32,8 @@ export function refuseUnlessServing(call: Call, member: MemberContext, servedByL
 }
 
 /**
- * Serves a unary method that a learner rejects. The handler gets only calls that pass {@link refuseUnlessServing} and decode.
+ * Serves a unary method that a learner rejects. The handler gets only calls that pass {@link refuseUnlessServing} and
+ * decode.
  */
 export function serveMethod<Request>(
   server: GrpcServer,

@@ -59,7 +59,7 @@ export const disks = [
     name: 'damaged read ends the process',
     why: 'A range that meets a damaged page throws an uncaught error, so the member does not heal.',
     test: 'server/dist/start/damaged-page.long.test.js',
-    edits: [edit('services/damaged-pages.js', '!isDamagedPage(error)', 'true')],
+    edits: [edit('calls/damaged-pages.js', '!isDamagedPage(error)', 'true')],
   },
   {
     name: 'writes have no sync marks',

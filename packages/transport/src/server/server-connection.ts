@@ -8,7 +8,6 @@ import { sendPing, sendReset } from '../http2/frame-writer.ts';
 import { Http2Connection } from '../http2/http2-connection.ts';
 import { BandwidthPings } from './bandwidth-pings.ts';
 import type { ByteCounters } from './byte-counters.ts';
-import { CallAdmission } from './call-admission.ts';
 import { ConnectionMemory, type ServerMemory } from './connection-memory.ts';
 import { ConnectionTimeouts } from './connection-timeouts.ts';
 import type { EndedCalls } from './ended-calls.ts';
@@ -16,6 +15,7 @@ import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
 import { HttpServerCall } from './http-server-call.ts';
 import { type LongMessageBudget, LongMessages } from './long-messages.ts';
+import { OpenCallLimits } from './open-call-limits.ts';
 import { PingPolicy } from './ping-policy.ts';
 import { type RequestHead, RequestKind, readRequestHead } from './request-head.ts';
 import type { ResponseBudget } from './response-budget.ts';
@@ -68,7 +68,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly longMessages: LongMessages<ServerCall>;
   readonly memory: ConnectionMemory<ServerCall>;
   readonly responses = new ResponseWriter<ServerCall>(this);
-  private readonly admission: CallAdmission;
+  private readonly callLimits: OpenCallLimits;
   private readonly timeouts: ConnectionTimeouts;
   private readonly routes: RouteTable;
   private readonly fallback: HttpFallback | null;
@@ -101,8 +101,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.pings = new PingPolicy(shared.clock, shared.options.keepalive);
     this.lastStreamMs = this.startedMs;
     this.timeouts = new ConnectionTimeouts(this, shared.options.keepalive);
-    this.admission = new CallAdmission(this, shared.openCalls, shared.options.allCallBytesMax);
-    const streamsMax = this.admission.streams;
+    this.callLimits = new OpenCallLimits(this, shared.openCalls, shared.options.allCallBytesMax);
+    const streamsMax = this.callLimits.streams;
     this.sendFirstFrames(streamsMax < 0xffff_ffff ? [SettingId.maxConcurrentStreams, streamsMax] : []);
   }
 
@@ -171,7 +171,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       this.streamError(streamId, undefined, Http2Code.protocolError);
       return;
     }
-    if (!this.admission.admits(head, this.budget.waitingCount)) {
+    if (!this.callLimits.admits(head, this.budget.waitingCount)) {
       this.refuse(streamId, 'open-calls');
       return;
     }
@@ -226,7 +226,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     const route = head.route;
-    if (!this.admission.admitsStreaming(head)) {
+    if (!this.callLimits.admitsStreaming(head)) {
       this.reportRefusal('open-calls');
       this.reject(streamId, endStream, tooManyStreams);
       return;
@@ -236,7 +236,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     else if (route.unary !== null) call = new UnaryServerCall(this, streamId, head, false);
     else call = new StreamServerCall(this, streamId, head);
     this.streams.set(call);
-    this.admission.add(head);
+    this.callLimits.add(head);
     if (route !== null && head.kind === RequestKind.grpc) {
       route.started.add(1);
       head.counter ??= this.options.counterOf?.(head.metadata, route.stream !== null) ?? null;
@@ -338,14 +338,14 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   protected override onStreamRemoved(call: ServerCall): void {
-    this.admission.remove(call.head);
+    this.callLimits.remove(call.head);
     this.lastStreamMs = this.lastReadMs;
     if (this.drainPhase !== 'none' && this.isOpen) this.awaitsClose = true;
     if (this.drainPhase === 'final' && this.streams.size === 0) this.endGracefully('drained');
   }
 
   protected override onConnectionEnd(): void {
-    this.admission.close();
+    this.callLimits.close();
     this.longMessages.releaseWrite();
     this.memory.close();
     this.onEnded(this);
@@ -388,7 +388,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       return;
     }
     this.longMessages.housekeep();
-    this.admission.housekeep(nowMs - this.lastStreamMs);
+    this.callLimits.housekeep(nowMs - this.lastStreamMs);
     this.timeouts.check(nowMs);
     if (this.streams.size === 0 && nowMs - this.lastStreamMs >= this.limits.idleMs) this.drain();
   }

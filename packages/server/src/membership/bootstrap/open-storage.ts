@@ -52,7 +52,6 @@ import {
 import type { MemberConfig } from '../../config/config.ts';
 import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../contracts/member-deps.ts';
-import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkForceHasEntries, decideOpening, firstStartOfSeat, inspectMemberDirectory } from './decide-opening.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
 import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
@@ -60,6 +59,7 @@ import { type ForceOptions, forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
 import { type DatabaseDeps, openDatabase, removeTornDatabase, replaceDatabase } from './open-database.ts';
+import { recordFirstStart, recordForcedStart } from './open-instance.ts';
 import { logOpened } from './opened-log.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, isNeededForMembership, restoreMembership, type StartPoint } from './start-point.ts';

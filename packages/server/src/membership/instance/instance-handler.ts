@@ -2,14 +2,17 @@ import { withTimeout } from '@quorate/base';
 import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
-import type { CopyCheck } from '../address/copy-check.ts';
 import { compareEntries } from './entry-samples.ts';
 import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
 import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 
 export interface InstanceHandlerDeps extends InstanceDeps {
   readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
-  readonly copyCheck?: Pick<CopyCheck, 'processId' | 'knownUrls' | 'hasStreamTo'>;
+  readonly copyCheck?: {
+    readonly processId: bigint | undefined;
+    knownUrls(memberId: bigint): readonly string[];
+    hasStreamTo(memberId: bigint): boolean;
+  };
   readonly raft: InstanceDeps['raft'] & { matchOf(id: bigint): number | undefined };
 }
 

@@ -6,8 +6,8 @@ import type { MemberConfig } from '../../config/config.ts';
 import type { MemberPart } from '../../contracts/member-part.ts';
 import { minorVersion } from '../../version.ts';
 import type { Candidate } from '../instance/candidate.ts';
-import { Publisher, type PublisherDeps } from '../publisher.ts';
 import { versionPollTimeoutMs } from './member-versions.ts';
+import { Publisher, type PublisherDeps } from './publisher.ts';
 import { StorageVersion } from './storage-version.ts';
 import { VersionMonitor, type VersionMonitorDeps } from './version-monitor.ts';
 

@@ -13,10 +13,10 @@ import {
   unpairLog,
   writeInstanceRecord,
 } from '@quorate/storage';
-import type { FirstStart } from '../bootstrap/first-start-contract.ts';
-import type { MemberStorage } from '../bootstrap/member-storage.ts';
-import { newInstanceId } from './candidate.ts';
-import type { ClusterInstanceOptions } from './cluster-instance.ts';
+import { newInstanceId } from '../instance/candidate.ts';
+import type { ClusterInstanceOptions } from '../instance/cluster-instance.ts';
+import type { FirstStart } from './first-start-contract.ts';
+import type { MemberStorage } from './member-storage.ts';
 
 type Deps = { readonly disk: Disk; readonly random: Random };
 type Ids = Pick<InstanceRecord, 'clusterId' | 'memberId'>;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ReplicaLimits } from './contract.ts';
-import { large, makeAdmission, zeros } from './testing/make-admission.ts';
+import { large, makeWriteTurns, zeros } from './testing/make-write-turns.ts';
 
 test('a small client waits for a fraction of the queue of a greedy client, which keeps the whole rate', () => {
-  const { clock, log, startClient } = makeAdmission();
+  const { clock, log, startClient } = makeWriteTurns();
   const greedy = startClient(100, large);
   const small = startClient(1, 256);
   clock.advance(1_000);
@@ -15,7 +15,7 @@ test('a small client waits for a fraction of the queue of a greedy client, which
 
 /** Runs only large writes on a member without peers, whose log applies 5 MB in 100 ms. */
 function startBulk(options: Partial<ReplicaLimits> = {}) {
-  const setup = makeAdmission(options);
+  const setup = makeWriteTurns(options);
   setup.log.isAlone = true;
   setup.send({}, 10);
   setup.clock.advance(5);
@@ -28,7 +28,7 @@ function startBulk(options: Partial<ReplicaLimits> = {}) {
   };
   const megabytesAfter = (ms: number) => {
     setup.clock.advance(ms);
-    return Math.round(setup.admission.status.windowBytes / 1e6);
+    return Math.round(setup.turns.status.windowBytes / 1e6);
   };
   return { ...setup, rest, megabytesAfter };
 }
@@ -42,8 +42,8 @@ test('large writes get a window of 100 ms, but only within the memory and until 
 });
 
 test('a short write, a write without a connection and a waiting read each narrow the window for a minute', () => {
-  const { admission, send, rest, megabytesAfter } = startBulk();
-  for (const call of [() => send({}, 60_000), () => send(undefined, 10), () => admission.readQueued()]) {
+  const { turns, send, rest, megabytesAfter } = startBulk();
+  for (const call of [() => send({}, 60_000), () => send(undefined, 10), () => turns.readQueued()]) {
     assert.equal(megabytesAfter(2_000), 5);
     call();
     assert.equal(megabytesAfter(0), 1);
@@ -62,7 +62,7 @@ test('only the first write of a small client waits for a wide window', () => {
 });
 
 test('requests that are larger than the window overlap, although a small request had a much shorter latency', () => {
-  const { clock, log, send, startClient } = makeAdmission();
+  const { clock, log, send, startClient } = makeWriteTurns();
   for (let i = 0; i < 2; i++) {
     send({}, 10);
     clock.advance(5);
@@ -73,7 +73,7 @@ test('requests that are larger than the window overlap, although a small request
 });
 
 test('connections get equal bytes, whatever the size and the number of their requests', () => {
-  const { clock, startClient } = makeAdmission();
+  const { clock, startClient } = makeWriteTurns();
   const clients = [startClient(100, large), startClient(4, 1_000_000), startClient(300, 8_000)];
   clock.advance(1_000);
   const bytes = clients.map((client) => client.bytes);
@@ -81,7 +81,7 @@ test('connections get equal bytes, whatever the size and the number of their req
 });
 
 test('many connections with one small request each do not starve a large request', () => {
-  const { clock, startClient } = makeAdmission();
+  const { clock, startClient } = makeWriteTurns();
   for (let i = 0; i < 200; i++) startClient(1, 8_000);
   const client = startClient(1, 24_000);
   // Each of the other connections gets as many bytes in 96 ms.
@@ -90,7 +90,7 @@ test('many connections with one small request each do not starve a large request
 });
 
 test('the window grows until a distant cluster has its whole rate, and shrinks when the latency is short again', () => {
-  const { clock, log, admission, startClient } = makeAdmission();
+  const { clock, log, turns, startClient } = makeWriteTurns();
   log.bytesPerMs = 20_000;
   const greedy = startClient(100, large);
   clock.advance(500);
@@ -100,8 +100,8 @@ test('the window grows until a distant cluster has its whole rate, and shrinks w
   clock.advance(20_000);
   assert.ok(greedy.bytes - before > 0.95 * log.bytesPerMs * 20_000);
   // The window's own queue does not count as latency.
-  assert.ok(admission.status.windowBytes < 6_000_000, `${admission.status.windowBytes} bytes`);
+  assert.ok(turns.status.windowBytes < 6_000_000, `${turns.status.windowBytes} bytes`);
   log.latencyMs = 2;
   clock.advance(11_000);
-  assert.ok(admission.status.windowBytes < 1_000_000, `${admission.status.windowBytes} bytes`);
+  assert.ok(turns.status.windowBytes < 1_000_000, `${turns.status.windowBytes} bytes`);
 });

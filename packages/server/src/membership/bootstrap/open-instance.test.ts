@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { type Instance, layoutOf, readInstanceRecord, writeInstanceRecord } from '@quorate/storage';
-import type { MemberStorage } from '../bootstrap/member-storage.ts';
-import { ClusterInstance } from './cluster-instance.ts';
+import { ClusterInstance } from '../instance/cluster-instance.ts';
+import type { MemberStorage } from './member-storage.ts';
 import { openInstance, recordFirstStart, recordForcedStart } from './open-instance.ts';
 
 test('a restored member keeps an id that it has adopted, but not one that is left from before the restore', async () => {

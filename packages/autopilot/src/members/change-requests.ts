@@ -9,13 +9,13 @@ import { refuseSender } from './credentials.ts';
 import { type ChangeDecision, decideChange } from './decide-change.ts';
 import { missingVoters } from './working-majority.ts';
 
-export interface AdmissionsDeps extends AutopilotDeps {
+export interface ChangeRequestsDeps extends AutopilotDeps {
   readonly member: PilotedMember;
   readonly client: AutopilotClient;
   readonly log: ActionLog;
 }
 
-export interface AdmissionsOptions extends AutopilotOptions {
+export interface ChangeRequestsOptions extends AutopilotOptions {
   readonly learnersMax: number;
 }
 
@@ -25,12 +25,12 @@ const later = (reason: string): ChangeResponse => ({ kind: 'later', reason });
  * Carries out, on the leader, the changes that other members request for themselves. It keeps nothing between two
  * requests.
  */
-export class Admissions {
-  private readonly deps: AdmissionsDeps;
-  private readonly options: AdmissionsOptions;
+export class ChangeRequests {
+  private readonly deps: ChangeRequestsDeps;
+  private readonly options: ChangeRequestsOptions;
   private isBusy = false;
 
-  constructor(deps: AdmissionsDeps, options: AdmissionsOptions) {
+  constructor(deps: ChangeRequestsDeps, options: ChangeRequestsOptions) {
     this.deps = deps;
     this.options = options;
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfChangeKind } from '@quorate/state-machine';
 import { Publisher, type PublisherDeps } from './publisher.ts';
-import { VersionSetup } from './versions/testing/version-setup.ts';
+import { VersionSetup } from './testing/version-setup.ts';
 
 function publisherOf(setup: VersionSetup, prepare?: PublisherDeps['prepare']): Publisher {
   return new Publisher({

@@ -16,7 +16,7 @@ const callBytesOf = ({ blockBytes }: RequestHead): number => 2048 + 8 * blockByt
 const isStreaming = ({ route }: RequestHead): boolean => route !== null && route.unary === null;
 
 /** Limits the number and the memory of the open calls of a connection. */
-export class CallAdmission {
+export class OpenCallLimits {
   private readonly connection: Http2Connection<ServerCall>;
   private readonly allCalls: { bytes: number };
   private readonly allBytesMax: number;

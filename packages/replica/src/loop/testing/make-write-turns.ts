@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { RawNode } from '@quorate/raft';
-import { Admission, type AdmissionOptions } from '../admission.ts';
 import { defaultLimits, type ReplicaLimits } from '../contract.ts';
 import type { FailureName } from '../outcomes.ts';
-import { Overload } from '../overload.ts';
 import { Proposer } from '../proposer.ts';
+import { QueueLimits } from '../queue-limits.ts';
 import { noReplicaMetrics } from '../replica-metrics.ts';
+import { WriteTurns, type WriteTurnsOptions } from '../write-turns.ts';
 import { proposerDeps } from './proposer-deps.ts';
 
 export const requestTimeoutMs = 7_000;
@@ -15,8 +15,8 @@ export const electionMs = 1_000;
 export const large = 100_000;
 export const zeros = new Uint8Array(1_500_000);
 
-/** An admission before a log that applies `bytesPerMs`, and then needs `latencyMs` for each result. */
-export function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits> = {}) {
+/** The turns of writes before a log that applies `bytesPerMs`, and then needs `latencyMs` for each result. */
+export function makeWriteTurns(options: Partial<WriteTurnsOptions & ReplicaLimits> = {}) {
   const clock = new ManualClock();
   const log = { bytesPerMs: 50_000, latencyMs: 2, isLosing: false, hasLeader: true, isAlone: false, busyUntilMs: 0 };
   const encode = (_kind: number, request: Uint8Array, idHigh: number, idLow: number) => {
@@ -26,7 +26,7 @@ export function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits>
     log.busyUntilMs = Math.max(log.busyUntilMs, nowMs) + request.length / log.bytesPerMs;
     clock.setTimer(log.busyUntilMs + log.latencyMs - nowMs, () => {
       proposer.complete(idHigh, idLow, label);
-      admission.entriesApplied(clock.nowMs());
+      turns.entriesApplied(clock.nowMs());
     });
     return request;
   };
@@ -35,14 +35,14 @@ export function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits>
     { requestTimeoutMs, requestBytesMax: zeros.length },
   );
   const node = { proposeBatch: () => undefined, basicStatus: () => ({ hardState: { term: 1 } }) } as unknown as RawNode;
-  const admission: Admission<number, FailureName, never> = new Admission(
+  const turns: WriteTurns<number, FailureName, never> = new WriteTurns(
     {
       clock,
       logger: silentLogger,
       machine: {},
       metrics: noReplicaMetrics,
       proposer,
-      overload: new Overload(
+      queueLimits: new QueueLimits(
         { machine: {}, proposer, applyGap: () => 0, unsyncedBytes: () => 0 },
         { ...defaultLimits, ...options },
       ),
@@ -59,8 +59,8 @@ export function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits>
   const send = (connection: object | undefined, bytes: number, label = 0) => {
     const request = zeros.subarray(0, bytes).fill(label, 0, 1);
     const call = { applied: record, failed: record };
-    if (connection === undefined) admission.add(4, request, call);
-    else admission.addFairly(connection, 4, request, call);
+    if (connection === undefined) turns.add(4, request, call);
+    else turns.addFairly(connection, 4, request, call);
     request[0] = 0;
   };
   /** Starts a client that always has this number of requests in flight. */
@@ -74,10 +74,10 @@ export function makeAdmission(options: Partial<AdmissionOptions & ReplicaLimits>
         client.latenciesMs.push(clock.nowMs() - sentMs);
         clock.defer(next);
       };
-      admission.addFairly(client, 4, zeros.subarray(0, bytes), { applied, failed: assert.fail });
+      turns.addFairly(client, 4, zeros.subarray(0, bytes), { applied, failed: assert.fail });
     };
     for (let i = 0; i < inFlight; i++) next();
     return client;
   };
-  return { clock, log, admission, results, send, startClient };
+  return { clock, log, turns, results, send, startClient };
 }

@@ -3,12 +3,12 @@ import { type Clock, Deferred, type Logger, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
-import type { LinearizableReads } from '../replica/member-replica.ts';
-import type { EntryProposals } from '../replica/proposals.ts';
-import { type Candidate, withCandidate } from './instance/candidate.ts';
-import { chooseForm, type EntryForm, understandsV3 } from './versions/entry-form.ts';
-import { pollVersions } from './versions/member-versions.ts';
-import { peerWaitMs } from './versions/version-monitor.ts';
+import type { LinearizableReads } from '../../replica/member-replica.ts';
+import type { EntryProposals } from '../../replica/proposals.ts';
+import { type Candidate, withCandidate } from '../instance/candidate.ts';
+import { chooseForm, type EntryForm, understandsV3 } from './entry-form.ts';
+import { pollVersions } from './member-versions.ts';
+import { peerWaitMs } from './version-monitor.ts';
 
 /** The pause before a rejected proposal, or a request for the members' versions, is retried. */
 const retryMs = 500;

@@ -1,7 +1,7 @@
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 
 /** The sizes of the queues of a replica. */
-export interface OverloadDeps {
+export interface QueueLimitsDeps {
   readonly machine: Pick<StateMachine<unknown>, 'isDiskStalled'>;
   readonly proposer: { readonly pending: number; readonly pendingChanges: number; readonly queuedBytes: number };
   /** Returns the number of entries that are committed and not applied. */
@@ -10,14 +10,14 @@ export interface OverloadDeps {
   readonly unsyncedBytes: () => number;
 }
 
-export type OverloadOptions = ReplicaLimits & Pick<ReplicaOptions, 'priorityKinds'>;
+export type QueueLimitsOptions = ReplicaLimits & Pick<ReplicaOptions, 'priorityKinds'>;
 
 /** Decides what a replica refuses because a queue is full. */
-export class Overload {
-  private readonly deps: OverloadDeps;
-  private readonly options: OverloadOptions;
+export class QueueLimits {
+  private readonly deps: QueueLimitsDeps;
+  private readonly options: QueueLimitsOptions;
 
-  constructor(deps: OverloadDeps, options: OverloadOptions) {
+  constructor(deps: QueueLimitsDeps, options: QueueLimitsOptions) {
     this.deps = deps;
     this.options = options;
   }

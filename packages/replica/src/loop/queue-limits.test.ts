@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultLimits as limits } from './contract.ts';
-import { Overload } from './overload.ts';
+import { QueueLimits } from './queue-limits.ts';
 
 function overloadWith({ gap = 0, unsynced = 0, isStalled = false, pending = 0, pendingChanges = 0, queuedBytes = 0 }) {
   const proposer = { pending, pendingChanges, queuedBytes };
@@ -11,7 +11,7 @@ function overloadWith({ gap = 0, unsynced = 0, isStalled = false, pending = 0, p
     applyGap: () => gap,
     unsyncedBytes: () => unsynced,
   };
-  return new Overload(deps, { ...limits, priorityKinds: new Set([9]) });
+  return new QueueLimits(deps, { ...limits, priorityKinds: new Set([9]) });
 }
 
 test('each queue accepts work up to its limit, and refuses the next unit', () => {

@@ -3,19 +3,19 @@ import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
 import type { ProposalOutcome } from './outcomes.ts';
-import type { Overload } from './overload.ts';
 import { ProposalWindow } from './proposal-window.ts';
 import type { Proposer } from './proposer.ts';
+import type { QueueLimits } from './queue-limits.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
 import { TurnTime } from './turn-time.ts';
 
-export interface AdmissionDeps<Result, Failure, Author> {
+export interface WriteTurnsDeps<Result, Failure, Author> {
   readonly clock: Pick<Clock, 'nowMs' | 'defer'>;
   readonly logger: Logger;
   readonly machine: Pick<StateMachine<Result>, 'whenDiskCaughtUp'>;
   readonly metrics: Pick<ReplicaMetrics, 'requestEnded' | 'requestDelayed'>;
   readonly proposer: Proposer<Result, Failure, Author>;
-  readonly overload: Overload;
+  readonly queueLimits: QueueLimits;
   /** Tells whether long entries are being applied. */
   readonly isApplying: () => boolean;
   /** Tells whether the cluster has no other member, so that this member sees all calls that wait for the log. */
@@ -26,11 +26,11 @@ export interface AdmissionDeps<Result, Failure, Author> {
   readonly onRequest: () => void;
 }
 
-export type AdmissionOptions = Pick<ReplicaOptions, 'electionMs'> &
+export type WriteTurnsOptions = Pick<ReplicaOptions, 'electionMs'> &
   Pick<ReplicaLimits, 'windowBytesMin' | 'queuedBytesMax'>;
 
-/** The state of the admission, for metrics. */
-export interface AdmissionStatus {
+/** The state of the turns, for metrics. */
+export interface WriteTurnsStatus {
   readonly delayedRequests: number;
   readonly delayedBytes: number;
   readonly windowBytes: number;
@@ -62,9 +62,9 @@ const wideShare = 1 / 16;
  * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
  * take turns by bytes. A request without a connection never waits here.
  */
-export class Admission<Result, Failure, Author> {
-  private readonly deps: AdmissionDeps<Result, Failure, Author>;
-  private readonly options: AdmissionOptions;
+export class WriteTurns<Result, Failure, Author> {
+  private readonly deps: WriteTurnsDeps<Result, Failure, Author>;
+  private readonly options: WriteTurnsOptions;
   private readonly proposer: Proposer<Result, Failure, Author>;
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
@@ -77,7 +77,7 @@ export class Admission<Result, Failure, Author> {
   private isWaitingForDisk = false;
   private isStopped = false;
 
-  constructor(deps: AdmissionDeps<Result, Failure, Author>, options: AdmissionOptions) {
+  constructor(deps: WriteTurnsDeps<Result, Failure, Author>, options: WriteTurnsOptions) {
     this.deps = deps;
     this.options = options;
     this.proposer = deps.proposer;
@@ -87,7 +87,7 @@ export class Admission<Result, Failure, Author> {
     );
   }
 
-  get status(): AdmissionStatus {
+  get status(): WriteTurnsStatus {
     const { delayed, delayedBytes, window } = this;
     return { delayedRequests: delayed.length, delayedBytes, windowBytes: Math.round(window.sizeBytes) };
   }
@@ -121,7 +121,7 @@ export class Admission<Result, Failure, Author> {
       if (this.admit(kind, request, bytes, call, author, nowMs, nowMs)) this.deps.onRequest();
       return;
     }
-    const isFull = this.deps.overload.refusesDelay(delayed.length, this.delayedBytes + request.length);
+    const isFull = this.deps.queueLimits.refusesDelay(delayed.length, this.delayedBytes + request.length);
     // The connections that have filled the queue must not shut out the others.
     if (isFull && (delayed.has(connection) || request.length > options.windowBytesMin * smallShare)) {
       call.failed(this.proposer.failures.overloaded);
@@ -139,7 +139,7 @@ export class Admission<Result, Failure, Author> {
 
   /** @returns a function that stops waiting for the result. */
   addConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
-    if (this.isStopped || this.deps.overload.refusesChange()) {
+    if (this.isStopped || this.deps.queueLimits.refusesChange()) {
       call.failed(this.proposer.failures[this.isStopped ? 'stopped' : 'overloaded']);
       return () => {};
     }
@@ -154,8 +154,8 @@ export class Admission<Result, Failure, Author> {
    * higher latency, and at the limits of the queues an error.
    */
   isThrottled(): boolean {
-    const { machine, logger, overload, isApplying, onWork } = this.deps;
-    if (this.isWaitingForDisk || isApplying() || overload.refusesEntries()) return true;
+    const { machine, logger, queueLimits, isApplying, onWork } = this.deps;
+    if (this.isWaitingForDisk || isApplying() || queueLimits.refusesEntries()) return true;
     const caughtUp = machine.whenDiskCaughtUp?.();
     if (caughtUp === undefined) return false;
     this.isWaitingForDisk = true;
@@ -210,14 +210,14 @@ export class Admission<Result, Failure, Author> {
   /** Returns whether the replica accepts proposals now; otherwise fails the call. */
   private accepts(call: ProposalOutcome<Result, Failure>, kind?: number): boolean {
     if (this.isStopped) call.failed(this.proposer.failures.stopped);
-    else if (this.deps.overload.refusesRequest(kind)) call.failed(this.proposer.failures.overloaded);
+    else if (this.deps.queueLimits.refusesRequest(kind)) call.failed(this.proposer.failures.overloaded);
     else return true;
     return false;
   }
 
   /** Returns whether the proposer may queue a request of this size; otherwise fails the call. */
   private hasRoom(call: ProposalOutcome<Result, Failure>, bytes: number): boolean {
-    if (!this.deps.overload.refusesProposal(bytes)) return true;
+    if (!this.deps.queueLimits.refusesProposal(bytes)) return true;
     call.failed(this.proposer.failures.overloaded);
     return false;
   }
