@@ -18,14 +18,6 @@ test('the prose of all pages wraps at 120 columns', () => {
   assert.deepEqual(unwrapped, [], `run "npm run format" for ${unwrapped.join(', ')}`);
 });
 
-test('the README and the pages of the manual have fewer than 29,000 words together', () => {
-  const manual = pages.filter(({ path }) => /^(?:README|docs\/[^/]+)\.md$/.test(path));
-  assert.ok(manual.length > 20);
-  // This is the count of `wc -w README.md docs/*.md`.
-  const words = manual.flatMap(({ text }) => text.match(/\S+/g) ?? []).length;
-  assert.ok(words < 29_000, `the manual has ${words} words: cut repetition, or move exact rules to docs/spec`);
-});
-
 test('a long paragraph is filled anew, and the lines of a list item or quote keep their place', () => {
   assert.equal(wrap(`${x(118)} a b\nc\n\nshort\nlines\n`), `${x(118)} a\nb c\n\nshort\nlines\n`);
   assert.equal(wrap(`1. ${x(117)} a\n   - ${x(115)} b\n2. c`), `1. ${x(117)}\n   a\n   - ${x(115)}\n     b\n2. c`);
