@@ -4,7 +4,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './checkout.mjs';
-import { brokenCitations, brokenLinks, unreachablePages } from './docs/links.mjs';
+import { brokenCitations, brokenLinks, brokenTargets, unreachablePages } from './docs/links.mjs';
+import { releasedLinks } from './docs/released-links.mjs';
 import { temporaryFolder } from './docs/temporary-folder.mjs';
 import { relinkPages } from './package/relink.mjs';
 
@@ -14,6 +15,11 @@ const docs = 'docs';
 test('the links of all pages lead to a file and a heading', () => assert.deepEqual(brokenLinks(root), []));
 
 test('the pages that comments cite exist', () => assert.deepEqual(brokenCitations(root), []));
+
+test('the links in the messages and alerts of the releases lead to a page and a heading', () => {
+  const gone = ['gone.md', 'memory.md#gone'];
+  assert.deepEqual(brokenTargets(join(root, docs), [...releasedLinks, ...gone]), gone);
+});
 
 test('links lead to every page', () => {
   assert.deepEqual(unreachablePages(root), []);

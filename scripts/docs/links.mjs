@@ -121,6 +121,12 @@ export function brokenLinks(root) {
   });
 }
 
+/** Returns the targets that lead nowhere from a folder. @param {string} root @param {string[]} targets */
+export function brokenTargets(root, targets) {
+  const site = new Site(root);
+  return targets.filter((target) => site.problemOf('README.md', target) !== undefined);
+}
+
 /**
  * Returns the citations in source files that lead nowhere. They are relative to the repository or to the package.
  * @param {string} root
