@@ -5,8 +5,7 @@ import { MetricsRegistry } from '@quorate/telemetry';
 import { Metadata } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { callObserver, clientRequests } from './call-metrics.ts';
-import { requestFieldOf } from './request-field.ts';
-import { RequestMetrics } from './request-metrics.ts';
+import { RequestMetrics, requestFieldOf } from './request-metrics.ts';
 
 const { InternalRaftRequest, PutRequest, AuthEnableRequest } = etcdserverpb;
 

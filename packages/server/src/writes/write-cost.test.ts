@@ -113,7 +113,7 @@ test('a long delete is refused only if the memory of the key index cannot hold i
   assert.equal(admit([deleteAll], withIndex(6 * neededBytes, 1e9)).status, 'open');
   const tight = withIndex(6 * neededBytes - 6, 1e9);
   assert.deepEqual([admit([deleteAll], tight).limits, admit([read(all)], tight).limits], [['delete-size'], []]);
-  Object.assign(member, tight);
+  Object.assign(member.memory, tight.budget);
   assert.deepEqual([await leader.statusOf(DeleteRange, all), leader.has('k1000')], ['DeleteTooLarge', true]);
   assert.equal(await leader.statusOf(DeleteRange, { key: utf8ToBytes('k1000') }), 'OK');
 });
