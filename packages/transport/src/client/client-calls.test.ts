@@ -285,7 +285,24 @@ describe('a stream', () => {
     }
   });
 
-  test('reports a cancellation and a deadline before its queued messages, and any end if none is queued', () => {
+  test('delivers its queued messages before a cancellation or a deadline that the server reports', () => {
+    for (const [end, code] of [
+      [fields('grpc-status=1', true), 1],
+      [fields('grpc-status=4', true), 4],
+      [reset(1, Http2Code.cancel), 1],
+    ] as const) {
+      const { harness, stream } = open();
+      harness.exchange(settings, headers);
+      stream.end();
+      harness.exchange();
+      stream.pause();
+      assert.deepEqual(harness.exchange(messages('a', 'b'), end), []);
+      stream.resume();
+      assert.deepEqual(harness.exchange(), ['a', 'b', `end ${code}`]);
+    }
+  });
+
+  test('reports its own cancellation and deadline before its queued messages, and any end if none is queued', () => {
     for (const kind of ['cancel', 'deadline', 'empty']) {
       const { harness, stream } = open({}, { timeoutMs: 100 });
       stream.pause();

@@ -94,7 +94,14 @@ export class StreamClientCall extends ClientCall implements ClientStream {
 
   cancel(): void {
     if (this.undeliveredStatus === null) this.abandon(GrpcStatus.cancelled, 'context canceled');
-    else this.onStatus(GrpcStatus.cancelled, 'context canceled', emptyMetadata);
+    else this.deliverStatus({ code: GrpcStatus.cancelled, message: 'context canceled', trailers: emptyMetadata });
+  }
+
+  override abandon(code: number, message: string): void {
+    if (this.finished) return;
+    // A caller that has cancelled the call, or whose deadline has passed, does not need the messages that are queued.
+    if (code === GrpcStatus.cancelled || code === GrpcStatus.deadlineExceeded) this.undelivered.clear();
+    super.abandon(code, message);
   }
 
   override onDrained(bytes: number): void {
@@ -132,9 +139,7 @@ export class StreamClientCall extends ClientCall implements ClientStream {
 
   protected onStatus(code: number, message: string, trailers: Metadata): void {
     const status = { code, message, trailers };
-    // A caller that has cancelled the call, or whose deadline has passed, does not need the messages that are queued.
-    const waits = this.undelivered.length > 0 && code !== GrpcStatus.cancelled && code !== GrpcStatus.deadlineExceeded;
-    if (waits) this.undeliveredStatus = status;
+    if (this.undelivered.length > 0) this.undeliveredStatus = status;
     else this.deliverStatus(status);
   }
 
