@@ -20,11 +20,16 @@ export function registerAuth(server: GrpcServer, context: KeyValueContext): void
 function forwardChange(server: GrpcServer, context: KeyValueContext, path: string): void {
   server.registerUnary(path, (call, bytes) => {
     const options = optionsOf(call, context);
-    const upstreamCall = context.upstream.unary(path, copyBytes(bytes), options, (code, message, response) => {
-      context.cache.clear();
-      if (response === null) call.fail(code, message);
-      else call.replyChunks([response]);
-    });
+    const upstreamCall = context.upstream.unary(
+      path,
+      copyBytes(bytes),
+      options,
+      (code, message, response, unprocessed) => {
+        context.cache.clear();
+        if (response === null) call.fail(code, message, unprocessed);
+        else call.replyChunks([response]);
+      },
+    );
     call.onCancel(() => upstreamCall.cancel());
   });
 }

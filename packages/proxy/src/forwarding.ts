@@ -24,10 +24,15 @@ const unchanged = (message: Uint8Array): Uint8Array => message;
 export function forwardUnary(server: GrpcServer, context: ProxyContext, path: string, convert = unchanged): void {
   server.registerUnary(path, (call, request) => {
     const options = optionsOf(call, context);
-    const upstreamCall = context.upstream.unary(path, copyBytes(request), options, (code, message, response) => {
-      if (response === null) call.fail(code, message);
-      else call.replyChunks([convert(response)]);
-    });
+    const upstreamCall = context.upstream.unary(
+      path,
+      copyBytes(request),
+      options,
+      (code, message, response, unprocessed) => {
+        if (response === null) call.fail(code, message, unprocessed);
+        else call.replyChunks([convert(response)]);
+      },
+    );
     call.onCancel(() => upstreamCall.cancel());
   });
 }

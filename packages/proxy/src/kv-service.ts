@@ -72,10 +72,10 @@ function serveRange(call: UnaryCall, bytes: Uint8Array, context: KeyValueContext
     call.path,
     namespace.isEmpty ? requestBytes : RangeRequest.encode(prefixed),
     optionsOf(call, context),
-    (code, message, response) => {
+    (code, message, response, unprocessed) => {
       if (response === null) {
         cache.discard(pending);
-        call.fail(code, message);
+        call.fail(code, message, unprocessed);
         return;
       }
       const unprefixed = namespace.isEmpty
@@ -154,9 +154,9 @@ function write(
   unprefix: (response: Uint8Array) => Uint8Array,
 ): void {
   const options = optionsOf(call, context);
-  const upstreamCall = context.upstream.unary(call.path, request, options, (code, message, response) => {
+  const upstreamCall = context.upstream.unary(call.path, request, options, (code, message, response, unprocessed) => {
     for (const range of writtenRanges) context.cache.invalidate(range);
-    if (response === null) call.fail(code, message);
+    if (response === null) call.fail(code, message, unprocessed);
     else call.replyChunks([unprefix(response)]);
   });
   call.onCancel(() => upstreamCall.cancel());

@@ -33,7 +33,7 @@ export class OrderedUpstream implements Upstream {
     let attemptsLeft = retriesPerServer * this.servers();
     let current: Cancellable | undefined;
     const attempt = () => {
-      current = this.upstream.unary(path, request, options, (code, message, response) => {
+      current = this.upstream.unary(path, request, options, (code, message, response, unprocessed) => {
         if (response !== null) {
           const revision = revisionOf(path, response);
           if (revision < revisionMin && isRead(path, request)) {
@@ -43,7 +43,7 @@ export class OrderedUpstream implements Upstream {
           }
           this.revision = Math.max(this.revision, revision);
         }
-        callback(code, message, response);
+        callback(code, message, response, unprocessed);
       });
     };
     attempt();

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { AnyIdWatchRequest, AnyIdWatchResponse, allMethods, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { copyBytes, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { waitUntil } from '@quorate/harness';
-import { createGrpcServer, type GrpcServer, type LocalStream } from '@quorate/transport';
+import { createGrpcServer, type GrpcServer, type LocalStream, type Unprocessed } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
+import { OrderedUpstream } from './ordered-upstream.ts';
 import { type ProxyState, registerProxy } from './register-proxy.ts';
 import { FakeEtcd, upstreamOf } from './testing/fake-etcd.ts';
+import type { Upstream } from './upstream.ts';
 
 const { RangeRequest, RangeResponse, PutRequest, WatchCreateRequest } = etcdserverpb;
 const { Put, Range } = services.KV.methods;
@@ -339,3 +341,34 @@ for (const count of [40, 80])
     assert.equal(one.etcd.historyReads > 0, count === 80, 'only a client that is far behind depends on the history');
     for (const client of [quick, slow]) client.stream.cancel();
   });
+
+test('a client learns through the proxy whether a server may have processed its call', async (t) => {
+  const { clock, random } = new FakeEtcd();
+  let reported: Unprocessed | undefined;
+  const failing: Upstream = {
+    unary(_path, _request, _options, callback) {
+      clock.defer(() => callback(GrpcStatus.Unavailable, 'connection error: EOF', null, reported));
+      return { cancel() {} };
+    },
+    stream: () => assert.fail(),
+  };
+  const proxy = createGrpcServer({ clock, logger: silentLogger }, {});
+  const upstream = new OrderedUpstream(failing, () => 1);
+  registerProxy(proxy, { upstream, clock }, { namespace: bytes(''), proxies: () => [] });
+  const listener = await listen(proxy, { host: '127.0.0.1' });
+  const client = createGrpcClient({ clock, random, logger: silentLogger }, { address: `127.0.0.1:${listener.port}` });
+  t.after(() => {
+    client.close();
+    proxy.close();
+    return listener.close();
+  });
+  const forwarded = allMethods.filter(({ path, serverStreaming }) => !serverStreaming && !/^\/grpc|Promote/.test(path));
+  for (reported of ['unsent', 'refused', undefined] as const) {
+    for (const { path } of forwarded) {
+      const result = await new Promise((resolve) =>
+        client.unaryCallback(path, bytes(''), {}, (...all) => resolve(all)),
+      );
+      assert.deepEqual(result, [GrpcStatus.Unavailable, 'connection error: EOF', null, reported], path);
+    }
+  }
+});

@@ -5,7 +5,7 @@ import { GrpcStatus, type UnaryCallback } from '@quorate/transport';
 import { EndpointPool, type PooledClient } from './upstream.ts';
 
 const options = { metadata: [] };
-const unsent = [GrpcStatus.unavailable, 'connection error: refused'] as const;
+const unsent = [GrpcStatus.unavailable, 'connection error: refused', null, 'unsent'] as const;
 
 /** Each character of `endpoints` is an endpoint. The events name the endpoints that get a call, or that close. */
 function setUp(endpoints: string) {
@@ -47,23 +47,25 @@ test('a pool uses the connected endpoints in turn, and all endpoints while none 
 });
 
 test('a call that was not sent tries each endpoint once, and no other failure is retried', () => {
-  for (const [code, message, tried] of [
+  for (const [code, message, , unprocessed, tried] of [
     [...unsent, 'abc'],
-    [GrpcStatus.unavailable, 'etcdserver: request timed out', 'a'],
-    [GrpcStatus.internal, unsent[1], 'a'],
+    [GrpcStatus.unavailable, 'another text', null, 'unsent', 'abc'],
+    [GrpcStatus.unavailable, 'refused', null, 'refused', 'a'],
+    [GrpcStatus.unavailable, 'etcdserver: request timed out', null, undefined, 'a'],
+    [GrpcStatus.unavailable, unsent[1], null, undefined, 'a'],
   ] as const) {
     const { pool, waiting, taken } = setUp('abc');
     const results: unknown[] = [];
     pool.unary('/', emptyBytes, options, (...result) => results.push(result));
-    for (let i = 0; i < 5; i++) waiting.shift()?.(code, message, null);
-    assert.deepEqual([taken(), results], [tried, [[code, message, null]]]);
+    for (let i = 0; i < 5; i++) waiting.shift()?.(code, message, null, unprocessed);
+    assert.deepEqual([taken(), results], [tried, [[code, message, null, unprocessed]]]);
   }
 });
 
 test('a cancellation reaches the current attempt', () => {
   const { pool, waiting, taken } = setUp('ab');
   const call = pool.unary('/', emptyBytes, options, () => assert.fail());
-  waiting.shift()?.(...unsent, null);
+  waiting.shift()?.(...unsent);
   call.cancel();
   assert.equal(taken(), `ab(b abandoned with ${GrpcStatus.cancelled})`);
 });

@@ -67,9 +67,9 @@ export class EndpointPool implements Upstream {
     let attempts = 0;
     const attempt = () => {
       attempts++;
-      current = this.next().unaryCallback(path, request, options, (code, message, response) => {
-        if (isUnsent(code, message) && attempts < this.order.length) attempt();
-        else callback(code, message, response);
+      current = this.next().unaryCallback(path, request, options, (code, message, response, unprocessed) => {
+        if (unprocessed === 'unsent' && attempts < this.order.length) attempt();
+        else callback(code, message, response, unprocessed);
       });
     };
     attempt();
@@ -102,8 +102,4 @@ export class EndpointPool implements Upstream {
     }
     return client;
   }
-}
-
-function isUnsent(code: number, message: string): boolean {
-  return code === GrpcStatus.unavailable && message.startsWith('connection error: ');
 }

@@ -15,6 +15,7 @@ export type { UnaryCallback } from './client/unary-client-call.ts';
 export type { Compress, Decompress, DecompressFailure } from './grpc/compression.ts';
 export { base64Encode, emptyMetadata, Metadata } from './grpc/metadata.ts';
 export { GrpcStatus, GrpcStatusError, grpcStatusNames } from './grpc/status.ts';
+export type { Unprocessed } from './grpc/unprocessed.ts';
 export type { HeaderField } from './hpack/header-field.ts';
 export { HpackDecoder } from './hpack/hpack-decoder.ts';
 export {

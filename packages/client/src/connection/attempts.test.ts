@@ -14,9 +14,10 @@ test('a status tells whether a request may have been processed, and whether the 
   const { Unavailable, Internal, Unknown, Aborted, NotFound } = GrpcStatus;
   const refused = 'stream terminated by RST_STREAM with error code: 7';
   const cases: [Status, string, boolean][] = [
-    [new Status(Unavailable, 'connection error: refused'), 'notProcessed', true],
-    [new Status(Unavailable, refused), 'notProcessed', true],
-    [new Status(Internal, 'connection error: refused'), 'lost', true],
+    [new Status(Unavailable, 'connection error: refused', 'unsent'), 'notProcessed', true],
+    [new Status(Unavailable, refused, 'refused'), 'notProcessed', true],
+    [new Status(Unavailable, 'connection error: refused'), 'lost', true],
+    [new Status(Unavailable, refused), 'lost', true],
     [new Status(Internal, refused), 'lost', true],
     [new Status(Internal, 'grpc: cannot decode'), 'final', false],
     [new Status(Unknown, 'bad gateway'), 'lost', true],
@@ -28,8 +29,26 @@ test('a status tells whether a request may have been processed, and whether the 
     [statusOf('ErrGRPCNoLeader'), 'notProcessed', false],
     [statusOf('ErrGRPCInvalidAuthToken'), 'token', false],
   ];
-  for (const [{ code, message }, ...expected] of cases)
-    assert.deepEqual([failureOf(code, message), isEndpointFailure(code, message)], expected, message);
+  for (const [{ code, message, unprocessed }, ...expected] of cases)
+    assert.deepEqual([failureOf(code, message, unprocessed), isEndpointFailure(code, message)], expected, message);
+});
+
+test('a write is sent again if the transport reports it as unprocessed, and never because of a text', async () => {
+  for (const [status, state, attempts] of [
+    [new Status(GrpcStatus.Unavailable, 'any text', 'unsent'), 'resolved', 2],
+    [new Status(GrpcStatus.Unavailable, 'any text', 'refused'), 'resolved', 2],
+    [
+      new Status(GrpcStatus.Unavailable, 'connection error: desc = "error reading from server: EOF"'),
+      'UnknownOutcomeError',
+      1,
+    ],
+  ] as const) {
+    const members = new ScriptedMembers(['a', 'b']);
+    members.handle(Put, (_, { endpoint }) => (endpoint === 'a' ? status : {}));
+    const write = track(members.client.call(Put, Put.request.create()));
+    await members.advance();
+    assert.deepEqual([write.state, members.of(Put).length], [state, attempts]);
+  }
 });
 
 test('each endpoint gets an attempt at once, then the pauses grow, and the last problem explains the timeout', async () => {

@@ -1,4 +1,5 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
+import type { Unprocessed } from '@quorate/transport';
 import { EtcdError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 
 /**
@@ -27,9 +28,6 @@ const rejectedToken: ReadonlySet<ErrorSymbol | undefined> = new Set<ErrorSymbol>
   'ErrGRPCUserEmpty',
 ]);
 
-/** The gRPC client reports REFUSED_STREAM with this text (RFC 9113 section 8.7). */
-const refusedStream = 'stream terminated by RST_STREAM with error code: 7';
-
 /**
  * Tells whether the endpoint itself has failed, for example a proxy that responds with status 502 because its member is
  * down.
@@ -44,10 +42,9 @@ export function isOutage(error: unknown): boolean {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError || !(error instanceof EtcdError);
 }
 
-export function failureOf(code: number, message: string): Failure {
-  // The gRPC client begins the message so if it could not send the request.
-  if (code === GrpcStatus.Unavailable && message.startsWith('connection error: ')) return 'notProcessed';
-  if (code === GrpcStatus.Unavailable && message === refusedStream) return 'notProcessed';
+/** @param unprocessed comes from the gRPC client with the status of a unary call */
+export function failureOf(code: number, message: string, unprocessed?: Unprocessed): Failure {
+  if (unprocessed !== undefined) return 'notProcessed';
   const symbol = errorSymbolOf(message);
   if (notProcessed.has(symbol)) return 'notProcessed';
   if (rejectedToken.has(symbol)) return 'token';
@@ -60,7 +57,7 @@ export function failureOf(code: number, message: string): Failure {
     case GrpcStatus.Aborted:
       return 'lost';
     case GrpcStatus.Internal:
-      // With this prefix, one end could not read or write a message.
+      // grpc-go and Quorate use this prefix if one end could not read or write a message.
       return message.startsWith('grpc: ') ? 'final' : 'lost';
     case GrpcStatus.Unknown:
       // Known texts are errors of the request. Others come from proxies between the client and the server.

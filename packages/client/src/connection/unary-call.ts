@@ -1,6 +1,6 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
 import { backoffMs, nextBelow, type Timer } from '@quorate/base';
-import type { RequestMetadata } from '@quorate/transport';
+import type { RequestMetadata, UnaryCallback, Unprocessed } from '@quorate/transport';
 import { timeoutOr } from '../arguments.ts';
 import { whenAborted } from '../cancel-signal.ts';
 import { ClosedError, EtcdError, errorOfStatus, UnavailableError, UnknownOutcomeError } from '../errors.ts';
@@ -162,7 +162,7 @@ export class UnaryCall implements Waiter, Movable {
     connection.pendingCalls++;
     this.parts.tokens.sent(connection);
     if (policy.isRepeatable) connection.movables.add(this);
-    const call = connection.channel.unaryCallback(path, request, { timeoutMs, metadata }, (code, message, response) => {
+    const onEnd: UnaryCallback = (code, message, response, unprocessed) => {
       if (policy.isRepeatable) connection.movables.delete(this);
       connection.callEnded();
       this.parts.balancer.onCallEnded(connection, path, request.length + (response?.length ?? 0), sentMs);
@@ -171,9 +171,10 @@ export class UnaryCall implements Waiter, Movable {
       if (this.isFinished || number !== this.attempts) return;
       this.attempt = noAttempt;
       this.repeatTimer?.cancel();
-      if (response === null) this.onFailure(connection, metadata, code, message);
+      if (response === null) this.onFailure(connection, metadata, code, message, unprocessed);
       else this.succeed(response);
-    });
+    };
+    const call = connection.channel.unaryCallback(path, request, { timeoutMs, metadata }, onEnd);
     this.attempt = { name: 'sent', cancel: () => call.abandon(GrpcStatus.Canceled, 'context canceled') };
     this.parts.balancer.onCallStarted();
     if (this.repeatMs === undefined) return;
@@ -197,14 +198,20 @@ export class UnaryCall implements Waiter, Movable {
     this.pause(0);
   }
 
-  private onFailure(connection: EndpointConnection, metadata: RequestMetadata, code: number, text: string): void {
+  private onFailure(
+    connection: EndpointConnection,
+    metadata: RequestMetadata,
+    code: number,
+    text: string,
+    unprocessed: Unprocessed | undefined,
+  ): void {
     const message = connection.closeReason ?? text;
     this.lastProblem = message;
     const { tokens, balancer, clock } = this.parts;
     // If authentication has begun since the client asked for a token, the server has used the name in the certificate.
     const lacksToken =
       code === GrpcStatus.PermissionDenied && tokens.canRenew && !metadata.some(([name]) => name === 'token');
-    const failure = lacksToken ? 'token' : failureOf(code, message);
+    const failure = lacksToken ? 'token' : failureOf(code, message, unprocessed);
     if (failure === 'final') {
       this.failWith(errorOfStatus(code, message));
     } else if (failure === 'token') {

@@ -1,6 +1,6 @@
 import { authpb, errors, etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
 import { ManualClock } from '@quorate/base/testing';
-import type { ClientStream, ConnectionObserver } from '@quorate/transport';
+import type { ClientStream, ConnectionObserver, Unprocessed } from '@quorate/transport';
 import { Client, type ClientOptions } from '../client.ts';
 import type { Channel } from '../connection/channel.ts';
 
@@ -8,10 +8,12 @@ import type { Channel } from '../connection/channel.ts';
 export class Status {
   readonly code: number;
   readonly message: string;
+  readonly unprocessed: Unprocessed | undefined;
 
-  constructor(code: number, message: string) {
+  constructor(code: number, message: string, unprocessed?: Unprocessed) {
     this.code = code;
     this.message = message;
+    this.unprocessed = unprocessed;
   }
 }
 
@@ -168,7 +170,7 @@ export class ScriptedMembers {
       unaryCallback: (path, request, options, callback) => {
         const { write, end } = this.begin(connection, path, options, {
           onMessage: (bytes) => end(new Status(GrpcStatus.OK, ''), bytes),
-          onEnd: ({ code, message }, bytes) => callback(code, message, bytes ?? null),
+          onEnd: ({ code, message, unprocessed }, bytes) => callback(code, message, bytes ?? null, unprocessed),
         });
         write(request);
         const abandon = (code: number, message: string) => end(new Status(code, message));

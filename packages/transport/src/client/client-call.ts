@@ -3,6 +3,7 @@ import { MessageReader, ReadResult } from '../grpc/message-reader.ts';
 import { emptyMetadata, Metadata } from '../grpc/metadata.ts';
 import { decodeGrpcMessage } from '../grpc/percent.ts';
 import { GrpcStatus, statusOfHttp, statusOfReset } from '../grpc/status.ts';
+import { parseUnprocessed, type Unprocessed, unprocessedTrailer } from '../grpc/unprocessed.ts';
 import { FieldKind, type HeaderField } from '../hpack/header-field.ts';
 import { Http2Code } from '../http2/constants.ts';
 import type { Http2Connection } from '../http2/http2-connection.ts';
@@ -63,7 +64,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   protected abstract onMessageBytes(message: Uint8Array, owned: boolean): void;
   protected abstract onHeaders(metadata: Metadata): void;
   /** Receives the final status of the call, exactly once. */
-  protected abstract onStatus(code: number, message: string, trailers: Metadata): void;
+  protected abstract onStatus(code: number, message: string, trailers: Metadata, unprocessed?: Unprocessed): void;
 
   /** Fails the call: resets its stream, if it has one, and reports the status to the caller. */
   abandon(code: number, message: string): void {
@@ -72,11 +73,16 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     this.complete(code, message, emptyMetadata);
   }
 
-  complete(code: number, message: string, trailers: Metadata): void {
+  /** Fails a call that waits for a connection, because the client cannot connect. */
+  failUnsent(reason: string): void {
+    this.complete(GrpcStatus.unavailable, `connection error: ${reason}`, emptyMetadata, 'unsent');
+  }
+
+  complete(code: number, message: string, trailers: Metadata, unprocessed?: Unprocessed): void {
     if (this.finished) return;
     this.finished = true;
     this.onFinished(this);
-    this.onStatus(code, message, trailers);
+    this.onStatus(code, message, trailers, unprocessed);
   }
 
   onDeadline(): void {
@@ -105,14 +111,15 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     if (this.finished || (code === Http2Code.refusedStream && this.retry())) return;
     if (code < 0) this.complete(GrpcStatus.unavailable, this.connection?.endReason ?? 'connection lost', emptyMetadata);
     else if (code === Http2Code.refusedStream && this.hasHeaders)
-      // Callers take the usual text for proof that no server has processed the call.
+      // A server that has responded may have processed the call.
       this.complete(GrpcStatus.unavailable, 'stream refused after its response has begun', emptyMetadata);
     else if (code === Http2Code.noError)
       this.complete(GrpcStatus.internal, 'stream ended without a status', emptyMetadata);
     else {
       const isExpired = code === Http2Code.cancel && (this.connection?.clock.nowMs() ?? 0) >= this.deadlineMs;
       const status = isExpired ? GrpcStatus.deadlineExceeded : statusOfReset(code);
-      this.complete(status, `stream terminated by RST_STREAM with error code: ${code}`, emptyMetadata);
+      const unprocessed = code === Http2Code.refusedStream ? 'refused' : undefined;
+      this.complete(status, `stream terminated by RST_STREAM with error code: ${code}`, emptyMetadata, unprocessed);
     }
   }
 
@@ -163,16 +170,18 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     const trailers = count > 2 ? new Metadata(fields.slice(0, count)) : emptyMetadata;
     if (grpcStatus < 0)
       this.finishRemote(GrpcStatus.internal, 'server closed the stream without sending trailers', trailers);
+    else if (first && grpcStatus === GrpcStatus.unavailable)
+      this.finishRemote(grpcStatus, message, trailers, parseUnprocessed(trailers.get(unprocessedTrailer)));
     else this.finishRemote(grpcStatus, message, trailers);
   }
 
   /** Finishes the call when the server has ended the stream. */
-  private finishRemote(code: number, message: string, trailers: Metadata): void {
+  private finishRemote(code: number, message: string, trailers: Metadata, unprocessed?: Unprocessed): void {
     this.connection?.onRemoteEnd(this);
     if (code === GrpcStatus.ok && this.reader !== null && !this.reader.isIdle) {
       this.complete(GrpcStatus.internal, 'unexpected EOF', trailers);
     } else {
-      this.complete(code, message, trailers);
+      this.complete(code, message, trailers, unprocessed);
     }
   }
 

@@ -189,6 +189,39 @@ test('a refused call is sent again completely, and keeps its deadline', () => {
   assert.deepEqual(harness.exchange(), ['ok 0']);
 });
 
+test('a call is reported as unprocessed only if it was unsent or refused, or if a proxy says so in its trailer', () => {
+  const call = (harness: ClientHarness) => {
+    const report: string[] = [];
+    harness.client.unaryCallback('/a', zeros(0), {}, (code, _text, _response, why) => report.push(`${code} ${why}`));
+    harness.clock.settle();
+    return report;
+  };
+  const refusal = (id: number) => reset(id, Http2Code.refusedStream);
+  const cases: [Uint8Array[], string][] = [
+    [[1, 3, 5, 7].map(refusal), '14 refused'],
+    [[headers, refusal(1)], '14 undefined'],
+    [[reset(1, Http2Code.internalError)], '13 undefined'],
+    [[headersFrame(2, okHeaders)], '14 undefined'],
+    [[fields(`${grpc} grpc-status=14 grpc-message=connection%20error:%20EOF`, true)], '14 undefined'],
+    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=unsent`, true)], '14 unsent'],
+    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=refused`, true)], '14 refused'],
+    [[fields(`${grpc} grpc-status=14 quorate-unprocessed=other`, true)], '14 undefined'],
+    [[fields(`${grpc} grpc-status=13 quorate-unprocessed=unsent`, true)], '13 undefined'],
+    [[headers, fields('grpc-status=14 quorate-unprocessed=unsent x=y', true)], '14 undefined'],
+  ];
+  for (const [frames, expected] of cases) {
+    const harness = new ClientHarness();
+    const report = call(harness);
+    for (const frame of [settings, ...frames]) harness.exchange(frame);
+    assert.deepEqual(report, [expected]);
+  }
+  // The first call waits for a connection that fails, and the second call comes during the backoff.
+  const harness = new ClientHarness();
+  const waiting = call(harness);
+  harness.exchange(headers);
+  assert.deepEqual([waiting, call(harness)], [['14 unsent'], ['14 unsent']]);
+});
+
 describe('a stream', () => {
   function open(clientSettings: Partial<GrpcClientSettings> = {}, options: CallOptions = {}) {
     const harness = new ClientHarness({ streamHighWaterBytes: 20, ...clientSettings });

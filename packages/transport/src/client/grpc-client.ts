@@ -143,7 +143,7 @@ export class GrpcClient implements ClientConnectionOwner {
       if (connection.hasServerSettings) connection.end('the client was closed');
       else connection.destroy('the client was closed');
     }
-    this.failWaiting(true, GrpcStatus.cancelled, 'the client was closed');
+    for (const call of [...this.waiting]) call.abandon(GrpcStatus.cancelled, 'the client was closed');
     this.deadlines.stop();
   }
 
@@ -157,14 +157,18 @@ export class GrpcClient implements ClientConnectionOwner {
     if (call.deadlineMs !== Number.POSITIVE_INFINITY && call.wheelBucket < 0) this.deadlines.add(call);
     if (state.name === 'ready' && state.connection.hasCapacity && this.waiting.size === 0) {
       state.connection.start(call, call.options.timeoutMs ?? Number.POSITIVE_INFINITY);
-      return;
-    }
+    } else this.waitOrFail(call);
+  }
+
+  /** Handles a call that cannot become a stream now. */
+  private waitOrFail(call: ClientCall): void {
+    const state = this.state;
     if (state.name === 'closed') {
-      this.failLater(call, GrpcStatus.cancelled, 'the client was closed');
+      this.failLater(() => call.abandon(GrpcStatus.cancelled, 'the client was closed'));
     } else if (state.name === 'backoff' && call.options.waitForReady !== true) {
-      this.failLater(call, GrpcStatus.unavailable, `connection error: ${state.reason}`);
+      this.failLater(() => call.failUnsent(state.reason));
     } else if (this.waiting.size >= this.options.waitingCallsMax) {
-      this.failLater(call, GrpcStatus.resourceExhausted, 'too many calls wait for the connection');
+      this.failLater(() => call.abandon(GrpcStatus.resourceExhausted, 'too many calls wait for the connection'));
     } else {
       this.waiting.add(call);
       if (state.name === 'idle') this.startConnecting();
@@ -174,8 +178,8 @@ export class GrpcClient implements ClientConnectionOwner {
   /**
    * Fails the call in a later turn, so that a caller that retries in its callback does not cause an endless recursion.
    */
-  private failLater(call: ClientCall, code: number, message: string): void {
-    this.deps.clock.defer(() => call.abandon(code, message));
+  private failLater(fail: () => void): void {
+    this.deps.clock.defer(fail);
   }
 
   private startConnecting(): void {
@@ -227,15 +231,8 @@ export class GrpcClient implements ClientConnectionOwner {
       if (this.waiting.size > 0) this.startConnecting();
     });
     this.state = { name: 'backoff', timer, reason };
-    this.failWaiting(false, GrpcStatus.unavailable, `connection error: ${reason}`);
+    for (const call of [...this.waiting]) if (call.options.waitForReady !== true) call.failUnsent(reason);
     this.announceLoss(reason, kind);
-  }
-
-  /** @param all whether calls with `waitForReady` fail, too */
-  private failWaiting(all: boolean, code: number, message: string): void {
-    for (const call of [...this.waiting]) {
-      if (all || call.options.waitForReady !== true) call.abandon(code, message);
-    }
   }
 
   onRefused(call: ClientCall): void {

@@ -1,6 +1,7 @@
 import { copyBytes } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import { type CallConnection, ClientCall } from './client-call.ts';
 import type { CallOptions } from './client-options.ts';
 
@@ -12,9 +13,14 @@ const heapBytesMax = 64;
 
 /**
  * Receives the result of a unary call: status 0 with the response, which the callback owns, or another status with its
- * message.
+ * message. `unprocessed` is set only if no server has processed the call.
  */
-export type UnaryCallback = (code: number, message: string, response: Uint8Array | null) => void;
+export type UnaryCallback = (
+  code: number,
+  message: string,
+  response: Uint8Array | null,
+  unprocessed?: Unprocessed,
+) => void;
 
 export class UnaryClientCall extends ClientCall {
   private readonly request: Uint8Array;
@@ -50,11 +56,11 @@ export class UnaryClientCall extends ClientCall {
     else this.response = message.length <= heapBytesMax ? new Uint8Array(message) : copyBytes(message);
   }
 
-  protected onStatus(code: number, message: string, _trailers: Metadata): void {
+  protected onStatus(code: number, message: string, _trailers: Metadata, unprocessed?: Unprocessed): void {
     if (code === GrpcStatus.ok && this.response === null) {
       this.callback(GrpcStatus.internal, 'cardinality violation: no response', null);
     } else {
-      this.callback(code, message, code === GrpcStatus.ok ? this.response : null);
+      this.callback(code, message, code === GrpcStatus.ok ? this.response : null, unprocessed);
     }
   }
 }

@@ -1,5 +1,6 @@
 import type { ByteSource, Refusals } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
 
@@ -31,8 +32,11 @@ export interface Call extends ReleasedBudget {
   readonly meter?: CallMeter | undefined;
   /** A handler reports here that a limit refuses the call. */
   readonly refusals?: Refusals | undefined;
-  /** Ends the call with an error. After the end, and after a cancellation, all methods do nothing. */
-  fail(code: number, message: string): void;
+  /**
+   * Ends the call with an error. After the end, and after a cancellation, all methods do nothing.
+   * @param unprocessed lets a proxy tell the client of a unary call that no server has processed the call
+   */
+  fail(code: number, message: string, unprocessed?: Unprocessed): void;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { ByteSource, Refusals } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import { type CallBudget, whenAvailable } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
 
@@ -76,8 +77,8 @@ abstract class ObservedCall<C extends Call> implements Call {
     this.budget?.reserve(bytes);
   }
 
-  fail(code: number, message: string): void {
-    this.inner.fail(code, message);
+  fail(code: number, message: string, unprocessed?: Unprocessed): void {
+    this.inner.fail(code, message, unprocessed);
     this.ended(code, message);
   }
 

@@ -1,6 +1,7 @@
 import { allocateUnsafe } from '@quorate/base';
 import { encodeGrpcMessage } from '../grpc/percent.ts';
 import { GrpcStatus } from '../grpc/status.ts';
+import { type Unprocessed, unprocessedTrailer } from '../grpc/unprocessed.ts';
 import { writeHpackText, writeLiteralField } from '../hpack/hpack-encoder.ts';
 import { FrameFlag, FrameType, frameHeaderBytes } from '../http2/constants.ts';
 import { sendHeaderBlock, writeFrameHeader } from '../http2/frame-writer.ts';
@@ -130,14 +131,16 @@ export class ResponseHeaders {
     code: number,
     message: string,
     acceptEncoding: string,
+    unprocessed?: Unprocessed,
   ): void {
-    const target = allocateUnsafe(192 + acceptEncoding.length + message.length * 9);
+    const target = allocateUnsafe(224 + acceptEncoding.length + message.length * 9);
     let position = 0;
     if (httpStatus === 200) target[position++] = status200;
     else position = writeLiteralField(':status', String(httpStatus), target, position);
     position = writeLiteralField('content-type', 'application/grpc', target, position);
     if (acceptEncoding !== '') position = writeLiteralField('grpc-accept-encoding', acceptEncoding, target, position);
     position = writeStatus(code, message, target, position);
+    if (unprocessed !== undefined) position = writeLiteralField(unprocessedTrailer, unprocessed, target, position);
     this.send(output, streamId, target.subarray(0, position), true);
   }
 

@@ -1,4 +1,5 @@
 import { GrpcStatus } from '../grpc/status.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import { FrameType } from '../http2/constants.ts';
 import { writeFrameHeader } from '../http2/frame-writer.ts';
 import type { Http2Connection } from '../http2/http2-connection.ts';
@@ -68,11 +69,11 @@ export class ResponseWriter<C extends Http2Stream & { readonly compress: unknown
   }
 
   /** Ends the call with a status, after its queued data. */
-  finishCall(call: C, headersSent: boolean, code: number, message: string): void {
+  finishCall(call: C, headersSent: boolean, code: number, message: string, unprocessed?: Unprocessed): void {
     if (!this.connection.isOpen || call.localClosed || this.connection.sender.queueTrailers(call, code, message))
       return;
     if (headersSent) this.headers.sendTrailers(this.connection.output, call.id, code, message);
-    else this.headers.sendTrailersOnly(this.connection.output, call.id, 200, code, message, '');
+    else this.headers.sendTrailersOnly(this.connection.output, call.id, 200, code, message, '', unprocessed);
     this.connection.onSent();
     this.connection.onLocalEnd(call);
     this.connection.scheduleFlush();

@@ -3,6 +3,7 @@ import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import { Http2Code } from '../http2/constants.ts';
 import type { Http2Connection } from '../http2/http2-connection.ts';
@@ -134,10 +135,10 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     this.reserve(bytes);
   }
 
-  fail(code: number, message: string): void {
+  fail(code: number, message: string, unprocessed?: Unprocessed): void {
     if (this.finished) return;
     if (code === GrpcStatus.ok) this.finishWith(GrpcStatus.unknown, message);
-    else this.finishWith(code, message);
+    else this.finishWith(code, message, unprocessed);
   }
 
   /**
@@ -165,7 +166,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   }
 
   /** Ends the call with this status, after the queued data. */
-  protected finishWith(code: number, message: string): void {
+  protected finishWith(code: number, message: string, unprocessed?: Unprocessed): void {
     // Within a message, grpc-go ignores the status and reports an internal error. It repeats a refused call instead.
     const isRefused =
       code === GrpcStatus.unavailable &&
@@ -174,7 +175,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
       this.metadata.get('user-agent')?.includes('grpc-go/') === true;
     this.settle(code);
     if (isRefused) this.connection.resetStream(this, Http2Code.refusedStream);
-    else this.connection.responses.finishCall(this, this.headersSent, code, message);
+    else this.connection.responses.finishCall(this, this.headersSent, code, message, unprocessed);
   }
 
   /** Marks the call as finished. Every way to end a call runs this once. */

@@ -1,6 +1,7 @@
 import { type ByteSource, copyBytes, emptyBytes } from '@quorate/base';
 import { MessageReader, ReadResult } from '../grpc/message-reader.ts';
 import { GrpcStatus } from '../grpc/status.ts';
+import type { Unprocessed } from '../grpc/unprocessed.ts';
 import { Http2Code } from '../http2/constants.ts';
 import { messagePrefixBytes } from '../http2/stream-sender.ts';
 import type { UnaryCall } from './calls.ts';
@@ -214,8 +215,8 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     this.connection.responses.replyUnaryChunks(this, chunks, isCompressed, onSent);
   }
 
-  override fail(code: number, message: string): void {
-    if (!this.isCompressing) super.fail(code, message);
+  override fail(code: number, message: string, unprocessed?: Unprocessed): void {
+    if (!this.isCompressing) super.fail(code, message, unprocessed);
   }
 
   protected override settle(code: number): void {
