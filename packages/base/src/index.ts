@@ -25,6 +25,7 @@ export * from './little-endian.ts';
 export { isFileAt, type LockRequest, openLocked } from './locked-file.ts';
 export * from './logger.ts';
 export { lowerBound } from './lower-bound.ts';
+export { memberWarnings } from './member-warnings.ts';
 export * from './memory-disk.ts';
 export type { InspectedFile } from './memory-disk-content.ts';
 export * from './metrics.ts';

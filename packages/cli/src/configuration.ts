@@ -1,9 +1,8 @@
 import { existsSync } from 'node:fs';
-import { reasonOf } from '@quorate/base';
+import { memberWarnings, reasonOf } from '@quorate/base';
 import { createLogger, type LoggerOptions, type ProgramLogger } from '@quorate/telemetry/node';
 import {
   addEnvironment,
-  advertiseMissing,
   deprecationWarnings,
   ignoredSettings,
   type MemberConfig,
@@ -114,7 +113,7 @@ function makeConfiguration(
   else if (isAdvertised(config, host.address))
     logger.info('detected default host for advertise', { host: host.address });
   if (!settings.values.get('data-dir')) {
-    logger.warn("'data-dir' was empty; using default", { 'data-dir': config.dataDir });
+    logger.warn(memberWarnings.defaultDataDir, { 'data-dir': config.dataDir });
   }
   return { config, settings, logger };
 }
@@ -222,7 +221,7 @@ class ErrorReporter {
     return data.exitCode;
   }
 
-  private print({ message, format }: UsageError, { fields = {} }: UsageErrorData): void {
+  private print({ message, format, reason }: UsageError, { fields = {} }: UsageErrorData): void {
     switch (format) {
       case 'help':
         printFlagHelp(this.program);
@@ -239,7 +238,7 @@ class ErrorReporter {
       case 'verify':
         this.logCommandLine();
         this.logger.warn('failed to verify flags', { error: message, ...fields });
-        if (message === advertiseMissing) this.logger.warn('advertise client URLs are not set', { error: message });
+        if (reason === 'config/advertise') this.logger.warn('advertise client URLs are not set', { error: message });
         return;
       default:
         format satisfies never;

@@ -1,4 +1,4 @@
-import { type Clock, type LogFields, quorumOf, repeat, type Timer } from '@quorate/base';
+import { type Clock, type LogFields, memberWarnings, quorumOf, repeat, type Timer } from '@quorate/base';
 import type { MemberInfo } from '@quorate/state-machine';
 import { listed } from '@quorate/text-formats';
 import { tolerance } from './quorum-text.ts';
@@ -15,13 +15,13 @@ export interface OpenMember {
 const checkIntervalMs = 1_000;
 
 /** A member repeats these warnings for each connection while another member does not run. */
-const aboutConnections = [
-  'prober detected unhealthy status',
-  'failed to reach the peer URL',
-  'failed to get version',
-  'lost TCP streaming connection',
-  'closed TCP streaming connection',
-  'peer became inactive',
+const aboutConnections: readonly string[] = [
+  memberWarnings.probeFailed,
+  memberWarnings.peerUrlUnreachable,
+  memberWarnings.versionUnknown,
+  memberWarnings.streamLost,
+  memberWarnings.streamClosed,
+  memberWarnings.peerInactive,
 ];
 
 /** A member that has never started has no name yet. */
@@ -65,18 +65,18 @@ export class PeerReport {
   /** Returns true if the report replaces this warning. */
   absorbs(message: string, fields: LogFields = {}): boolean {
     if (this.member === undefined) return false;
-    if (message.startsWith('failed to publish local member')) return !this.isReady && this.lastText !== '';
+    if (message === memberWarnings.publishFailed) return !this.isReady && this.lastText !== '';
     const { 'remote-peer-id': id, error } = fields;
-    if (message === 'prober found high clock drift' && typeof id === 'bigint') {
+    if (message === memberWarnings.clockDrift && typeof id === 'bigint') {
       this.reportDrift(this.member, id, fields['clock-drift']);
       return true;
     }
     // A refused connection is the normal sign of a member that does not run.
-    if (message === aboutConnections[0] && typeof id === 'bigint') {
+    if (message === memberWarnings.probeFailed && typeof id === 'bigint') {
       if (String(error).includes('ECONNREFUSED')) this.errors.delete(id);
       else this.errors.set(id, String(error));
     }
-    return aboutConnections.some((start) => message.startsWith(start));
+    return aboutConnections.includes(message);
   }
 
   private reportDrift({ cluster }: OpenMember, id: bigint, drift: unknown): void {

@@ -69,6 +69,14 @@ test('while a member starts, each warning is logged once and none about defaults
   assert.deepEqual(warnings, ['odd', 'odd', 'odd']);
 });
 
+test('a member with the default settings shows none of the warnings about its configuration', () => {
+  const { log, warnings } = startLog();
+  const settings = parseArguments([]);
+  makeConfig(settings);
+  for (const { message } of settings.warnings) log.warn(message);
+  assert.deepEqual([settings.warnings.length > 0, warnings], [true, []]);
+});
+
 test('a warning of the start is logged again for another setting or another reason', () => {
   const { log, warnings } = startLog();
   for (const key of ['a', 'b', 'a']) log.warn('unknown key', { key });

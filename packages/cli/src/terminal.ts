@@ -1,4 +1,4 @@
-import type { Clock } from '@quorate/base';
+import { type Clock, memberWarnings } from '@quorate/base';
 import { unrefClock } from '@quorate/base/node';
 import type { LoggerOptions, ProgramLogger } from '@quorate/telemetry/node';
 import { listed, printable } from '@quorate/text-formats';
@@ -18,11 +18,11 @@ export function readableLog({ stderr }: Program, options: LoggerOptions, setting
 }
 
 /** These warnings are about defaults, which are right for a first try. */
-const aboutDefaults = [
-  'Running http and grpc server on single port.',
-  "it isn't recommended to use default name",
-  "'data-dir' was empty",
-  'simple token is not cryptographically signed',
+const aboutDefaults: readonly string[] = [
+  memberWarnings.singlePort,
+  memberWarnings.defaultName,
+  memberWarnings.defaultDataDir,
+  memberWarnings.simpleToken,
 ];
 
 /** Two warnings with the same message differ if one of these fields differs. Their values come from the settings. */
@@ -57,7 +57,7 @@ export class StartLog implements ProgramLogger {
       const key = [message, ...subjectFields.map((name) => fields?.[name])].join();
       // The autopilot repeats its warning while it waits, and the reason changes as other members start.
       const isRepeated = this.seen.has(key) && (fields?.reason === undefined || fields.reason === this.lastReason);
-      if (isRepeated || aboutDefaults.some((start) => message.startsWith(start))) return;
+      if (isRepeated || aboutDefaults.includes(message)) return;
       this.seen.add(key);
       this.lastReason = fields?.reason ?? this.lastReason;
     }

@@ -1,4 +1,4 @@
-import type { Clock, Logger } from '@quorate/base';
+import { type Clock, type Logger, memberWarnings } from '@quorate/base';
 import type { PeerMetrics } from './peer-metrics.ts';
 
 export interface ActivityDeps {
@@ -43,7 +43,7 @@ export class Activity {
       return;
     }
     this.activeSinceMs = undefined;
-    this.deps.logger.warn('peer became inactive (message send to peer failed)', { 'peer-id': this.id, error });
+    this.deps.logger.warn(memberWarnings.peerInactive, { 'peer-id': this.id, error });
     this.deps.metrics.active(this.id).add(-1);
     this.deps.metrics.disconnected(this.id).add(1);
   }

@@ -1,4 +1,4 @@
-import { type Counter, concatBytes, hasCode, messageOf, type Timer } from '@quorate/base';
+import { type Counter, concatBytes, hasCode, memberWarnings, messageOf, type Timer } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import type { StreamDecoder } from '../codec/stream-codec.ts';
 import { idText, PeerHeader, type ReadHeader, raftRequestHeaders, supportsStreams } from '../protocol/headers.ts';
@@ -148,7 +148,7 @@ export class IncomingStream {
     if (state.name === 'rejected') this.onRejected(state.url, state.status, errorText(state.text));
     else if (error !== undefined || state.name !== 'reading') this.fail(error?.message ?? 'ended without a response');
     else {
-      this.context.logger.warn('lost TCP streaming connection with remote peer', this.fields('EOF'));
+      this.context.logger.warn(memberWarnings.streamLost, this.fields('EOF'));
       this.release();
       this.pause();
     }
@@ -194,7 +194,7 @@ export class IncomingStream {
       this.picker.onFailure(state.url);
       this.activity.deactivate('dial', streamName(this.kind), reason);
     } else {
-      this.context.logger.warn('lost TCP streaming connection with remote peer', this.fields(reason));
+      this.context.logger.warn(memberWarnings.streamLost, this.fields(reason));
       this.activity.deactivate('read', streamName(this.kind), reason);
     }
     this.release();

@@ -1,4 +1,4 @@
-import { type Counter, clearArray, type Timer } from '@quorate/base';
+import { type Counter, clearArray, memberWarnings, type Timer } from '@quorate/base';
 import { type Message, MessageType } from '@quorate/raft';
 import type { StreamEncoder } from '../codec/stream-codec.ts';
 import type { PeerSink, PeerSinkEvents } from '../peer-http.ts';
@@ -50,7 +50,7 @@ export class OutgoingStream {
   attach(sink: PeerSink): PeerSinkEvents {
     const { logger } = this.context;
     const fields = this.fields();
-    if (this.detach()) logger.warn('closed TCP streaming connection with remote peer', fields);
+    if (this.detach()) logger.warn(memberWarnings.streamClosed, fields);
     const connection: Connection = { sink, encoder: newEncoder(this.kind), hasFlushed: false, stalls: 0 };
     this.connection = connection;
     this.lastAppend.count = 0;
@@ -180,7 +180,7 @@ export class OutgoingStream {
     metrics.sentFailures(this.id).add(1);
     this.detach();
     reports.reportUnreachable(this.id);
-    logger.warn('lost TCP streaming connection with remote peer', { ...this.fields(), error: reason });
+    logger.warn(memberWarnings.streamLost, { ...this.fields(), error: reason });
   }
 
   private fields(): Record<string, unknown> {

@@ -1,4 +1,4 @@
-import { messageOf, type Timer } from '@quorate/base';
+import { memberWarnings, messageOf, type Timer } from '@quorate/base';
 import type { PeerExchange, PeerResponse } from '../peer-http.ts';
 import { parseProbeJson } from '../protocol/documents.ts';
 import type { PeerContext } from './peer-context.ts';
@@ -111,9 +111,9 @@ export class Prober {
       'remote-peer-id': this.id,
       rtt: `${this.smoothedMs.toFixed(3)}ms`,
     };
-    if (!isHealthy) logger.warn('prober detected unhealthy status', { ...fields, error: this.failure });
+    if (!isHealthy) logger.warn(memberWarnings.probeFailed, { ...fields, error: this.failure });
     if (Math.abs(this.driftMs) > driftMaxMs) {
-      logger.warn('prober found high clock drift', {
+      logger.warn(memberWarnings.clockDrift, {
         ...fields,
         'clock-drift': `${(this.driftMs / 1000).toFixed(3)}s`,
       });
