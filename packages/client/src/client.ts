@@ -24,7 +24,7 @@ import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
-import { Warnings } from './warnings.ts';
+import { onForeignKey, Warnings } from './warnings.ts';
 import { Beginnings } from './watch/beginnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
 import { withJson } from './with-json.ts';
@@ -55,6 +55,8 @@ export interface ClientOptions {
    * With `connect`, the default is `process.emitWarning`.
    */
   readonly onWarning?: ((message: string) => void) | undefined;
+  /** @internal */
+  readonly [onForeignKey]?: ((message: string) => void) | undefined;
 }
 
 const closeMs = 1_000;
@@ -89,7 +91,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     const { timeoutMs, keepaliveMs = balancerOptions.keepaliveMs } = options;
     const settings = { ...balancerOptions, keepaliveMs };
     const balancer = new Balancer(deps, endpoints, settings);
-    const warnings = new Warnings(options.onWarning);
+    const warnings = new Warnings(options.onWarning, options[onForeignKey]);
     const beginnings = new Beginnings();
     const disconnecting = new Cancellation();
     const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };

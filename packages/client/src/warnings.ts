@@ -14,13 +14,22 @@ function describeError(error: unknown): string {
   }
 }
 
+/**
+ * The key of an option that receives the warnings about foreign keys in the place of `onWarning`. `quorate ctl` prints
+ * only these warnings for a script.
+ * @internal
+ */
+export const onForeignKey = Symbol('onForeignKey');
+
 /** Tells the program about problems that do not fail a call. */
 export class Warnings {
   private readonly onWarning: (message: string) => void;
+  private readonly onForeignKey: (message: string) => void;
   private readonly mistakes = new Set<string>();
 
-  constructor(onWarning: (message: string) => void = () => {}) {
+  constructor(onWarning: (message: string) => void = () => {}, onForeign = onWarning) {
     this.onWarning = onWarning;
+    this.onForeignKey = onForeign;
   }
 
   /** Reports a problem of background work. An error of `onWarning` becomes an unhandled rejection; the work goes on. */
@@ -50,9 +59,19 @@ export class Warnings {
 
   /** Reports a mistake of the program only once, because the call may be in a loop. */
   once(message: string): void {
-    if (this.mistakes.has(message) || this.mistakes.size >= mistakesMax) return;
+    if (this.addMistake(message)) this.onWarning(message);
+  }
+
+  /** Reports once that a key blocks a lock or an election, although neither has written that key. */
+  foreignKey(message: string): void {
+    if (this.addMistake(message)) this.onForeignKey(message);
+  }
+
+  /** Returns false if the mistake is known, or if there are too many. */
+  private addMistake(message: string): boolean {
+    if (this.mistakes.has(message) || this.mistakes.size >= mistakesMax) return false;
     this.mistakes.add(message);
-    this.onWarning(message);
+    return true;
   }
 
   /**

@@ -1,6 +1,6 @@
 import { silentLogger } from '@quorate/base';
 import { sharedResolver } from '@quorate/base/node';
-import type { ConnectOptions, Credentials, TlsOptions } from '@quorate/client';
+import { type ConnectOptions, type Credentials, onForeignKey, type TlsOptions } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { askPassword, passwordFromFile } from './password.ts';
@@ -22,6 +22,7 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
   const token = flags.text('auth-jwt-token');
   const credentials = token === '' ? await credentialsOf(invocation, '') : { token };
   const tls = await tlsOptions(flags, endpoints);
+  const warn = (message: string) => void program.stderr.write(`Warning: ${message}\n`);
   return {
     endpoints: endpoints.filter((endpoint) => endpoint !== ''),
     options: {
@@ -32,9 +33,9 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
       // Scripts get the output of etcdctl, which has no such warnings. The exception explains why `lock` or `elect` may
       // wait for ever.
       onWarning: (message) => {
-        if (program.stderr.isTTY === true || message.includes(' blocks the lock or election '))
-          program.stderr.write(`Warning: ${message}\n`);
+        if (program.stderr.isTTY === true) warn(message);
       },
+      [onForeignKey]: warn,
       ...(tls === undefined ? {} : { tls }),
       ...(credentials === undefined ? {} : { credentials }),
     },

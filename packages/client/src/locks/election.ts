@@ -100,7 +100,7 @@ export class Election<Value> {
    */
   private checkLeader(leader: KeyValue<Value> | undefined): void {
     if (leader !== undefined && isForeignKey(leader))
-      this.parts.warnings.once(describeForeignKey(this.reader.namespace, this.name, leader));
+      this.parts.warnings.foreignKey(describeForeignKey(this.reader.namespace, this.name, leader));
   }
 
   /**

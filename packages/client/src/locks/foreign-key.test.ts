@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { startTestCluster, type TestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
-import type { KeySpace } from '../index.ts';
+import { type KeySpace, onForeignKey } from '../index.ts';
 
 let cluster: TestCluster;
 before(async () => {
@@ -38,6 +38,20 @@ for (const [name, call] of Object.entries(calls)) {
     assert.match(warnings[0] ?? '', new RegExp(`^the key "${name}:cron/last" blocks the lock or election "cron"`));
   });
 }
+
+test('a receiver of the warnings about foreign keys gets them in the place of onWarning, and no others', async () => {
+  for (const [name, call] of Object.entries({ tryLock: calls.tryLock, leader: calls.leader })) {
+    const received: string[] = [];
+    const client = cluster.connect({
+      onWarning: () => received.push('other'),
+      [onForeignKey]: () => received.push('foreign'),
+    });
+    const space = client.namespace(`receiver-${name}:`);
+    await space.put('cron/last', 'today', { unknown: true } as object);
+    await call?.(space);
+    assert.deepEqual(received, ['other', 'foreign']);
+  }
+});
 
 test('clients that wait behind a foreign key name it, and get the lock when it is deleted', async () => {
   const [first, second] = [connect(), connect()];

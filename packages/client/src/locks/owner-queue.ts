@@ -179,7 +179,7 @@ export class OwnerQueue {
     this.obstacle = isForeign
       ? describeForeignKey(namespace, this.name, entry)
       : `it waited for the key ${quoteKey(namespace, entry.key)}`;
-    if (isForeign) this.parts.warnings.once(this.obstacle);
+    if (isForeign) this.parts.warnings.foreignKey(this.obstacle);
     else if (this.warnsOfNested && entry.key.includes('/', this.name.length + 1)) {
       const [own, other] = [this.name, entry.key.replace(/\/[^/]*$/, '')].map((name) => JSON.stringify(name));
       this.parts.warnings.once(`${own} waits for ${other}, because that name begins with this one; rename one of them`);

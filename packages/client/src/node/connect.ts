@@ -11,7 +11,7 @@ import { requireOptions } from '../arguments.ts';
 import { Client, type ClientOptions } from '../client.ts';
 import type { ClientDeps } from '../connection/channel.ts';
 import { knownOptions } from '../known-options.ts';
-import { Warnings } from '../warnings.ts';
+import { onForeignKey, Warnings } from '../warnings.ts';
 
 /** A batch of events fits into one HTTP/2 frame of this size, so the client needs no new memory to join its parts. */
 const frameBytesMax = 128 * 1024;
@@ -83,7 +83,8 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   warnings.checkOptions('tls', options.tls, knownOptions.tls);
   warnings.checkOptions('credentials', options.credentials ?? undefined, knownOptions.credentials);
   const { credentials, timeoutMs, findMembersMs, keepaliveMs } = options;
-  return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning });
+  const callbacks = { onWarning, [onForeignKey]: options[onForeignKey] };
+  return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, ...callbacks });
 }
 
 function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax, lookup }: ConnectOptions): ClientDeps {
