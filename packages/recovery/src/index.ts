@@ -12,7 +12,7 @@ export {
 export { planRecovery } from './command/plan-recovery.ts';
 export { type FilesSummary, summarizeFiles } from './command/summarize-files.ts';
 export type { Plan, Verdict } from './command/verdict.ts';
-export { recoverAdvice, withAdvice } from './directory/advice.ts';
+export { recoverAdvice, withAdvice, withUsualFlags } from './directory/advice.ts';
 export { checkSpace, describeSpace, measureFiles, sizeOf } from './directory/check-space.ts';
 export { checkClusterVersion } from './directory/cluster-version-check.ts';
 export {

@@ -3,8 +3,9 @@ import { shellWord } from '@quorate/text-formats';
 
 export const keepFlag = (value: string): string => `--keep=${shellWord(value)}`;
 const command = (keep?: string): string => `\`quorate recover${keep === undefined ? '' : ` ${keepFlag(keep)}`}\``;
-const run = (keep?: string, who = 'this member'): string =>
-  `stop ${who}, and run ${command(keep)} with its usual flags`;
+/** Follows an advised command. An embedded member replaces these words with its flags. */
+export const withUsualFlags = ' with its usual flags';
+const run = (keep?: string, who = 'this member'): string => `stop ${who}, and run ${command(keep)}${withUsualFlags}`;
 
 const compare = `${run()}: it compares both histories, and you choose one.`;
 
@@ -19,7 +20,7 @@ export const recoverAdvice = {
   checkDisk: 'Unless the machine has lost power, check its disk.',
   /** The member applies its log to an older database, of which this file is a copy. */
   olderDatabase: (path: string): string => `If you have put that database there to undo writes, ${run(path)}.`,
-  lostMajority: `If a majority is lost for good, stop the member with the newest data, and run ${command()} with its usual flags`,
+  lostMajority: `If a majority is lost for good, stop the member with the newest data, and run ${command()}${withUsualFlags}`,
   /** The member gives up its data and joins the member that has responded at this URL. */
   rejoin: (url: string): string => run(url),
   compare,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { test } from 'node:test';
+import { recoverAdvice } from '@quorate/recovery';
 import { shellWord } from '@quorate/text-formats';
 import { type ConfigExtra, makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -29,7 +30,9 @@ test('an advised recovery gets the flags of the member, unless it is meant for a
   const alone = commandsOf(['--name=a'], { withoutPeers: true });
   const command = `run \`npx --no -- quorate recover --name=a --data-dir=${pathOf('a.etcd')}`;
   assert.equal(alone.complete(advice), `${command}\``);
-  assert.equal(alone.complete(`stop that member, and ${advice}`), `stop that member, and ${advice}`);
+  const { addOthers, lostMajority } = recoverAdvice;
+  assert.equal(alone.complete(`${addOthers} Or ${advice}`), `${addOthers} Or ${command}\``);
+  assert.ok(alone.complete(lostMajority).endsWith(`${command}\``));
   const url = 'http://localhost:2380';
   const peers = `--listen-peer-urls=${url} --initial-advertise-peer-urls=${url} --initial-cluster=${shellWord(`a=${url}`)}`;
   const member = commandsOf(['--name=a', '--wal-dir=log', '--peer-auto-tls']);

@@ -1,8 +1,11 @@
 import { resolve } from 'node:path';
+import { recoverAdvice, withUsualFlags } from '@quorate/recovery';
 import { isSecure, shellWord } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 
 type Flags = Readonly<Record<string, string | boolean>>;
+
+const quotedCommand = new RegExp(`(?<=[\`"])quorate (ctl|recover)\\b([^\`"]*[\`"])(?:${withUsualFlags})?`, 'g');
 
 const textOf = (flags: Flags): string =>
   Object.entries(flags)
@@ -24,20 +27,24 @@ export class AdvisedCommands {
     this.endpoint = config.advertiseClientUrls[0]?.href.replace(/^http.*:0$/, '') || 'CLIENT-URL';
   }
 
-  /** A command for another member stays as it is. */
+  /** The advice for another member stays as it is. */
   readonly complete = (text: string): string =>
-    text.replace(
-      /(?<!that member, and run `)(?<=[`"])quorate (ctl|recover)\b([^`"]*[`"])( with its usual flags)?/g,
-      (_, command, rest) => {
-        const flags = command === 'ctl' ? this.clientFlags() : this.memberFlags();
-        return `npx --no -- quorate ${command}${textOf(flags)}${rest}`;
-      },
-    );
+    text
+      .split(recoverAdvice.addOthers)
+      .map((part) => this.completeOwn(part))
+      .join(recoverAdvice.addOthers);
 
   readonly completeError = (error: unknown): unknown => {
     if (!(error instanceof Error) || this.complete(error.message) === error.message) return error;
     return Object.assign(error, { message: this.complete(error.message), stack: this.complete(error.stack ?? '') });
   };
+
+  private completeOwn(text: string): string {
+    return text.replace(quotedCommand, (_, command, rest) => {
+      const flags = command === 'ctl' ? this.clientFlags() : this.memberFlags();
+      return `npx --no -- quorate ${command}${textOf(flags)}${rest}`;
+    });
+  }
 
   private clientFlags(): Flags {
     const { clientTls: tls, listenClientUrls } = this.config;
