@@ -64,7 +64,7 @@ function endMsOf(snapshots: readonly Snapshot[], segments: readonly SegmentFile[
 
 /** Returns all that the files of a timeline tell of, whether it can be restored or not. */
 export function spanOf({ snapshots, lostSnapshots, segments, stored, hashes, manifest }: Timeline): Span {
-  const allSnapshots = [...snapshots, ...lostSnapshots.filter(({ reason }) => reason !== 'is missing')];
+  const allSnapshots = [...snapshots, ...lostSnapshots.filter(({ isMissing }) => !isMissing)];
   const allSegments = [...segments, ...stored.segments.filter(({ isArchived }) => isArchived)];
   // The name of a hash does not tell whether it is one of a job that has diverged.
   const ownHashes = manifest.diverged.length === 0 ? hashes : [];

@@ -35,7 +35,7 @@ export interface Timeline {
   /** A merged segment has the content of these. */
   readonly replaced: readonly { readonly file: SegmentFile; readonly by: SegmentFile }[];
   /** The timeline should have these, but a restore cannot use them. */
-  readonly lostSnapshots: readonly (Snapshot & { readonly reason: string })[];
+  readonly lostSnapshots: readonly (Snapshot & { readonly reason: string; readonly isMissing: boolean })[];
   /** All that the target holds, usable or not. */
   readonly stored: { readonly snapshots: readonly Snapshot[]; readonly segments: readonly SegmentFile[] };
   /** The latest run time in its names. It is 0 if only preview builds have written the timeline. */
@@ -83,9 +83,10 @@ export function timelineOf(
     names.has(name) ? [] : (parseSnapshot({ name, bytes }) ?? []),
   );
   const lostSnapshots = [...stored.snapshots, ...missing.map(placed)].sort(compareSnapshots).flatMap((snapshot) => {
-    const reason = names.has(snapshot.name) ? problemOf(snapshot) : 'is missing';
+    const isMissing = !names.has(snapshot.name);
+    const reason = isMissing ? 'is missing' : problemOf(snapshot);
     const isExpected = comparePlaces(snapshot, manifest.keptFrom) >= 0 && belongs(snapshot.job, snapshot.high);
-    return reason !== undefined && isExpected ? [{ ...snapshot, reason }] : [];
+    return reason !== undefined && isExpected ? [{ ...snapshot, reason, isMissing }] : [];
   });
   const manifestFiles = parse(parseManifestName);
   return {

@@ -20,6 +20,8 @@ export class GatewayError extends Error {
   /** The gRPC status code; 14 if no server answered. */
   readonly code: number;
   readonly symbol: ErrorSymbol | undefined;
+  /** The HTTP status of a response with an error in JSON. */
+  httpStatus: number | undefined;
   /** Tells why `quorate dashboard` cannot connect to a member. */
   outage: { readonly problem: string; readonly isTimeout: boolean } | undefined;
 

@@ -69,7 +69,7 @@ function errorOf(status: number, body: string): GatewayError {
   // etcd 3.4 names the code of a stream's error `grpc_code`.
   const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? GrpcStatus.Unknown;
   const message = detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`);
-  return Object.assign(new GatewayError(message, code), { outage: parsed.outage });
+  return Object.assign(new GatewayError(message, code), { httpStatus: status, outage: parsed.outage });
 }
 
 /** Calls the JSON gateway. The token of the session stays in this object. */

@@ -87,8 +87,10 @@ function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
       }
     },
     isLeaseMissing: (error) => error instanceof GatewayError && error.symbol === 'ErrGRPCLeaseNotFound',
+    // `quorate dashboard` responds with the status 413. The texts come from etcd, gRPC and HTTP proxies.
     isTooLarge: (error) =>
-      error instanceof GatewayError && /too many operations|too large|larger than max/i.test(error.message),
+      error instanceof GatewayError &&
+      (error.httpStatus === 413 || /too many operations|too large|larger than max/i.test(error.message)),
   };
 }
 
