@@ -35,6 +35,7 @@ export * from './load-methods.ts';
 export * from './load-tables.ts';
 export * from './member.ts';
 export * from './member-json.ts';
+export * from './member-reports.ts';
 export * from './member-urls.ts';
 export * from './raft-fields.ts';
 export * from './services.ts';

@@ -1,4 +1,10 @@
-import { divergentEntriesMetric, type etcdserverpb, type MemberCertificate } from '@quorate/api';
+import {
+  divergentEntriesMetric,
+  type etcdserverpb,
+  type MemberCertificate,
+  reportsFullDisk,
+  reportsMemberProblem,
+} from '@quorate/api';
 import { bucketsOf, lastRefusalMetric, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
 import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
 
@@ -92,7 +98,7 @@ export function readingOf(
       alarms: status.errors.flatMap(alarmIn),
       downgradeTarget: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
       ...(reportsUnhealthy(status) && { isUnhealthy: true }),
-      ...(status.errors.some((text) => /^quorate: .*: the disk is full/.test(text)) && { isDiskFull: true }),
+      ...(status.errors.some(reportsFullDisk) && { isDiskFull: true }),
     },
     metrics: isFailure(own) ? own : own.metrics,
   };
@@ -100,7 +106,7 @@ export function readingOf(
 
 /** The status has the state of a Quorate member only as a text among its errors. */
 export const reportsUnhealthy = ({ errors }: Pick<StatusFields, 'errors'>): boolean =>
-  errors.some((text) => /^quorate: the member is (unhealthy|stalled):/.test(text));
+  errors.some(reportsMemberProblem);
 
 /** The status has the alarms as text. The call Alarm needs a leader, and appends an entry to the log. */
 function alarmIn(error: string): Alarm[] {

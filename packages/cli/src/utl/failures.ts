@@ -17,7 +17,11 @@ export async function withExitCodes<Result>(work: () => Promise<Result>): Promis
 export const isOperational = (error: unknown): boolean =>
   error instanceof CodedError || (error instanceof Error && 'syscall' in error);
 
-export const lockedText = 'timeout: another process uses the database, probably a running member';
+/** The files that `utl inspect -w json` has written contain only this text, so it is a part of their format. */
+const lockedText = 'timeout: another process uses the database, probably a running member';
+
+/** Tells whether a result of {@link failureText} says that another process has locked the files. */
+export const reportsLock = (text: string): boolean => text.startsWith(lockedText);
 
 /** Returns the reason as etcd prints it, for example `open a.db: no such file or directory`. */
 export function failureText(error: unknown): string {

@@ -1,4 +1,4 @@
-import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, reportsWriteRate, services } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
 import { sleep } from '@quorate/base/node';
 import { type Client, EtcdError } from '@quorate/client';
@@ -88,8 +88,7 @@ const hasSymbol = (error: unknown, symbol: EtcdError['symbol']): boolean =>
 const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'ErrGRPCLeaseNotFound');
 
 /** Tells whether a write limit rejects the write now, and will accept it later. */
-const isTooFast = (error: unknown): boolean =>
-  error instanceof EtcdError && /^quorate: write limit .* writes-per-second=[1-9]/.test(error.message);
+const isTooFast = (error: unknown): boolean => error instanceof EtcdError && reportsWriteRate(error.message);
 
 function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;

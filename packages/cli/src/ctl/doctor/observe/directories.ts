@@ -2,7 +2,7 @@ import { readFile, stat } from 'node:fs/promises';
 import type { Directory, ListedMember, LogPosition, UnusableDirectory } from '@quorate/doctor';
 import { memberIdFromText } from '@quorate/state-machine';
 import { ExitError, type Program } from '../../../command-line/command.ts';
-import { failureText, isOperational, lockedText } from '../../../utl/failures.ts';
+import { failureText, isOperational, reportsLock } from '../../../utl/failures.ts';
 import { readOverview } from '../../../utl/inspect/inspect.ts';
 import { overviewJson } from '../../../utl/inspect/overview.ts';
 import { badArguments } from '../../arguments.ts';
@@ -66,7 +66,7 @@ function directoryOf(path: string, { state, instance, database, log }: OverviewJ
   if (log === undefined) return { path, problem: 'it has no log; name the directory of --wal-dir' };
   if (state === 'damaged' || state === 'incomplete') return { path, problem: `it is ${state}` };
   if (log.problem !== undefined) return { path, problem: `its log cannot be read: ${log.problem}` };
-  if (database?.problem?.startsWith(lockedText) === false)
+  if (database?.problem !== undefined && !reportsLock(database.problem))
     return { path, problem: `its database cannot be read: ${database.problem}` };
   const read = database?.problem === undefined ? database : undefined;
   // A log may end with a snapshot, after a restore or after the leader has sent one.
