@@ -9,14 +9,12 @@ const path = services.Watch.methods.Watch.path;
 const pauseMinMs = 100;
 const pauseMaxMs = 3000;
 
-/** Watchers can share a watch if they have the same parameters and the same metadata. */
-export interface WatchParameters {
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-  readonly prevKv: boolean;
-  readonly progressNotify: boolean;
-  readonly fragment: boolean;
-  readonly filters: readonly etcdserverpb.FilterType[];
+/**
+ * Watchers can share a watch if they have the same parameters and the same metadata. Each field of the request is a
+ * parameter unless this type omits it, so the compiler points to the code that a new field needs.
+ */
+export interface WatchParameters
+  extends Readonly<Omit<etcdserverpb.WatchCreateRequest, 'startRevision' | 'watchId' | 'unknown'>> {
   readonly metadata: RequestMetadata;
 }
 
@@ -115,13 +113,10 @@ export class SharedWatch {
     stream.onMessage((bytes) => this.handle(WatchResponse.decode(bytes)));
     stream.onEnd((status) => this.streamEnded(status));
     const createRequest = etcdserverpb.WatchCreateRequest.create({
+      ...parameters,
       key,
       rangeEnd,
       startRevision: this.nextRevision,
-      prevKv: parameters.prevKv,
-      progressNotify: parameters.progressNotify,
-      fragment: parameters.fragment,
-      filters: [...parameters.filters],
     });
     stream.write(WatchRequest.encode(WatchRequest.create({ createRequest })));
   }

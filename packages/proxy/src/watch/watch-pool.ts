@@ -1,3 +1,4 @@
+import type { FieldTable } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
 import { SharedWatch, type SharedWatchDeps, type WatchParameters } from './shared-watch.ts';
 
@@ -44,6 +45,7 @@ export class WatchPool {
 
 function nameOf(parameters: WatchParameters): string {
   const { key, rangeEnd, prevKv, progressNotify, fragment, filters, metadata } = parameters;
-  const parts = [latin1FromBytes(key), latin1FromBytes(rangeEnd), prevKv, progressNotify, fragment, filters, metadata];
-  return JSON.stringify(parts);
+  const range = { key: latin1FromBytes(key), rangeEnd: latin1FromBytes(rangeEnd) };
+  const parts: FieldTable<WatchParameters, unknown> = { ...range, prevKv, progressNotify, fragment, filters, metadata };
+  return JSON.stringify(Object.values(parts));
 }

@@ -22,6 +22,12 @@ test('costOfPlainPut accepts only puts with a key, a value and nothing else', ()
   ]) {
     assert.equal(costOfPlainPut(PutRequest.encode(PutRequest.create(other))), -1);
   }
+  // A new field has the number 15 and the value 1.
+  for (const plain of [{ key }, { key, value }])
+    assert.equal(
+      costOfPlainPut(PutRequest.encode({ ...PutRequest.create(plain), unknown: Uint8Array.of(0x78, 1) })),
+      -1,
+    );
 });
 
 test('costOfPlainPut accepts only what the codec and the checks accept, with the same cost, even for corrupted bytes', () => {

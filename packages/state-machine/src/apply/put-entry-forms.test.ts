@@ -135,3 +135,20 @@ test('a short length has at most four bytes, and no more than it needs', () => {
   for (const [hex, length] of Object.entries(lengths))
     assert.equal(readShortLength(Buffer.from(`ff${hex}`, 'hex'), 1), length, hex);
 });
+
+test('the decoder leaves an entry to the codec if any of its messages has a new field', () => {
+  // The field 15 has the value 1.
+  const unknown = Uint8Array.of(0x78, 0x01);
+  const put = PutRequest.create({ key: latin1ToBytes('k') });
+  const [guard, operation] = [guarded.compare[0] ?? assert.fail(), putOp('k', 'v')];
+  const changed: Request[] = [
+    { put: { ...put, unknown } },
+    { txn: TxnRequest.create({ ...guarded, compare: [{ ...guard, unknown }] }) },
+    { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, unknown }] }) },
+    { txn: TxnRequest.create({ ...guarded, success: [{ ...operation, requestPut: { ...put, unknown } }] }) },
+    { txn: { ...TxnRequest.create(guarded), unknown } },
+  ];
+  for (const request of changed) assert.equal(readFast(entryOf(request, 1n)), undefined);
+  const header = { ...RequestHeader.create({ id: 1n }), unknown };
+  assert.equal(readFast(InternalRaftRequest.encode(InternalRaftRequest.create({ put, header }))), undefined);
+});

@@ -1,11 +1,11 @@
-import type { etcdserverpb } from '@quorate/api';
+import type { etcdserverpb, FieldTable } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 
 /**
  * Holds the arguments of a put. Key and value are byte ranges, so that the store can read them directly from a log
  * entry. The store copies what it keeps, unless the value is immutable.
  */
-export class PutCall {
+export class PutCall implements FieldTable<etcdserverpb.PutRequest, unknown> {
   key: Uint8Array = emptyBytes;
   keyStart = 0;
   keyEnd = 0;

@@ -4,7 +4,14 @@ import { etcdserverpb, mvccpb } from '@quorate/api';
 import { emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { PageCounts } from './page-counts.ts';
-import { isPlainGet, type RangeReader, type RangeResult } from './range-reader.ts';
+import {
+  indexOrderFields,
+  isInIndexOrder,
+  isPlainGet,
+  plainGetFields,
+  type RangeReader,
+  type RangeResult,
+} from './range-reader.ts';
 import type { MvccStore } from './store.ts';
 import { createStore, keyAt, numberedKeys, rangeOfAll } from './testing/test-store.ts';
 
@@ -187,6 +194,19 @@ test('only a request for one current key-value without further options is a plai
   const others: Init[] = [{ rangeEnd: Uint8Array.of(0) }, { revision: 1 }, { countOnly: true }, { keysOnly: true }];
   for (const bound of ['minMod', 'maxMod', 'minCreate', 'maxCreate']) others.push({ [`${bound}Revision`]: 1 });
   for (const init of others) assert.equal(isPlain(init), false, JSON.stringify(init));
+});
+
+test('a fast path of a range takes a request with a field only if its table supports that field', () => {
+  for (const [takes, table] of [
+    [isPlainGet, plainGetFields],
+    [isInIndexOrder, indexOrderFields],
+  ] as const) {
+    const found = etcdserverpb.RangeRequest.fields.map(({ key, kind }) => {
+      const value = kind === 'bytes' ? Uint8Array.of(1) : kind === 'bool' ? true : 1;
+      return [key, takes(etcdserverpb.RangeRequest.create({ [key]: value })) ? 'supports' : 'default'];
+    });
+    assert.deepEqual(Object.fromEntries(found), table);
+  }
 });
 
 test('a chunked list keeps its elements beyond the first chunk', () => {

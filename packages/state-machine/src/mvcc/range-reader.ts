@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb, type FieldTable } from '@quorate/api';
 import { concatBytes, copyBytes } from '@quorate/base';
 import { ChunkedList } from './chunked-list.ts';
 import { intervalEnd } from './interval.ts';
@@ -387,6 +387,26 @@ export function keyValueOf(
   return store.encoder.put(key, 0, key.length, create, main, version, key, 0, 0, 0n);
 }
 
+/** A fast path `supports` all values of a field, or takes only requests in which the field has its `default`. */
+type RangeFields = FieldTable<etcdserverpb.RangeRequest, 'supports' | 'default'>;
+
+/** The fields for {@link isInIndexOrder}. A test compares the function with this table. */
+export const indexOrderFields: RangeFields = {
+  key: 'supports',
+  rangeEnd: 'supports',
+  limit: 'supports',
+  revision: 'supports',
+  sortOrder: 'supports',
+  serializable: 'supports',
+  keysOnly: 'supports',
+  countOnly: 'supports',
+  sortTarget: 'default',
+  minModRevision: 'default',
+  maxModRevision: 'default',
+  minCreateRevision: 'default',
+  maxCreateRevision: 'default',
+};
+
 /** Returns whether the result has the keys as a scan of the index finds them. */
 export const isInIndexOrder = (request: etcdserverpb.RangeRequest): boolean =>
   request.sortTarget === SortTarget.KEY && !hasRevisionFilter(request);
@@ -400,6 +420,24 @@ export function hasRevisionFilter(request: etcdserverpb.RangeRequest): boolean {
     request.maxCreateRevision !== 0
   );
 }
+
+/** The fields for {@link isPlainGet}. A test compares the function with this table. */
+export const plainGetFields: RangeFields = {
+  key: 'supports',
+  // A limit and a sort cannot change a result with one key, and the caller has waited for a linearizable read.
+  limit: 'supports',
+  sortOrder: 'supports',
+  sortTarget: 'supports',
+  serializable: 'supports',
+  rangeEnd: 'default',
+  revision: 'default',
+  keysOnly: 'default',
+  countOnly: 'default',
+  minModRevision: 'default',
+  maxModRevision: 'default',
+  minCreateRevision: 'default',
+  maxCreateRevision: 'default',
+};
 
 /**
  * Returns whether the request reads a single key at the current revision without other options, which is by far the
