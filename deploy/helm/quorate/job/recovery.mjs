@@ -1,16 +1,18 @@
 // Decides whether a request for a recovery runs, and orders its steps. docs/decisions/0037 has the reasons.
 import { isDeepStrictEqual } from 'node:util';
 import { chooseMember } from './choose-member.mjs';
+import { isFromPreviewBuild, isPastForPreviewBuild, previewBuildRecord } from './preview-builds.mjs';
+import { idOf, isAmong, refusal, renew } from './recovery-request.mjs';
 import { PermanentError } from './retry.mjs';
 
 /**
- * @typedef {{ requestedAt: string, from: string, moment?: string, timeline?: string }} Request
+ * @typedef {import('./recovery-request.mjs').Request} Request
  *
  * @typedef {object} Recovery The job saves each phase before it begins that phase.
  * @property {Request} request
  * @property {'examining' | 'founding' | 'joining' | 'starting' | 'done' | 'refused'} phase
  * @property {number} replicas the number of members before the recovery has stopped them
- * @property {number} [generation] that of the stopped StatefulSet, or 0 before the stop. Preview builds omit it.
+ * @property {number} [generation] that of the stopped StatefulSet, or 0 before the stop
  * @property {number} [first] the ordinal of the first member of the recovered cluster
  * @property {boolean} [followsChanges] an unfinished earlier recovery may have changed volumes
  * @property {string} [reason] why the recovery was refused
@@ -19,15 +21,14 @@ import { PermanentError } from './retry.mjs';
  * @property {number} replicas
  * @property {number} generation
  * @property {number} createdMs
- * @property {Partial<Request>} [request] the request that Helm has applied. Preview builds omit it.
+ * @property {Partial<Request>} [request] the request that Helm has applied
  *
- * @typedef {object} State
+ * @typedef {object} CurrentState
  * @property {StatefulSet | undefined} set
  * @property {Recovery} [last]
  * @property {string[]} [past] the requests before `last`, and those that came without a recovery
- * @property {string[]} [early] the requests that the rules of preview builds have refused
- * @property {string | undefined} [pastUntil] the last request that a preview build has recorded
  *
+ * @typedef {CurrentState & import('./preview-builds.mjs').PreviewBuildRecords} State
  * @typedef {ReturnType<typeof import('./recovery-records.mjs').recoveryRecords>} Records
  * @typedef {Records & ReturnType<typeof import('./recovery-steps.mjs').recoverySteps>} Deps
  *
@@ -37,14 +38,7 @@ import { PermanentError } from './retry.mjs';
  * @property {number} nowMs
  */
 
-const dayMs = 24 * 3_600_000;
-const renew = 'Remove the values in `recovery`, or set recovery.requestedAt to the present time to try again.';
-
-/** A tool may write the same time in another form, and the request must keep its identity. */
-const idOf = (/** @type {string | undefined} */ requestedAt) => Date.parse(requestedAt ?? '');
-const isAmong = ({ requestedAt }, times) => (times ?? []).some((time) => idOf(time) === idOf(requestedAt));
 const asksSame = (one, other) => isDeepStrictEqual({ ...one, requestedAt: '' }, { ...other, requestedAt: '' });
-const refusal = ({ requestedAt }, text) => new PermanentError(`The request of ${requestedAt} ${text} ${renew}`);
 /** @param {Recovery} recovery */
 const isBeforeChanges = ({ phase, followsChanges }) => phase === 'examining' && !followsChanges;
 
@@ -61,7 +55,7 @@ const interruptedIn = ({ set, last }) =>
  */
 function canContinue(state) {
   const recovery = interruptedIn(state);
-  return recovery !== undefined && [undefined, state.set?.generation].includes(recovery.generation);
+  return recovery !== undefined && (recovery.generation === state.set?.generation || isFromPreviewBuild(recovery));
 }
 
 /**
@@ -76,23 +70,6 @@ export function checkNoRecovery(state) {
   const finish = `A recovery is unfinished. Finish it with an upgrade that has --set ${values}`;
   const cancel = `No volume has changed so far. To cancel for good, delete its job, and scale the StatefulSet to ${recovery.replicas}.`;
   throw new PermanentError(isBeforeChanges(recovery) ? `${finish}\n${cancel}` : finish);
-}
-
-/**
- * A preview build has recorded only its last request, and has judged the others by their time. A request that it has
- * ignored or refused must not run after an upgrade of the chart. Returns true for a request that it has ignored.
- * @param {Records} records
- * @param {State & { set: StatefulSet }} state
- * @param {Options} options
- */
-async function isPastForPreview(records, { set, early = [], pastUntil }, { request, nowMs }) {
-  const timeMs = idOf(request.requestedAt);
-  const isPreview = set.request === undefined;
-  if (timeMs < idOf(pastUntil) || (isPreview && timeMs < set.createdMs)) return true;
-  const isRefused = isAmong(request, early);
-  if (!isRefused && !(isPreview && timeMs < nowMs - dayMs)) return false;
-  if (!isRefused) await records.save({ early: [...early, request.requestedAt] });
-  throw refusal(request, 'was refused, because it came before that time or more than a day later.');
 }
 
 /**
@@ -126,11 +103,9 @@ async function admit(records, options) {
   if (Number.isNaN(idOf(request.requestedAt))) throw refusal(request, 'has no valid time.');
   const state = await records.load();
   const { set, last, past = [] } = state;
-  // Only a preview build saves `last` without `past`.
-  const pastUntil = state.past === undefined ? last?.request.requestedAt : state.pastUntil;
   const close = (/** @type {Request[]} */ ...requests) => {
     const added = requests.filter((one) => !isAmong(one, past)).map((one) => one.requestedAt);
-    return records.save({ past: [...past, ...added], ...(pastUntil && { pastUntil }) });
+    return records.save({ past: [...past, ...added], ...previewBuildRecord(state) });
   };
   if (set !== undefined && last !== undefined && isAmong(request, [last.request.requestedAt]))
     return admitAgain(records, { set, last }, request);
@@ -139,7 +114,7 @@ async function admit(records, options) {
     await close(request);
     return 'this request came with an install, a rollback, or an upgrade without hooks';
   }
-  if (await isPastForPreview(records, { ...state, set, pastUntil }, options)) {
+  if (await isPastForPreviewBuild(records, { ...state, set }, options)) {
     await close(request);
     return 'this request belongs to the past';
   }
