@@ -234,10 +234,12 @@ const symbolByMessage: ReadonlyMap<string, ErrorSymbol> = new Map(
   (Object.keys(errors) as ErrorSymbol[]).reverse().map((symbol) => [errors[symbol].message, symbol]),
 );
 
+/** A preview build sends this error without its advice. */
+const previewBuildMemoryFull = 'etcdserver: the member has no memory for more keys or leases';
+
 /** Returns the symbol of the error with exactly this message. Like etcd's client, the function ignores the status. */
 export function errorSymbolOf(message: string): ErrorSymbol | undefined {
-  // Members of older builds send this error without its advice.
-  if (message === 'etcdserver: the member has no memory for more keys or leases') return 'MemoryFull';
+  if (message === previewBuildMemoryFull) return 'MemoryFull';
   return symbolByMessage.get(message);
 }
 

@@ -1,4 +1,5 @@
 import { emptyManifest } from '../format/manifest.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { type Period, spanOf } from './periods.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -49,7 +50,7 @@ export function lostFilesOf({ id, lostSnapshots, manifest, runMs }: Timeline, pe
     problem,
   });
   const adjacent = periods.filter(({ firstRevision }, i) => periods[i - 1]?.lastRevision === firstRevision - 1);
-  const lacksManifest = runMs > 0 && manifest === emptyManifest;
+  const lacksManifest = !isFromPreviewBuild({ runMs }) && manifest === emptyManifest;
   return [
     ...(lacksManifest
       ? [at(periods[0]?.firstRevision ?? 0, 'the manifest is missing or damaged, so snapshots may be lost unnoticed')]

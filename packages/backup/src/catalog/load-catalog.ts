@@ -2,6 +2,7 @@ import { hasCode } from '@quorate/base';
 import type { BackupStore } from '../backup-store.ts';
 import { decodeManifest, emptyManifest, mergeManifests } from '../format/manifest.ts';
 import { clusterIdOf, dataFolders, parseManifestName } from '../format/names.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { joinChunks } from '../join-chunks.ts';
 import { type Timeline, timelineOf } from './timeline.ts';
 
@@ -33,7 +34,7 @@ async function loadTimeline(store: BackupStore, id: string, damaged?: ReadonlySe
     // A snapshot is written before its manifest, so it is listed after that manifest.
     const lists = await Promise.all(dataFolders.map((folder) => store.list(`${id}/${folder}`)));
     const timeline = timelineOf(id, [...manifestFiles, ...lists.flatMap(({ files }) => files)], manifest, damaged);
-    if (manifestFiles.length === 0 && timeline.runMs > 0) isInDoubt = true;
+    if (manifestFiles.length === 0 && !isFromPreviewBuild(timeline)) isInDoubt = true;
     if (attempt === attemptsMax || !(isInDoubt || timeline.lostSnapshots.length > 0)) return timeline;
     const before = new Set(manifestFiles.map(({ name }) => name));
     manifestFiles = await listManifests();

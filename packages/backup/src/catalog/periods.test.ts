@@ -8,7 +8,7 @@ import {
   jobs,
   type NamedFile,
   periodWith,
-  previewSegment,
+  previewBuildSegment,
   segment,
   snapshot,
   timelineId,
@@ -59,7 +59,7 @@ test('a period ends at the time of its last file, which the run time chooses bet
     [[snapshot(3, { timeMs: 2000, runMs: 9000 }), segment(1, 3)], 3000],
     [[snapshot(3, { ...other, timeMs: 2000, runMs: 3001 }), segment(1, 3)], 2000],
     [[snapshot(3, { ...other, timeMs: 9000, runMs: 3000 }), segment(1, 3)], 3000],
-    [[snapshot(3, { ...other, timeMs: 2000 }), previewSegment(1, 3)], 3000],
+    [[snapshot(3, { ...other, timeMs: 2000 }), previewBuildSegment(1, 3)], 3000],
   ];
   for (const [i, [files, untilMs]] of rows.entries()) assert.equal(periodWith(...files).untilMs, untilMs, `row ${i}`);
 });
@@ -130,8 +130,8 @@ test('files are ordered by their revisions, then by the run time, and then by th
     snapshot(3, { timeMs: 10, runMs: 2 }),
     snapshot(3, { timeMs: 11, runMs: 2 }),
     segment(1, 2, { lastNumber: 9000 }),
-    previewSegment(1, 3, { untilMs: 8000, job: jobs.second }),
-    previewSegment(1, 3, { untilMs: 8001, job: jobs.third }),
+    previewBuildSegment(1, 3, { untilMs: 8000, job: jobs.second }),
+    previewBuildSegment(1, 3, { untilMs: 8001, job: jobs.third }),
     segment(1, 3, { untilMs: 10, job: jobs.jumped }),
     hash(2, 2, 9000),
     hash(3, 0, 9000),

@@ -1,4 +1,5 @@
 import type { SegmentFile } from '../format/names.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { lastSegmentOf, type Snapshot, type Timeline } from './timeline.ts';
 
 /** Revisions with both ends, and the times that the wall clock showed at these ends. */
@@ -58,7 +59,7 @@ function endMsOf(snapshots: readonly Snapshot[], segments: readonly SegmentFile[
   const [snapshot, segment] = [snapshots.at(-1), lastSegmentOf(segments)];
   if (snapshot === undefined || segment === undefined) return snapshot?.timeMs ?? segment?.untilMs ?? 0;
   if (snapshot.high < segment.last) return segment.untilMs;
-  if (snapshot.job === segment.job || segment.runMs === 0) return Math.max(snapshot.timeMs, segment.untilMs);
+  if (snapshot.job === segment.job || isFromPreviewBuild(segment)) return Math.max(snapshot.timeMs, segment.untilMs);
   return snapshot.runMs > segment.runMs ? snapshot.timeMs : segment.untilMs;
 }
 

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { jobs, mark, type NamedFile, periodWith, previewSegment, segment, snapshot } from '../testing/named-files.ts';
+import {
+  jobs,
+  mark,
+  type NamedFile,
+  periodWith,
+  previewBuildSegment,
+  segment,
+  snapshot,
+} from '../testing/named-files.ts';
 import { isSavedBy, type Stretch, stretchesAt, stretchesOf } from './stretches.ts';
 
 const start = [snapshot(1), segment(1, 2), segment(2, 3)];
@@ -39,7 +47,11 @@ test('a segment that only repeats the time of the job before it begins no stretc
 });
 
 test('the stretches of a preview build have no run time, so the wall clock orders them', () => {
-  const files = [previewSegment(1, 3), snapshot(1, { timeMs: 3500 }), snapshot(1, { job: jobs.second, timeMs: 7 })];
+  const files = [
+    previewBuildSegment(1, 3),
+    snapshot(1, { timeMs: 3500 }),
+    snapshot(1, { job: jobs.second, timeMs: 7 }),
+  ];
   assert.deepEqual(
     stretchesOf(periodWith(...files)).map(({ fromMs, runMs }) => [fromMs, runMs]),
     [

@@ -1,4 +1,5 @@
 import { isSameProcess, type SegmentFile } from '../format/names.ts';
+import { isFromPreviewBuild, previewBuildRunMs } from '../format/preview-builds.ts';
 import type { Mark } from '../format/users.ts';
 import type { Period } from './periods.ts';
 import type { Snapshot } from './timeline.ts';
@@ -41,12 +42,14 @@ export function stretchesOf(period: Period): Stretch[] {
       (one) => one.job === job && fromMs <= one.timeMs && one.timeMs <= untilMs,
     );
     for (const snapshot of snapshots) alone.delete(snapshot);
-    const runMs = first.runMs === 0 ? 0 : first.firstNumber;
+    const runMs = isFromPreviewBuild(first) ? previewBuildRunMs : first.firstNumber;
     return { period, job, fromMs, untilMs, revision: first.after, runMs, segments, snapshots };
   });
   for (const snapshot of alone) {
     const { job, timeMs, high: revision } = snapshot;
-    const runMs = stretches.some((one) => one.job === job && one.runMs === 0) ? 0 : snapshot.runMs;
+    const runMs = stretches.some((one) => one.job === job && isFromPreviewBuild(one))
+      ? previewBuildRunMs
+      : snapshot.runMs;
     stretches.push({
       period,
       job,
@@ -95,7 +98,8 @@ export function isSavedBy(
   { job, runMs, segments }: Stretch,
   timeMs: number,
 ): boolean {
-  if (snapshot.job === job || runMs === 0 || snapshot.runMs === Infinity) return snapshot.timeMs <= timeMs;
+  if (snapshot.job === job || isFromPreviewBuild({ runMs }) || snapshot.runMs === Infinity)
+    return snapshot.timeMs <= timeMs;
   const own = segments.filter((one) => one.job === job);
   const near = own.find(({ untilMs }) => untilMs >= timeMs) ?? own.at(-1);
   return snapshot.runMs <= (near === undefined ? runMs : near.runMs - Math.max(0, near.untilMs - timeMs));

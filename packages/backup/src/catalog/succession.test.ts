@@ -4,7 +4,7 @@ import type { BackupStore } from '../backup-store.ts';
 import { emptyManifest, encodeManifest, type Manifest, type Predecessor } from '../format/manifest.ts';
 import { manifestName } from '../format/names.ts';
 import { BackupSetup } from '../testing/backup-setup.ts';
-import { jobs, previewSegment, segment, snapshot, timelineId, timelineWith } from '../testing/named-files.ts';
+import { jobs, previewBuildSegment, segment, snapshot, timelineId, timelineWith } from '../testing/named-files.ts';
 import { lostFilesOf } from './gaps.ts';
 import { loadCatalog } from './load-catalog.ts';
 import { periodsOf } from './periods.ts';
@@ -43,7 +43,7 @@ test('the rivals of a timeline are the latest ones that have no order with it', 
 
 test('the timelines of a preview build follow each other by the wall clock, unless they overlap', () => {
   const preview = (id: string, fromMs: number) =>
-    timelineWith([previewSegment(1, 3, { fromMs, untilMs: fromMs + 10 })], {}, id);
+    timelineWith([previewBuildSegment(1, 3, { fromMs, untilMs: fromMs + 10 })], {}, id);
   assert.equal(latestOf(preview('b', 20), preview('a', 10)), 'b');
   assert.equal(latestOf(preview('b', 19), preview('a', 10)), 'ba');
   assert.equal(latestOf(named('a'), preview('b', 9000)), 'ab');

@@ -1,4 +1,5 @@
 import type { Predecessor } from '../format/manifest.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { spanOf } from './periods.ts';
 import { hasData, type Timeline } from './timeline.ts';
 
@@ -24,7 +25,7 @@ export class Succession {
     const written = timelines.map(({ id, manifest }) => [id, manifest.predecessors.filter(isValid)] as const);
     this.predecessors = new Map([
       ...written,
-      ...orderByTime(timelines.filter((one) => one.runMs === 0 && hasData(one))),
+      ...orderPreviewBuildTimelines(timelines.filter((one) => isFromPreviewBuild(one) && hasData(one))),
     ]);
     this.timelines = timelines.toSorted((a, b) => this.predecessorsOf(a).length - this.predecessorsOf(b).length);
     const withData = this.timelines.filter(hasData);
@@ -47,7 +48,7 @@ export class Succession {
 }
 
 /** Preview builds wrote no manifests. Only the wall clock orders their timelines, whose histories may differ. */
-function orderByTime(timelines: readonly Timeline[]): (readonly [string, Predecessor[]])[] {
+function orderPreviewBuildTimelines(timelines: readonly Timeline[]): (readonly [string, Predecessor[]])[] {
   const spans = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) })).sort((a, b) => a.fromMs - b.fromMs);
   const entries = spans.map(({ timeline, untilMs }) => ({
     untilMs,

@@ -42,9 +42,12 @@ export interface Timeline {
   readonly runMs: number;
 }
 
-/** Orders segments by their ends. The wall clock decides only between those of preview builds. */
+/** The wall clock decides only between the segments of preview builds. */
+const comparePreviewBuildEnds = (a: SegmentFile, b: SegmentFile): number => a.untilMs - b.untilMs;
+
+/** Orders segments by their ends. */
 export const compareEnds = (a: SegmentFile, b: SegmentFile): number =>
-  a.last - b.last || a.runMs - b.runMs || a.untilMs - b.untilMs;
+  a.last - b.last || a.runMs - b.runMs || comparePreviewBuildEnds(a, b);
 
 export const compareSnapshots = (a: Snapshot, b: Snapshot): number => comparePlaces(a, b) || a.timeMs - b.timeMs;
 

@@ -9,8 +9,10 @@
  *                                    /manifests/RUN-JOB.json
  *     restores/REVISION-BUMP-RESTORE-MEMBER.json
  */
+
 import { formatTime } from '@quorate/text-formats';
 import type { StoredFile } from '../backup-store.ts';
+import { previewBuildRunMs } from './preview-builds.ts';
 
 export const dataFolders = ['snapshots', 'changes', 'hashes'] as const;
 export const restoresFolder = 'restores';
@@ -60,7 +62,7 @@ export interface RestoreFields {
 }
 
 export type SnapshotFile = StoredFile & SnapshotFields;
-/** The run time is 0 in the segments of preview builds, which only count them. */
+/** The segments of preview builds have {@link previewBuildRunMs}. */
 export type SegmentFile = StoredFile & SegmentFields & { readonly runMs: number };
 export type ManifestFile = StoredFile & { readonly runMs: number };
 export type HashFile = StoredFile & HashFields;
@@ -125,7 +127,7 @@ export function parseSegment(file: StoredFile): SegmentFile | undefined {
   const match = segmentPattern.exec(file.name);
   if (match === null) return undefined;
   const [, after = 0, last = 0, fromMs = 0, untilMs = 0, , firstNumber = 0, lastNumber = 0] = match.map(Number);
-  const runMs = match[7]?.length === runDigits ? lastNumber : 0;
+  const runMs = match[7]?.length === runDigits ? lastNumber : previewBuildRunMs;
   return { ...file, after, last, fromMs, untilMs, job: match[5] as string, firstNumber, lastNumber, runMs };
 }
 

@@ -2,6 +2,7 @@ import { spanOf } from '../catalog/periods.ts';
 import { endOf, type Succession } from '../catalog/succession.ts';
 import { hasData, type Timeline } from '../catalog/timeline.ts';
 import type { Predecessor } from '../format/manifest.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { isOtherHistory, type TimelineEnd } from './timeline-end.ts';
 
 export interface ClusterIdentity {
@@ -83,17 +84,17 @@ export function predecessorsFor(findings: Findings, successor: Successor): Prede
   const followed = followedBy(findings, successor.id).flatMap((timeline) => {
     const verdict = verdicts.get(timeline.id);
     // Without its instance id, a timeline may be that of any cluster that this one has replaced.
-    const isPresumed = isNew && timeline.runMs > 0 && timeline.manifest.instance === cluster.instance;
+    const isPresumed = isNew && !isFromPreviewBuild(timeline) && timeline.manifest.instance === cluster.instance;
     const isSameHistory = verdict === 'proven' || (isPresumed && verdict !== undefined && !isOtherHistory(verdict));
     return lineageOf(succession, timeline, successor, isSameHistory);
   });
   const empty = succession.timelines.filter((timeline) => !hasData(timeline) && timeline.id !== successor.id);
   const emptyEntries = empty.map((timeline) => ({ ...endOf(timeline), sinceRunMs: successor.runMs, pausedMs: 0 }));
   // The predecessors of a timeline of a preview build are in no manifest yet.
-  const own = succession.timelines
+  const previewBuildPredecessors = succession.timelines
     .filter(({ id }) => id === successor.id)
     .flatMap((one) => succession.predecessorsOf(one));
-  return [...own, ...followed, ...emptyEntries];
+  return [...previewBuildPredecessors, ...followed, ...emptyEntries];
 }
 
 /** Returns the entries by which a successor follows a timeline and all predecessors of that timeline. */

@@ -9,6 +9,7 @@ import {
 } from '../catalog/timeline.ts';
 import type { Predecessor } from '../format/manifest.ts';
 import { isSameProcess, type SegmentFile } from '../format/names.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 
 /** A merged segment exists for this time before its parts go, so that a listing cannot miss both. */
 const replacedMs = 60_000;
@@ -125,8 +126,9 @@ function filesBefore({ stored, hashes, segments }: Timeline, base: Snapshot | un
   if (base === undefined) return [];
   const isKept = (snapshot: Snapshot) => compareSnapshots(snapshot, base) >= 0;
   const low = Math.min(...stored.snapshots.filter(isKept).map((snapshot) => snapshot.low));
-  const isEarlier = ({ runMs, last, untilMs }: SegmentFile) =>
-    runMs === 0 ? last < low || untilMs < base.timeMs - marginMs : runMs < base.runMs - marginMs;
+  const isEarlierForPreviewBuild = ({ last, untilMs }: SegmentFile) => last < low || untilMs < base.timeMs - marginMs;
+  const isEarlier = (segment: SegmentFile) =>
+    isFromPreviewBuild(segment) ? isEarlierForPreviewBuild(segment) : segment.runMs < base.runMs - marginMs;
   // The next job continues after the last segment.
   const lastName = lastSegmentOf(segments)?.name;
   return namesOf([

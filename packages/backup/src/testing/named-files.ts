@@ -27,7 +27,7 @@ export function segment(after: number, last: number, more: Partial<SegmentFields
 }
 
 /** A preview build has counted its segments. */
-export function previewSegment(after: number, last: number, more: Partial<SegmentFields> = {}): NamedFile {
+export function previewBuildSegment(after: number, last: number, more: Partial<SegmentFields> = {}): NamedFile {
   const { name } = segment(after, last, { lastNumber: last, ...more });
   return { name: name.replace(/-0+(\d+)-0+(\d+)\.seg$/, '-$1-$2.seg'), bytes: 1 };
 }

@@ -63,7 +63,9 @@ export function settingsOf(options: ReplicaOptions): Settings {
   if (Object.prototype.toString.call(machine.apply) !== '[object Function]')
     throw invalid('machine.apply must be synchronous');
   // A machine that was written for a preview build may use this name for something else.
-  const version = Number.isSafeInteger(machine.version) ? Math.max(1, machine.version as number) : 1;
+  const isForPreviewBuild =
+    machine.version !== undefined && !(Number.isSafeInteger(machine.version) && machine.version >= 1);
+  const version = isForPreviewBuild ? 1 : (machine.version ?? 1);
   checkType('compareStates', compareStates, 'boolean');
   checkType('chooseLeader', chooseLeader, 'boolean');
   checkInteger('leaderPriority', leaderPriority, 0);

@@ -37,8 +37,8 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
   const idOf = (hexadecimal: string) => BigInt(`0x${hexadecimal}`);
   try {
     const { checksum, ...fields } = JSON.parse(text);
-    // Preview builds write no checksum.
-    if (checksum !== undefined && checksum !== checksumOf(JSON.stringify(fields))) return undefined;
+    const isFromPreviewBuild = checksum === undefined;
+    if (!isFromPreviewBuild && checksum !== checksumOf(JSON.stringify(fields))) return undefined;
     const instance = instanceFromText(instanceText(fields.instance));
     if (instance === undefined) return undefined;
     return {

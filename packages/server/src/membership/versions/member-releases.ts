@@ -99,7 +99,8 @@ export class MemberReleases implements MemberPart {
   private programOf(id: bigint): Program {
     const version = this.polls.get(id)?.version;
     if (version === undefined) return 'unknown';
-    return version.isQuorate && !version.isPreview ? 'quorate' : 'etcd';
+    const { isQuorate, isPreview: isPreviewBuild } = version;
+    return isQuorate && !isPreviewBuild ? 'quorate' : 'etcd';
   }
 
   private async refresh(isWanted: (id: bigint) => boolean): Promise<void> {
