@@ -2,12 +2,6 @@
 export type Init<M> = { [Key in keyof M]?: M[Key] | undefined };
 
 /**
- * Lists each field of a message for a fast path. A new field is an error of the compiler until the list names it.
- * @internal
- */
-export type FieldTable<M, Treatment> = Readonly<Record<Exclude<keyof M, 'unknown'>, Treatment>>;
-
-/**
  * Converts between bytes and messages. A message is a plain object with all fields of its type in a fixed order. Use
  * `create` to make a message.
  */

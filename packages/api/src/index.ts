@@ -12,6 +12,8 @@ export { decodeRequest } from './decode-request.ts';
 export { decodeStored } from './decode-stored.ts';
 export * from './errors.ts';
 export * from './field-limit.ts';
+/** @internal */
+export type { FieldTable } from './field-table.ts';
 export * as authpb from './generated/authpb.ts';
 export * as etcdserverpb from './generated/etcdserverpb.ts';
 export * as healthpb from './generated/healthpb.ts';
@@ -35,7 +37,15 @@ export * from './load-methods.ts';
 export * from './load-tables.ts';
 export * from './member.ts';
 export * from './member-json.ts';
-export * from './member-reports.ts';
+/** @internal */
+export {
+  fullDiskProblem,
+  memberProblemText,
+  reportsFullDisk,
+  reportsMemberProblem,
+  reportsWriteRate,
+  writeLimitText,
+} from './member-reports.ts';
 export * from './member-urls.ts';
 export * from './raft-fields.ts';
 export * from './services.ts';
