@@ -19,7 +19,8 @@ const programs = [
 
 /**
  * These programs are built only by name: for the suites `clients`, `guards`, `upstream` and `robustness`, and for
- * benchmarks. With `test` the tests of a package are built.
+ * benchmarks. With `test` the tests of a package are built. With `versionsOf` a package is built with the dependencies
+ * of another module.
  */
 const optionalPrograms = [
   { name: 'etcd36', module: 'etcd36', package: 'go.etcd.io/etcd/server/v3' },
@@ -32,6 +33,7 @@ const optionalPrograms = [
   { name: 'slowdisk', module: 'slowdisk', package: './' },
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
+  { name: 'clientcheck35', package: './clientcheck', versionsOf: 'etcd35', tags: 'client35' },
   { name: 'watcher', package: './watcher' },
   { name: 'clientload', package: './clientload' },
   { name: 'kubeload', package: './kubeload' },
@@ -65,7 +67,8 @@ function sourcesOf(program) {
   if (program.release !== undefined) return [];
   const own = program.package.startsWith('./') ? join(moduleDirOf(program), program.package) : undefined;
   const files = own === undefined ? [] : readdirSync(own).map((name) => join(own, name));
-  return [join(moduleDirOf(program), 'go.mod'), join(moduleDirOf(program), 'go.sum'), ...files];
+  const versionsDir = join(moduleDirOf(program), program.versionsOf ?? '.');
+  return [join(versionsDir, 'go.mod'), join(versionsDir, 'go.sum'), ...files];
 }
 
 function isUpToDate(program) {
@@ -81,6 +84,7 @@ function build(program, cwd = moduleDirOf(program), mode = 'readonly') {
   const partial = `${target}.${process.pid}.part`;
   const command = program.test ? ['test', '-c', '-vet=off'] : ['build'];
   if (program.tags !== undefined) command.push(`-tags=${program.tags}`);
+  if (program.versionsOf !== undefined) command.push(`-modfile=${join(program.versionsOf, 'go.mod')}`);
   const run = spawnSync('go', [...command, '-trimpath', '-o', partial, program.package], {
     cwd,
     stdio: 'inherit',

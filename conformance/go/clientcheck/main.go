@@ -40,7 +40,7 @@ func main() {
 	}
 	defer client.Close()
 	failed := false
-	for _, one := range slices.Concat(checks(), longChecks(), concurrencyChecks(), authChecks(endpoint)) {
+	for _, one := range slices.Concat(checks(), recentChecks(), longChecks(), concurrencyChecks(), authChecks(endpoint)) {
 		ctx, cancel := context.WithTimeout(context.Background(), checkTimeout)
 		err := one.run(ctx, client)
 		cancel()
@@ -71,7 +71,6 @@ func checks() []check {
 	return []check{
 		{"keys", keys},
 		{"ranges", ranges},
-		{"range stream", rangeStream},
 		{"transactions", transactions},
 		{"compaction", compaction},
 		{"watch", watch},
@@ -140,27 +139,6 @@ func ranges(ctx context.Context, client *clientv3.Client) error {
 	}
 	_, err = client.Get(ctx, "r/a", clientv3.WithRev(got.Header.Revision+1000))
 	return fails("a future revision", err, rpctypes.ErrFutureRev)
-}
-
-func rangeStream(ctx context.Context, client *clientv3.Client) error {
-	value := strings.Repeat("v", 1000)
-	for i := range 50 {
-		if _, err := client.Put(ctx, fmt.Sprintf("s/%02d", i), value); err != nil {
-			return err
-		}
-	}
-	chunks, err := client.GetStream(ctx, "s/", clientv3.WithPrefix())
-	if err != nil {
-		return err
-	}
-	got, err := clientv3.GetStreamToGetResponse(chunks)
-	if err != nil {
-		return err
-	}
-	if err := same("count", got.Count, int64(50)); err != nil {
-		return err
-	}
-	return same("keys", len(got.Kvs), 50)
 }
 
 func transactions(ctx context.Context, client *clientv3.Client) error {

@@ -32,6 +32,7 @@ function parseLoadResult({ stdout, exit }: RunResult): Outcome {
 
 const clients: readonly Client[] = [
   { name: 'Go clientv3', program: goProgram('clientcheck') },
+  { name: 'Go clientv3 3.5', program: goProgram('clientcheck35') },
   { name: 'Go clientv3, busy', program: goProgram('busyclient', 'all') },
   {
     name: "etcd's load tool",

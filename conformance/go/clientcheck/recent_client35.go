@@ -1,0 +1,5 @@
+//go:build client35
+
+package main
+
+func recentChecks() []check { return nil }
