@@ -1,4 +1,5 @@
 import type { SegmentFile } from '../format/names.ts';
+import { isFromPreviewBuild } from '../format/preview-builds.ts';
 import { lastSegmentOf, type Snapshot, type Timeline } from './timeline.ts';
 
 /** Revisions with both ends, and the times that the wall clock showed at these ends. */
@@ -58,13 +59,13 @@ function endMsOf(snapshots: readonly Snapshot[], segments: readonly SegmentFile[
   const [snapshot, segment] = [snapshots.at(-1), lastSegmentOf(segments)];
   if (snapshot === undefined || segment === undefined) return snapshot?.timeMs ?? segment?.untilMs ?? 0;
   if (snapshot.high < segment.last) return segment.untilMs;
-  if (snapshot.job === segment.job || segment.runMs === 0) return Math.max(snapshot.timeMs, segment.untilMs);
+  if (snapshot.job === segment.job || isFromPreviewBuild(segment)) return Math.max(snapshot.timeMs, segment.untilMs);
   return snapshot.runMs > segment.runMs ? snapshot.timeMs : segment.untilMs;
 }
 
 /** Returns all that the files of a timeline tell of, whether it can be restored or not. */
 export function spanOf({ snapshots, lostSnapshots, segments, stored, hashes, manifest }: Timeline): Span {
-  const allSnapshots = [...snapshots, ...lostSnapshots.filter(({ reason }) => reason !== 'is missing')];
+  const allSnapshots = [...snapshots, ...lostSnapshots.filter(({ isMissing }) => !isMissing)];
   const allSegments = [...segments, ...stored.segments.filter(({ isArchived }) => isArchived)];
   // The name of a hash does not tell whether it is one of a job that has diverged.
   const ownHashes = manifest.diverged.length === 0 ? hashes : [];

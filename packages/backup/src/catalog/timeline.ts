@@ -35,16 +35,19 @@ export interface Timeline {
   /** A merged segment has the content of these. */
   readonly replaced: readonly { readonly file: SegmentFile; readonly by: SegmentFile }[];
   /** The timeline should have these, but a restore cannot use them. */
-  readonly lostSnapshots: readonly (Snapshot & { readonly reason: string })[];
+  readonly lostSnapshots: readonly (Snapshot & { readonly reason: string; readonly isMissing: boolean })[];
   /** All that the target holds, usable or not. */
   readonly stored: { readonly snapshots: readonly Snapshot[]; readonly segments: readonly SegmentFile[] };
   /** The latest run time in its names. It is 0 if only preview builds have written the timeline. */
   readonly runMs: number;
 }
 
-/** Orders segments by their ends. The wall clock decides only between those of preview builds. */
+/** The wall clock decides only between the segments of preview builds. */
+const comparePreviewBuildEnds = (a: SegmentFile, b: SegmentFile): number => a.untilMs - b.untilMs;
+
+/** Orders segments by their ends. */
 export const compareEnds = (a: SegmentFile, b: SegmentFile): number =>
-  a.last - b.last || a.runMs - b.runMs || a.untilMs - b.untilMs;
+  a.last - b.last || a.runMs - b.runMs || comparePreviewBuildEnds(a, b);
 
 export const compareSnapshots = (a: Snapshot, b: Snapshot): number => comparePlaces(a, b) || a.timeMs - b.timeMs;
 
@@ -83,9 +86,10 @@ export function timelineOf(
     names.has(name) ? [] : (parseSnapshot({ name, bytes }) ?? []),
   );
   const lostSnapshots = [...stored.snapshots, ...missing.map(placed)].sort(compareSnapshots).flatMap((snapshot) => {
-    const reason = names.has(snapshot.name) ? problemOf(snapshot) : 'is missing';
+    const isMissing = !names.has(snapshot.name);
+    const reason = isMissing ? 'is missing' : problemOf(snapshot);
     const isExpected = comparePlaces(snapshot, manifest.keptFrom) >= 0 && belongs(snapshot.job, snapshot.high);
-    return reason !== undefined && isExpected ? [{ ...snapshot, reason }] : [];
+    return reason !== undefined && isExpected ? [{ ...snapshot, reason, isMissing }] : [];
   });
   const manifestFiles = parse(parseManifestName);
   return {
