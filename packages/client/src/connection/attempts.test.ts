@@ -16,8 +16,20 @@ test('a status tells whether a request may have been processed, and whether the 
   const cases: [Status, string, boolean][] = [
     [new Status(Unavailable, 'connection error: refused', 'unsent'), 'notProcessed', true],
     [new Status(Unavailable, refused, 'refused'), 'notProcessed', true],
-    [new Status(Unavailable, 'connection error: refused'), 'lost', true],
-    [new Status(Unavailable, refused), 'lost', true],
+    [new Status(Unavailable, 'connection error: refused'), 'notProcessed', true],
+    [new Status(Unavailable, refused), 'notProcessed', true],
+    [new Status(Internal, 'connection error: refused'), 'lost', true],
+    [
+      new Status(Unavailable, 'connection error: desc = "transport: Error while dialing: dial tcp"'),
+      'notProcessed',
+      true,
+    ],
+    [
+      new Status(Unavailable, 'connection error: desc = "transport: authentication handshake failed: EOF"'),
+      'notProcessed',
+      true,
+    ],
+    [new Status(Unavailable, 'connection error: desc = "keepalive ping failed to receive ACK"'), 'lost', true],
     [new Status(Internal, refused), 'lost', true],
     [new Status(Internal, 'grpc: cannot decode'), 'final', false],
     [new Status(Unknown, 'bad gateway'), 'lost', true],
@@ -33,7 +45,7 @@ test('a status tells whether a request may have been processed, and whether the 
     assert.deepEqual([failureOf(code, message, unprocessed), isEndpointFailure(code, message)], expected, message);
 });
 
-test('a write is sent again if the transport reports it as unprocessed, and never because of a text', async () => {
+test('a write is sent again if the transport reports it as unprocessed, but not if a proxy has lost its connection', async () => {
   for (const [status, state, attempts] of [
     [new Status(GrpcStatus.Unavailable, 'any text', 'unsent'), 'resolved', 2],
     [new Status(GrpcStatus.Unavailable, 'any text', 'refused'), 'resolved', 2],

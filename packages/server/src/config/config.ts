@@ -1,4 +1,4 @@
-import type { Reason } from '@quorate/base';
+import { memberWarnings, type Reason } from '@quorate/base';
 import { formatDuration, isBindable, type MemberUrl, parseMemberUrl } from '@quorate/text-formats';
 import { problemWithVersions, type TlsSettings } from '@quorate/tls';
 import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './autopilot-config.ts';
@@ -398,7 +398,7 @@ function verify(config: MemberConfig, read: SettingReader, { warnings }: RawSett
   const hashCheckMs = read.durationMs('compact-hash-check-time');
   if (hashCheckMs <= 0) refuse(`--compact-hash-check-time must be >0 (set to ${formatDuration(hashCheckMs)})`);
   if (config.name === 'default') {
-    warnings.push({ level: 'warn', message: defaultNameAdvice, fields: { name: config.name } });
+    warnings.push({ level: 'warn', message: memberWarnings.defaultName, fields: { name: config.name } });
   }
   const problem = problemWithVersions(config.clientTls) ?? problemWithVersions(config.peerTls);
   if (problem !== undefined) refuse(problem);
@@ -407,9 +407,6 @@ function verify(config: MemberConfig, read: SettingReader, { warnings }: RawSett
 /** The error text for `--listen-client-urls` without `--advertise-client-urls`. */
 export const advertiseMissing = '--advertise-client-urls is required when --listen-client-urls is set explicitly';
 
-const defaultNameAdvice =
-  "it isn't recommended to use default name, please set a value for --name. Note that etcd might run into issue when multiple members have the same default name";
-
 function verifyUrls(read: SettingReader, { warnings }: RawSettings): void {
   const verifyBindable = (flag: string) => {
     for (const url of read.urls(flag))
@@ -417,7 +414,7 @@ function verifyUrls(read: SettingReader, { warnings }: RawSettings): void {
   };
   for (const flag of ['listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls']) verifyBindable(flag);
   if (read.text('listen-client-http-urls') === '') {
-    const message = 'Running http and grpc server on single port. This is not recommended for production.';
+    const message = memberWarnings.singlePort;
     warnings.push({ level: 'warn', message });
   }
   verifyBindable('listen-metrics-urls');

@@ -1,5 +1,5 @@
 import { type Clock, Deferred, type Gauge, type Logger, type Metrics, messageOf, PeriodicTask } from '@quorate/base';
-import type { RepairPlan } from '@quorate/recovery';
+import { type RepairPlan, withUsualFlags } from '@quorate/recovery';
 import { findKeysInHoles, type MvccStore } from '@quorate/state-machine';
 import type { MemberPart } from '../contracts/member-part.ts';
 import type { ServingState } from '../contracts/serving-state.ts';
@@ -28,8 +28,7 @@ export interface DamageMonitorDeps {
  */
 const examineAgainMs = 600_000;
 
-const advice =
-  'This member cannot start with these pages. If no key is named, a compaction removes them. Otherwise stop this member, and run `quorate recover` with its usual flags: it restores the values that the log or other members have. To give up these values instead, put or delete the keys, and compact';
+const advice = `This member cannot start with these pages. If no key is named, a compaction removes them. Otherwise stop this member, and run \`quorate recover\`${withUsualFlags}: it restores the values that the log or other members have. To give up these values instead, put or delete the keys, and compact`;
 
 /** The damage that the member has examined, and cannot repair by itself. */
 interface Verdict {

@@ -1,4 +1,4 @@
-import { decodeStored, etcdserverpb, GrpcStatus, prefixRangeEnd } from '@quorate/api';
+import { decodeStored, etcdserverpb, GrpcStatus, prefixRangeEnd, writeLimitText } from '@quorate/api';
 import { type Clock, type Interval, type Logger, latin1FromBytes, openEnd, RateLimitedLogger } from '@quorate/base';
 import { type AuthStore, type Identity, intervalEnd, type MvccStore, RangeSizes } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
@@ -92,7 +92,8 @@ export class WriteLimits {
       const resource = limit.check(demand, nowMs);
       if (resource === undefined) continue;
       this.warn(limit.config, resource, call, identity);
-      if (limit.config.mode === 'enforce') refusal ??= refusalText(limit.config, resource);
+      const { mode, name, max } = limit.config;
+      if (mode === 'enforce') refusal ??= writeLimitText(name, resource, max[resource]);
     }
     if (refusal === undefined) return reserve(claims, outcome);
     call.fail(GrpcStatus.ResourceExhausted, refusal);
@@ -157,10 +158,6 @@ function textInterval(start: Uint8Array, end: unknown): Interval {
 function decodeWrite(field: number, request: Uint8Array): Write | undefined {
   if (field === RequestField.put) return { requestPut: etcdserverpb.PutRequest.decode(request) };
   return field === RequestField.txn ? { requestTxn: decodeStored(etcdserverpb.TxnRequest, request) } : undefined;
-}
-
-function refusalText({ name, max }: WriteLimitConfig, resource: LimitedResource): string {
-  return `quorate: write limit "${name}" exceeded: ${resource}=${max[resource]}`;
 }
 
 /** Reserves the demands until the write has a result. From then on the sizes of the ranges include the write. */

@@ -1,3 +1,4 @@
+import { fullDiskProblem } from '@quorate/api';
 import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import type { Backend } from '@quorate/storage';
 import type { MemberPart } from '../contracts/member-part.ts';
@@ -80,7 +81,7 @@ export class StallMonitor implements MemberPart {
     const cannotApply = behindMs >= stallMs || isBlocked || (serving.kind === 'stalled' && nowMs < this.recoveredMs);
     let reason: string | undefined;
     const isDiskFull = this.deps.isDiskFull();
-    if (isDiskFull) reason = 'the disk is full';
+    if (isDiskFull) reason = fullDiskProblem;
     else if (syncMs >= hangMs) reason = 'a sync of the log hangs';
     else if (isBlocked) reason = 'a commit of the database hangs';
     else if (cannotApply) reason = 'the disk is too slow to apply the committed entries';

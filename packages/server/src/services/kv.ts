@@ -17,7 +17,7 @@ import {
   responseBuffer,
 } from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
-import { txnOf } from '../writes/write-cost.ts';
+import { readsOfDelete, readsOfPut } from '../writes/write-cost.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { replyApplied } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
@@ -55,7 +55,7 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
       writes.refuseInvalid(call, symbol, quotaCost);
       return;
     }
-    if (put.prevKv || put.ignoreValue) reads = txnOf({ requestPut: put });
+    reads = readsOfPut(put);
     request = canonicalEncoding(etcdserverpb.PutRequest, put, bytes);
   }
   const outcome = new PutOutcome(call, source);
@@ -92,7 +92,7 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
     field: RequestField.deleteRange,
     request: canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes),
     outcome: new DeleteOutcome(call, source),
-    reads: request.rangeEnd.length > 0 || request.prevKv ? txnOf({ requestDeleteRange: request }) : undefined,
+    reads: readsOfDelete(request),
   });
 }
 

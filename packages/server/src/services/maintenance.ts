@@ -4,6 +4,7 @@ import {
   encodeInstanceField,
   etcdserverpb,
   GrpcStatus,
+  memberProblemText,
   services,
 } from '@quorate/api';
 import { concatBytes, copyBytes, equalBytes, messageOf } from '@quorate/base';
@@ -123,7 +124,7 @@ function failUnexpectedly(call: Call, member: MemberContext, error: unknown): vo
 }
 
 function problemsOf({ serving: { kind, problem } }: MemberContext): string[] {
-  return kind === 'stalled' || kind === 'unhealthy' ? [`quorate: the member is ${kind}: ${problem}`] : [];
+  return kind === 'stalled' || kind === 'unhealthy' ? [memberProblemText(kind, String(problem))] : [];
 }
 
 function serveStatus(

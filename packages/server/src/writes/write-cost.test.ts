@@ -5,6 +5,7 @@ import { utf8ToBytes } from '@quorate/base';
 import { startTimed } from '../member/testing/timed-cluster.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { type CallSettings, ScriptedCall } from '../services/testing/scripted-call.ts';
+import { readsOfDelete, readsOfPut } from './write-cost.ts';
 import { WritePipeline, type WritePipelineDeps } from './write-pipeline.ts';
 
 const { RequestOp, PutRequest, RangeRequest, DeleteRangeRequest, TxnRequest } = etcdserverpb;
@@ -116,4 +117,24 @@ test('a long delete is refused only if the memory of the key index cannot hold i
   Object.assign(member.memory, tight.budget);
   assert.deepEqual([await leader.statusOf(DeleteRange, all), leader.has('k1000')], ['DeleteTooLarge', true]);
   assert.equal(await leader.statusOf(DeleteRange, { key: utf8ToBytes('k1000') }), 'OK');
+});
+
+test('only a put or a delete that reads a value or deletes a range has a cost to check', () => {
+  const { key } = all;
+  for (const [fields, reads] of [
+    [{ value: key, lease: 7n, ignoreLease: true }, false],
+    [{ prevKv: true }, true],
+    [{ ignoreValue: true }, true],
+  ] as const) {
+    const put = PutRequest.create({ key, ...fields });
+    assert.deepEqual(readsOfPut(put)?.success[0]?.requestPut, reads ? put : undefined);
+  }
+  for (const [fields, reads] of [
+    [{}, false],
+    [all, true],
+    [{ prevKv: true }, true],
+  ] as const) {
+    const request = DeleteRangeRequest.create({ key, ...fields });
+    assert.deepEqual(readsOfDelete(request)?.success[0]?.requestDeleteRange, reads ? request : undefined);
+  }
 });

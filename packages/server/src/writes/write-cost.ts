@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb, type FieldTable } from '@quorate/api';
 import {
   type AuthStore,
   estimateWrite,
@@ -22,8 +22,33 @@ const bytesPerVisit = 32;
 /** Reading a byte takes this share of the time of writing it. */
 const readShare = 1 / 16;
 
-export const txnOf = (operation: Partial<etcdserverpb.RequestOp>): etcdserverpb.TxnRequest =>
-  TxnRequest.create({ success: [RequestOp.create(operation)] });
+/** A field `reads` if the write reads a value or visits several keys when the field is set. */
+type FieldCosts<Request> = FieldTable<Request, 'reads' | 'free'>;
+
+/** Returns a function that gives a write as a transaction, or undefined if the write needs no {@link checkCost}. */
+function readsOf<Request>(operation: 'requestPut' | 'requestDeleteRange', costs: FieldCosts<Request>) {
+  const names = (Object.keys(costs) as (keyof typeof costs)[]).filter((name) => costs[name] === 'reads');
+  const isSet = (value: unknown) => (ArrayBuffer.isView(value) ? value.byteLength > 0 : Boolean(value));
+  return (request: Request): etcdserverpb.TxnRequest | undefined =>
+    names.some((name) => isSet(request[name]))
+      ? TxnRequest.create({ success: [RequestOp.create({ [operation]: request })] })
+      : undefined;
+}
+
+export const readsOfPut = readsOf<etcdserverpb.PutRequest>('requestPut', {
+  key: 'free',
+  value: 'free',
+  lease: 'free',
+  ignoreLease: 'free',
+  prevKv: 'reads',
+  ignoreValue: 'reads',
+});
+
+export const readsOfDelete = readsOf<etcdserverpb.DeleteRangeRequest>('requestDeleteRange', {
+  key: 'free',
+  rangeEnd: 'reads',
+  prevKv: 'reads',
+});
 
 export interface WriteCostDeps extends DamagedMember {
   readonly auth: Pick<AuthStore, 'permissions'>;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { type Clock, CodedError, emptyBytes, type Logger, messageOf, type Random } from '@quorate/base';
+import { type Clock, CodedError, emptyBytes, type Logger, memberWarnings, messageOf, type Random } from '@quorate/base';
 import { parseDurationMs } from '@quorate/text-formats';
 import { JwtTokens } from '../jwt-tokens.ts';
 import { SimpleTokens } from '../simple-tokens.ts';
@@ -25,7 +25,7 @@ export function makeTokenProvider(deps: TokenDeps, spec: string, simpleTtlSecond
   const options = readOptions(pairs, spec, deps.logger);
   switch (type) {
     case 'simple':
-      deps.logger.warn('simple token is not cryptographically signed');
+      deps.logger.warn(memberWarnings.simpleToken);
       return new SimpleTokens(deps, simpleTtlSeconds * 1000 || ttlMsDefault);
     case 'jwt':
       return makeJwtTokens(deps, options);

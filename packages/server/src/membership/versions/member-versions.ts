@@ -1,4 +1,4 @@
-import type { Logger } from '@quorate/base';
+import { type Logger, memberWarnings } from '@quorate/base';
 import type { PeerClient, PeerVersion } from '@quorate/rafthttp';
 import { type MemberInfo, memberIdText } from '@quorate/state-machine';
 import { etcdVersion } from '../../version.ts';
@@ -47,9 +47,9 @@ async function pollVersion(
     } catch (error) {
       last = String(error);
       const fields = { address: `${url}/version`, 'remote-member-id': memberIdText(member.id), error: last };
-      logger.warn('failed to reach the peer URL', fields);
+      logger.warn(memberWarnings.peerUrlUnreachable, fields);
     }
   }
-  logger.warn('failed to get version', { 'remote-member-id': memberIdText(member.id), error: last });
+  logger.warn(memberWarnings.versionUnknown, { 'remote-member-id': memberIdText(member.id), error: last });
   return undefined;
 }

@@ -1,5 +1,5 @@
 import { etcdserverpb, membershippb } from '@quorate/api';
-import { type Clock, Deferred, type Logger, type Timer } from '@quorate/base';
+import { type Clock, Deferred, type Logger, memberWarnings, type Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
@@ -180,7 +180,7 @@ export class Publisher {
   }
 
   private warn(error: string): void {
-    this.deps.logger.warn('failed to publish local member to cluster through raft', { ...this.fields(), error });
+    this.deps.logger.warn(memberWarnings.publishFailed, { ...this.fields(), error });
   }
 
   private fields(): Readonly<Record<string, unknown>> {
