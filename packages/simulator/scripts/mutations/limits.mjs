@@ -24,6 +24,6 @@ export const limits = [
     name: 'limits: warning rejects',
     why: 'A limit that should only warn rejects writes.',
     detectedAt: 1,
-    edits: [edit('limits/write-limits.js', "limit.config.mode === 'enforce'", 'true')],
+    edits: [edit('limits/write-limits.js', "mode === 'enforce'", 'true')],
   },
 ].map((mutation) => ({ ...mutation, seeds: 40, hasLimits: true }));
