@@ -27,10 +27,9 @@ async function join(promotes: boolean) {
     self.onProposal();
   };
   const storage = { memberId: 3n, cluster: { member: () => self }, directory: { layout } };
-  const context = { deps: { clock, disk }, config: { heartbeatMs, electionMs: 1000 }, storage, serving };
+  const deps = { ...storage, clock, disk, config: { heartbeatMs, electionMs: 1000 }, serving };
   let hasEnded = false;
-  const parts = { replica: { linearizableRead }, changes: { proposeOnce } };
-  void finishJoin(context as never, parts as never, record).then(() => {
+  void finishJoin({ ...deps, replica: { linearizableRead } } as never, { proposeOnce } as never, record).then(() => {
     hasEnded = true;
   });
   const after = async (timeMs: number) => {
