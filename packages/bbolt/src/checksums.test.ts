@@ -6,6 +6,7 @@ import { withoutParities } from '@quorate/harness';
 import { Database } from './database.ts';
 import type { DatabaseOptions } from './database-options.ts';
 import { copyCommit, findCommits } from './intact-commits.ts';
+import { appendRun } from './page-checksums.ts';
 
 const pageSize = 1024;
 const bucketName = utf8ToBytes('bucket');
@@ -313,6 +314,19 @@ test('kept commits move on with the time, count as free space, and give way at t
   const transaction = limited.beginWrite();
   assert.ok(limited.stats().heldPages <= 10);
   transaction.rollback();
+});
+
+test('slots extend the last run only if they follow it directly', () => {
+  for (const [id, expected] of [
+    [13, [2, 1, 10, 5]],
+    [14, [2, 1, 10, 3, 14, 2]],
+    [8, [2, 1, 10, 3, 8, 2]],
+    [3, [2, 1, 10, 3, 3, 2]],
+  ] as const) {
+    const runs = [2, 1, 10, 3];
+    appendRun(runs, id, 2);
+    assert.deepEqual(runs, expected);
+  }
 });
 
 test('the checksum file does not grow for ever', async () => {

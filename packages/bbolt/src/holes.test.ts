@@ -106,6 +106,22 @@ test('a damaged neighbour does not fail the commit of a deletion', async () => {
   assert.equal(database.beginRead().bucket(name)?.get(latin1ToBytes('u'))?.length, 1);
 });
 
+test('a page stays listed as damaged while commits reuse the slots beside it', async () => {
+  for (const id of [6, 7, 10, 11]) {
+    const { database } = await damaged([id]);
+    // Kept commits would prevent the reuse.
+    database.saveChecksums('/db', { ageMs: 1000, bytesMax: 0 });
+    await database.findHoles(name);
+    const key = latin1ToBytes(id === 6 || id === 11 ? 'm' : 'a');
+    for (let round = 0; round < 4; round++) {
+      const transaction = database.beginWrite();
+      transaction.bucket(name)?.put(key, Uint8Array.of(round));
+      await transaction.commit();
+      assert.deepEqual(database.damagedPages, [id]);
+    }
+  }
+});
+
 test('a scrub stops at a lost page, or lists it and mends the others', async () => {
   const [mended, reported]: [number[], string[]] = [[], []];
   const { disk, database } = await damaged([6], {

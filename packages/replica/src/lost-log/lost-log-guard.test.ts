@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
 import { createMessage, type Message, MessageType } from '@quorate/raft';
+import { LostLogGuard, type LostLogGuardDeps, type LostLogGuardOptions } from './lost-log-guard.ts';
 import { GuardedCluster } from './testing/guarded-cluster.ts';
 
 const { MsgApp, MsgAppResp, MsgHeartbeat, MsgReadIndex } = MessageType;
@@ -206,6 +209,33 @@ test('a guard asks for no member lists once the log is complete or stale', async
   const listAt = t.mock.method(cluster, 'listAt');
   await cluster.run(3);
   assert.deepEqual([listAt.mock.callCount(), await cluster.member(3n).storedStatus()], [0, { kind: 'stale' }]);
+});
+
+test('a read completes a log only if the member has a leader, and the log is neither lost nor stale', async () => {
+  const completed: string[] = [];
+  for (const kind of ['unverified', 'restored', 'lost', 'recovering', 'stale']) {
+    for (const leader of [0n, 1n]) {
+      const clock = new ManualClock();
+      const replica = {
+        leader,
+        candidacy: { setObstacle() {} },
+        linearizableRead: ({ readable }: { readable: () => void }) => readable(),
+        whenLogDurable: async () => {},
+      };
+      const deps = {
+        clock,
+        logger: silentLogger,
+        replica,
+        members: () => [],
+        logStatus: { kind, lostTerm: 2 },
+        logStatusFile: { save: async () => {} },
+        onComplete: () => completed.push(`${kind} with leader ${leader}`),
+      };
+      new LostLogGuard(deps as unknown as LostLogGuardDeps, {} as LostLogGuardOptions).entriesApplied();
+      await clock.settleAsync();
+    }
+  }
+  assert.deepEqual(completed, ['unverified with leader 1', 'restored with leader 1', 'recovering with leader 1']);
 });
 
 test('a stopped guard passes no message to raft', async () => {

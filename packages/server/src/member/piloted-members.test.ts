@@ -33,6 +33,16 @@ test('founders form one cluster, a further member joins it, and a member without
   );
 });
 
+test('a late founder with the autopilot recognizes a cluster without the autopilot by its id', async (t) => {
+  const cluster = new TimedCluster(t, { size: 3, flags: ['--initial-cluster-token=secret'] });
+  const [late, ...early] = cluster.nodes as [TimedMember, TimedMember, TimedMember];
+  for (const node of early) await cluster.open(node);
+  await cluster.wait(Promise.all(early.map(({ member }) => member.start())));
+  await early[0].put('a');
+  await cluster.restart(late, '--autopilot');
+  assert.deepEqual([late.has('a'), late.member.clusterId], [true, early[0].member.clusterId]);
+});
+
 test('a single member with the autopilot reports its own failure, because nobody can replace its files', async (t) => {
   const { cluster, leader } = await startTimed(t, { flags: autopilot });
   await leader.disk.removeAll(directoryOf(leader));

@@ -17,17 +17,24 @@ function makeStream() {
   const call = {
     metadata: new Map(),
     cancelled: false,
-    onDrain() {},
+    isPaused: false,
+    isFull: false,
+    onDrain: (callback: () => void) => events.on('drain', callback),
     onCancel() {},
     onMessage: (callback: (bytes: Uint8Array) => void) => events.on('message', callback),
     onEnd: (callback: () => void) => events.on('end', callback),
     sendHeaders() {},
-    pause: () => log.push('pause'),
-    resume() {},
+    pause() {
+      call.isPaused = true;
+      log.push('pause');
+    },
+    resume() {
+      call.isPaused = false;
+    },
     write: (bytes: Uint8Array) => {
       const { id, ttl } = etcdserverpb.LeaseKeepAliveResponse.decode(bytes.slice());
       log.push(`${id}: ${ttl}`);
-      return true;
+      return !call.isFull;
     },
     end: () => log.push('end'),
     fail: (code: number, message: string) => log.push(`fail ${code} ${message}`),
@@ -60,6 +67,10 @@ function makeStream() {
     send: (id: bigint) =>
       events.emit('message', LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id })).slice()),
     halfClose: () => events.emit('end'),
+    drain() {
+      call.isFull = false;
+      events.emit('drain');
+    },
     complete: async (id: bigint, result: LeaseResult<number>) => {
       pending.get(id)?.(result);
       await new Promise(setImmediate);
@@ -93,6 +104,21 @@ test('a stream starts as many renewals as the member allows, and stops reading a
   assert.deepEqual(log, []);
   send(10n);
   assert.deepEqual(log, ['pause']);
+});
+
+test('a stream reads again as soon as at most 128 renewals wait and its output has room', async () => {
+  for (const isFull of [false, true]) {
+    const { call, send, complete, drain } = makeStream();
+    for (let i = 0n; i < 32 + 130; i++) send(10n + i);
+    await complete(10n, found(1));
+    drain();
+    assert.equal(call.isPaused, true);
+    call.isFull = isFull;
+    await complete(11n, found(1));
+    assert.equal(call.isPaused, isFull);
+    drain();
+    assert.equal(call.isPaused, false);
+  }
 });
 
 test('a stalled member goes on renewing, unless it would have to apply the entry of the token', () => {

@@ -1,4 +1,4 @@
-// These tests cover how long a compaction keeps the history for a watcher whose stream is full.
+// These tests cover a watcher whose stream is full, and how long a compaction keeps the history for that watcher.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { blockedMsMax } from './kept-history.ts';
@@ -69,5 +69,25 @@ test('a compaction that lacks room cancels a watcher that has been blocked for h
     void store.pins.waitBelow(4, { clock, idleMsMax: 150, urgency: () => 'room', isStopped: () => false });
     await clock.advanceAsync(ms);
     assert.equal(readAll(), expected);
+  }
+});
+
+test('a watcher whose stream becomes full in catch-up is blocked only if it lacks further events', () => {
+  for (const [writes, blocked, expected] of [
+    [1, 0, ['0@2 k@2', '-1@2']],
+    [3, 1, ['0@3 k@2 k@3', '0@4 k@4']],
+  ] as const) {
+    const { clock, write, watch } = createHub({ revisionsPerBatchMax: 2 });
+    for (let i = 0; i < writes; i++) write({ k: '' });
+    const { output, stream } = watch({ startRevision: 2 });
+    output.capacity = 1;
+    clock.settle();
+    // Only a stream of synced watchers responds to this request.
+    stream.requestProgress();
+    const blockedCount = stream.blocked.size;
+    output.capacity = Number.POSITIVE_INFINITY;
+    const first = received(output);
+    clock.settle();
+    assert.deepEqual([blockedCount, [...first, ...received(output)]], [blocked, expected]);
   }
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SeededRandom } from '@quorate/base';
+import { Deferred, MemoryDisk, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { stateOf, watchedDeps } from '../testing/watched-disk.ts';
 import { encodeWalMetadata } from './raft-codec.ts';
@@ -8,6 +8,7 @@ import { readWal, walExists } from './read-wal.ts';
 import { scanWal } from './scan-wal.ts';
 import { segmentName } from './segment-name.ts';
 import { directory, entryOf, metadata, stateText } from './testing/log-script.ts';
+import { newDisk } from './testing/new-disk.ts';
 import { emptyHardState, zeroSnapshot } from './types.ts';
 import { Wal, type WalOptions } from './wal.ts';
 
@@ -216,6 +217,28 @@ test('a log takes blocks on request unless it is sparse, and a failed write of z
     await clock.turnAsync();
     assert.equal(await wal.sync().catch(({ code }) => code), preallocation === 'zeros' ? 'wal/failed' : undefined);
   }
+});
+
+test('a log that has failed in the background closes only after the running write', async () => {
+  const clock = new ManualClock({ turns: 'automatic' });
+  let diskWait: Promise<void> | undefined;
+  const { disk, deps } = await newDisk(new MemoryDisk({ settle: () => diskWait }));
+  const wal = await Wal.create({ ...deps, clock }, { ...options, preallocation: 'zeros' }, encodeWalMetadata(metadata));
+  await clock.turnAsync();
+  const written = new Deferred();
+  diskWait = written.promise;
+  wal.append(undefined, [entryOf(1, 2, 20)]);
+  const failed = assert.rejects(wal.sync(), { code: 'wal/failed' });
+  wal.append(undefined, [entryOf(2, 2, 20)]);
+  await clock.turnAsync();
+  diskWait = undefined;
+  disk.onOperation = (operation) => (operation === 'write' ? 'fail' : undefined);
+  wal.allocate({ bytes: 8192, isUrgent: true, onLow() {} });
+  await clock.turnAsync();
+  const closed = wal.close();
+  assert.equal(await Promise.race([closed.then(() => 'closed'), clock.settleAsync().then(() => 'open')]), 'open');
+  written.resolve();
+  await Promise.all([failed, closed]);
 });
 
 test('zeros that are written ahead never replace a record, and a cut waits for them', async () => {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
-import { type LogFields, silentLogger } from '@quorate/base';
+import { type LogFields, type Refusals, silentLogger } from '@quorate/base';
 import { Authority, CertificateFolder } from '../testing/authority.ts';
 import { authority, type Issued, leaf, unknownExtension } from '../testing/shape-builder.ts';
 import { tlsSettings } from '../testing/tls-settings.ts';
@@ -134,6 +134,27 @@ test('only a server for clients records the certificates that end soon', async (
       users.map(({ subject }) => subject),
       endpoint === 'client' ? ['CN=late'] : [],
     );
+  }
+});
+
+test('a server closes a connection beyond 8192 pending ones, and reports it as a refusal or in the log', async (t) => {
+  const files = new CertificateFolder();
+  t.after(() => files.remove());
+  const material = await TlsMaterial.open(silentLogger, tlsSettings(serverAuthority.issueFiles(files)));
+  for (const hasRefusals of [true, false]) {
+    const reports: unknown[] = [];
+    const logger = { ...silentLogger, warn: (_: string, fields?: LogFields) => void reports.push(fields?.error) };
+    const refusals = { report: (limit: string) => void reports.push(limit) } as unknown as Refusals;
+    const server = createServer(material.serverOptions);
+    guardServer(server, material, { logger, endpoint: 'client', refusals: hasRefusals ? refusals : undefined });
+    // A closed connection waits like any other, and then needs no handshake.
+    for (let i = 0; i < 8192; i++) server.emit('connection', { destroyed: true, on() {} });
+    assert.equal(reports.length, 0);
+    const socket = new Socket();
+    server.emit('connection', socket);
+    const expected = hasRefusals ? 'tls-handshakes' : 'too many TLS handshakes at a time';
+    assert.deepEqual([reports, socket.destroyed], [[expected], true]);
+    server.close();
   }
 });
 

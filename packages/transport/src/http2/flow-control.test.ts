@@ -256,9 +256,15 @@ describe('when the unfinished requests of a connection', () => {
     assert.deepEqual(server.wait(1), ['refusal unfinished-requests', 'RST 7 refusedStream']);
     server.wait(999);
     assert.deepEqual(server.exchange(begin(9, 3000, 95)), ['refusal unfinished-requests', 'RST 9 refusedStream']);
+    // The handler of a refused stream must release what it holds.
+    assert.deepEqual(server.exchange(openCall(11, '/t.T/Watch'), data(11, message(zeros(3000)).subarray(0, 100))), [
+      'refusal unfinished-requests',
+      'Watch cancel',
+      'RST 11 refusedStream',
+    ]);
     server.exchange(data(3, zeros(1)));
     server.wait(1000);
-    assert.deepEqual(server.exchange(begin(11, 3000, 95)), []);
+    assert.deepEqual(server.exchange(begin(13, 3000, 95)), []);
     server.server.close();
     assert.equal(server.clock.timerCount, 0);
   });

@@ -52,7 +52,8 @@ describe('a versioned bucket', { timeout: 30_000 }, () => {
     await store.remove(['a', 'b']);
     await store.write('c', small);
     const checks = s3.requests.filter(({ operation }) => operation.startsWith('GetBucket'));
-    assert.deepEqual([lines.map(({ level }) => level), checks.length], [['warn'], 2]);
+    // The checks go to the bucket, and not to the prefix.
+    assert.deepEqual([lines.map(({ level }) => level), checks.map(({ key }) => key)], [['warn'], ['', '']]);
   });
 
   it('is detected without permissions, by a write or, if it is suspended, by a removal', async (t) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb, GrpcStatus, services, v3electionpb } from '@quorate/api';
-import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { Deferred, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { startTimed, type TimedSettings } from '../../member/testing/timed-cluster.ts';
 import { type Proposals, RequestField } from '../../replica/proposals.ts';
 import { type CallSettings, malformed } from '../testing/scripted-call.ts';
@@ -31,7 +31,7 @@ async function startHeld(t: TestContext, settings?: TimedSettings) {
   const hold = (putsKey: boolean) => {
     const { proposals } = member;
     const propose = proposals.propose.bind(proposals);
-    const held = { commit: async () => {}, lose: async () => {} };
+    const held = { commit: async () => {}, forward: async () => {}, lose: async () => {} };
     const intercept: Proposals['propose'] = (field, request, outcome, ...rest) => {
       const isTxn = field === RequestField.txn;
       if (!isTxn || (etcdserverpb.TxnRequest.decode(request).success[0]?.requestPut !== undefined) !== putsKey)
@@ -40,6 +40,7 @@ async function startHeld(t: TestContext, settings?: TimedSettings) {
       const bytes = request.slice();
       const applied = outcome.applied.bind(outcome);
       held.commit = () => settled(propose(field, bytes, { applied, failed: assert.fail }, rest[0]));
+      held.forward = () => settled(propose(field, bytes, outcome, ...rest));
       held.lose = () => settled(outcome.failed('ErrGRPCTimeout'));
     };
     const { mock } = t.mock.method(proposals, 'propose', intercept);
@@ -136,6 +137,25 @@ test('a key whose write is applied after its timeout is removed, but the key of 
   await settled(resume());
   await cluster.clock.advanceAsync(2000);
   assert.deepEqual([queue(), member.revision()], [[1, 3], revision + 3]);
+});
+
+test('the late write of a repeated call does not cost the key with which the first call has got the lock', async (t) => {
+  const { cluster, leader, settled, lock, release, queue, hold } = await startHeld(t);
+  const first = await lock(2n);
+  // The first write of the repeated call only finds the key, and the holder ahead of it.
+  const creation = hold(true);
+  const repeated = await lock(2n);
+  const rewrite = hold(true);
+  await creation.commit();
+  await release();
+  assert.equal(first.status, 'OK');
+  const synced = new Deferred();
+  leader.diskWait = (path) => (path.endsWith('.wal') ? synced.promise : undefined);
+  await rewrite.forward();
+  await cluster.until(() => repeated.status !== 'open');
+  await settled(synced.resolve());
+  await cluster.clock.advanceAsync(2000);
+  assert.deepEqual([repeated.status, queue()], ['ErrGRPCTimeout', [2]]);
 });
 
 test('a member removes no key while it is stalled or an alarm forbids writes, and does so afterwards', async (t) => {
