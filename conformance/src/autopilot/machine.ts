@@ -82,4 +82,10 @@ export class Machine extends ClusterMember {
     const { kvs } = await this.waitForRange(`a read at ${this.name}`, { key: Buffer.from(key) }, TIMEOUT_MS);
     return (kvs as { value: Buffer }[])[0]?.value.toString();
   }
+
+  /** Starts a member that should refuse its files and exit. */
+  startToFail(): void {
+    this.start();
+    void this.server?.child.expectExit();
+  }
 }

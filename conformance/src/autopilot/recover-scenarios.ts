@@ -269,7 +269,7 @@ async function restoreBackup(site: Site, setup: Setup): Promise<void> {
   assert.ok(((await first.status())?.revision ?? 0) > 1e9);
   if (!setup.hasAutopilot) {
     putAway(second, '.lost');
-    second.start();
+    second.startToFail();
     await second.expectLog(/would found a second cluster/);
   }
   await follow(machines, 'real');

@@ -29,7 +29,7 @@ async function mountLogsFirst(site: Site): Promise<void> {
     await machine.stop();
     rmSync(walDirOf(machine), { recursive: true });
     renameSync(`${walDirOf(machine)}.volume`, walDirOf(machine));
-    machine.start();
+    machine.startToFail();
     assert.match(await machine.expectLog(new RegExp(`${foreignLog.source}|moves the files`)), foreignLog);
   }
   await killAll(machines);
@@ -51,7 +51,7 @@ async function restoreBesideOldLog(site: Site): Promise<void> {
     assert.equal((await tryTool('etcdutl', ...args)).exit, 0);
   };
   await restore(first);
-  first.start();
+  first.startToFail();
   assert.match(await first.expectLog(new RegExp(`${foreignLog.source}|bootstrap successfully`)), foreignLog);
   await first.kill();
   for (const machine of machines) {
