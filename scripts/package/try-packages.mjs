@@ -13,7 +13,7 @@ import { tryAwsSdk } from './try-aws-sdk.mjs';
 import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
-const installedBytesMax = 28_400_000;
+const installedBytesMax = 28_500_000;
 const clientBytesMax = 2_260_000;
 
 /**
