@@ -67,7 +67,7 @@ async function followProductionPage(site: BackupSite): Promise<void> {
   const words = `${page.inline('backup restore')} ${page.inline('--name=m1')}`.split(' ').slice(2);
   await site.target.run(...words.filter((word) => !word.startsWith('--from=')).map(inSite));
   for (const machine of cluster) machine.kind = 'quorate';
-  await first.recover(inSite(page.inline('--keep=')));
+  await first.recover(inSite(page.inline('--keep=').replace('quorate recover ', '')));
   await startAll([first]);
   for (const [i, machine] of others.entries()) {
     await machine.recover(`--keep=${first.peerUrl}`);
