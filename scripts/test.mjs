@@ -13,7 +13,7 @@ import { root } from './checkout.mjs';
 import { testEnvironment } from './test-environment.mjs';
 import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.mjs';
 
-const batchFilesMax = 30;
+const batchFilesMax = 80;
 const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
@@ -32,14 +32,19 @@ function batchesOf(files, folder) {
     if (isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);
     else packages.set(name, [...(packages.get(name) ?? []), path]);
   }
-  const batches = [...packages].flatMap(([name, paths]) =>
-    Array.from({ length: Math.ceil(paths.length / batchFilesMax) }, (_, i) => {
-      const own = [...paths.slice(i * batchFilesMax, (i + 1) * batchFilesMax), flagsFile];
-      const batch = join(folder, `${name}-${i + 1}.test.mjs`);
-      writeFileSync(batch, own.map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`).join(''));
+  const batches = [...packages]
+    .flatMap(([name, paths]) => {
+      const count = Math.ceil(paths.length / batchFilesMax);
+      return Array.from({ length: count }, (_, i) => ({ name, paths: paths.filter((_, at) => at % count === i) }));
+    })
+    // Node.js starts the files in the order of their names. A large batch at the end would leave processors idle.
+    .sort((a, b) => b.paths.length - a.paths.length)
+    .map(({ name, paths }, i) => {
+      const batch = join(folder, `${String(i).padStart(2, '0')}-${name}.test.mjs`);
+      const imports = [...paths, flagsFile].map((path) => `import ${JSON.stringify(pathToFileURL(path))};\n`);
+      writeFileSync(batch, imports.join(''));
       return batch;
-    }),
-  );
+    });
   return [...batches, ...alone];
 }
 
