@@ -59,6 +59,17 @@ const loads: readonly EverydayLoad[] = [
     goals: { fresh: 1, warm: 1.5 },
     run: etcdLoad({ connections: 20, clients: 20, command: ['stm', '--stm-locker=lock-client', valueFlag] }),
   },
+  {
+    name: 'stm',
+    meaning: 'transactions that read and then write three of 10,000 keys, 100 at a time',
+    requests: 8_000,
+    goals: { fresh: 1, warm: 2 },
+    run: etcdLoad({
+      connections: 10,
+      clients: 100,
+      command: ['stm', '--keys=10000', '--keys-per-txn=3', '--isolation=r', valueFlag],
+    }),
+  },
   burst,
 ];
 

@@ -20,6 +20,7 @@ import { compareQuietMembers, quietCases } from './quiet-member.ts';
 import { refusalCases } from './refusal-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { resumeCases } from './resume-cases.ts';
+import { sortCases } from './sort-cases.ts';
 import { formatRow, heading, type Row, rowsBelowGoal } from './rows.ts';
 import { runCase } from './run-case.ts';
 import { etcdCommand, findProgram, type ServerKind } from './servers.ts';
@@ -154,6 +155,7 @@ function chooseLoads(): Case[] {
     ...greedyCases,
     ...heldCases,
     ...resumeCases,
+    ...sortCases,
     ...refusalCases,
     ...stalledCases,
   ]);
