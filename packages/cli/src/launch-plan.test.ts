@@ -35,21 +35,22 @@ test('a limit that the member will refuse does not stop the launcher', () => {
     assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
 });
 
-test('a member without a memory limit gets only the size of its heap, because other options slow down its start', {
+test('a member without a memory limit gets only the sizes of its heap', {
   skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
 }, () => {
-  assert.match(String(optionsOfV8([], {})), /^--max-semi-space-size=16,--max-old-space-size=\d+$/);
+  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112$/;
+  assert.match(String(optionsOfV8([], {})), sizes);
 });
 
 test('a member with a limit can call the collector, and the options of the user come last', () => {
   const options = optionsOfV8(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' });
-  assert.deepEqual(options.slice(2), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
+  assert.deepEqual(options.slice(3), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
   assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
 });
 
 test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {
   assert.equal(optionsOfV8(['--memory-limit=128MiB'])[1], optionsOfV8([])[1]);
-  assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /old-space/);
+  assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /max-old-space/);
 });
 
 test('SIGUSR1 is disabled where Node.js has the option, unless the operator wants the debugger', () => {

@@ -22,9 +22,12 @@ const oldSpaceMebibytesMin = 256;
 const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 
 /**
- * The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. With
- * the first option, V8 rejects the compiled code of Node.js itself, so a member without a limit starts faster.
+ * V8 counts new buffers as growth of its heap, and would collect a small heap after each 8 MB of values. Below this
+ * size, V8 collects only after each 64 MiB of buffers. The size is fixed, because compiled code is valid for one size.
  */
+export const collectionFloorOption = '--initial-old-space-size=112';
+
+/** The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. */
 const guardOptions = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
 
 /** Node.js cannot open a datagram socket by its path, but it can write to one that it inherits. */
@@ -53,6 +56,7 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
     ...(has(/--max[-_]old[-_]space[-_]size/) ? [] : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
+    collectionFloorOption,
     ...(closesDebugger ? ['--disable-sigusr1'] : []),
     ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
     ...own,
