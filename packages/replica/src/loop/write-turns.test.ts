@@ -26,6 +26,18 @@ test('a small request overtakes those of other connections, but never those of i
   assert.deepEqual(results, [1, 6, 7, 5, 2, 3, 4]);
 });
 
+test('a delayed request keeps its content and its length in a buffer that a longer request has used', () => {
+  const { clock, log, results, send } = makeWriteTurns({ windowBytesMin: 1 });
+  [log.bytesPerMs, log.latencyMs] = [1, 0];
+  const connection = {};
+  send(connection, 10, 1);
+  send(connection, 20_000, 2);
+  clock.advance(10);
+  send(connection, 19_000, 3);
+  clock.advance(39_000);
+  assert.deepEqual([results, log.busyUntilMs], [[1, 2, 3], 39_010]);
+});
+
 test('small requests exceed a full window only by a limited amount', () => {
   const { turns, send } = makeWriteTurns({ windowBytesMin: 64_000 });
   send({}, large);

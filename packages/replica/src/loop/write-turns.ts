@@ -1,4 +1,4 @@
-import { type Clock, copyBytes, type Logger } from '@quorate/base';
+import { BufferPool, type Clock, type Logger } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
 import { type Connection, FairQueue } from './fair-queue.ts';
@@ -38,7 +38,9 @@ export interface WriteTurnsStatus {
 
 interface DelayedRequest<Result, Failure, Author> {
   readonly kind: number;
-  readonly request: Uint8Array;
+  /** It begins with the request, and belongs to the pool. */
+  readonly buffer: Uint8Array;
+  readonly length: number;
   /** The length of the request and its extra bytes. */
   readonly bytes: number;
   readonly call: ProposalOutcome<Result, Failure>;
@@ -57,6 +59,8 @@ const smallShare = 1 / 64;
 const bulkShare = 1 / 8;
 /** A wide window takes at most this share of the bytes that the proposer may queue. */
 const wideShare = 1 / 16;
+/** Limits the unused buffers of delayed requests. */
+const freeBytesMax = 4 * 1024 * 1024;
 
 /**
  * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
@@ -69,6 +73,7 @@ export class WriteTurns<Result, Failure, Author> {
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
   private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
+  private readonly buffers = new BufferPool(freeBytesMax);
   /** The size of the delayed requests, without their extra bytes. */
   private delayedBytes = 0;
   /** The used part of the spare bytes for small requests. */
@@ -128,7 +133,9 @@ export class WriteTurns<Result, Failure, Author> {
       return;
     }
     this.delayedBytes += request.length;
-    delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
+    const buffer = this.buffers.acquire(request.length);
+    buffer.set(request);
+    delayed.push(connection, { kind, buffer, length: request.length, bytes, call, author, sinceMs: nowMs });
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
@@ -252,12 +259,14 @@ export class WriteTurns<Result, Failure, Author> {
   private admitDelayed(nowMs: number): void {
     const { delayed, window } = this;
     while (delayed.length > 0 && !window.isFull) {
-      const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
-      this.delayedBytes -= request.length;
+      const { kind, buffer, length, bytes, call, author, sinceMs } = delayed.shift();
+      const request = buffer.subarray(0, length);
+      this.delayedBytes -= length;
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       if (call.isCancelled === true) call.failed(this.proposer.failures.notProposed);
       else if (this.admit(kind, request, bytes, call, author, sinceMs, nowMs)) this.deps.onWork();
+      this.buffers.release(buffer);
     }
     if (!window.isFull) this.passedBytes = 0;
   }
@@ -265,8 +274,8 @@ export class WriteTurns<Result, Failure, Author> {
   /** Fails the delayed requests that arrived until this time. */
   private failDelayed(untilMs: number, failure: Failure): void {
     const { clock, metrics } = this.deps;
-    for (const { kind, request, call, sinceMs } of this.delayed.removeWhile((one) => one.sinceMs <= untilMs)) {
-      this.delayedBytes -= request.length;
+    for (const { kind, length, call, sinceMs } of this.delayed.removeWhile((one) => one.sinceMs <= untilMs)) {
+      this.delayedBytes -= length;
       metrics.requestEnded(kind, clock.nowMs() - sinceMs, false);
       call.failed(failure);
     }
