@@ -20,11 +20,11 @@ import { compareQuietMembers, quietCases } from './quiet-member.ts';
 import { refusalCases } from './refusal-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { resumeCases } from './resume-cases.ts';
-import { sortCases } from './sort-cases.ts';
 import { formatRow, heading, type Row, rowsBelowGoal } from './rows.ts';
 import { runCase } from './run-case.ts';
-import { etcdCommand, findProgram, type ServerKind } from './servers.ts';
+import { beforeCommand, etcdCommand, findProgram, type ServerKind } from './servers.ts';
 import { compareSlowMembers, troubles } from './slow-member.ts';
+import { sortCases } from './sort-cases.ts';
 import { stalledCases } from './stalled-cases.ts';
 import { compareTools } from './tools.ts';
 import { measureTransfer } from './transfer.ts';
@@ -180,8 +180,11 @@ async function compareServers(
   );
   console.log(heading());
   const rows: Row[] = [];
+  const all = [...kinds];
+  if (options.floor) all.push('floor');
+  if (beforeCommand !== '') all.push('before');
   for (const testCase of chosen) {
-    for (const row of await runCase(testCase, options.floor ? [...kinds, 'floor'] : kinds, rounds)) {
+    for (const row of await runCase(testCase, all, rounds)) {
       rows.push(row);
       console.log(formatRow(row));
     }

@@ -8,6 +8,7 @@ export interface Row {
   readonly etcd: number | undefined;
   readonly quorate: number | undefined;
   readonly floor?: number | undefined;
+  readonly before?: number | undefined;
   /** The factor by which Quorate is better: a higher rate, more work done, or less of anything else. */
   readonly ratio: number | undefined;
   /** The ratio that Quorate must reach, here or in the figure `substitute`. */
@@ -30,12 +31,12 @@ export class Samples {
 
   rows(): Row[] {
     return [...this.byName.values()].map(({ figure: { name, unit, goal, substitute }, byKind }) => {
-      const etcd = median(byKind.get('etcd') ?? []);
-      const quorate = median(byKind.get('quorate') ?? []);
+      const of = (kind: ServerKind) => median(byKind.get(kind) ?? []);
+      const [etcd, quorate] = [of('etcd'), of('quorate')];
       const isMoreBetter = unit === 'per second' || unit === 'done';
       const hasBoth = etcd !== undefined && quorate !== undefined && (isMoreBetter ? etcd : quorate) > 0;
       const ratio = hasBoth ? (isMoreBetter ? quorate / etcd : etcd / quorate) : undefined;
-      return { name, unit, etcd, quorate, floor: median(byKind.get('floor') ?? []), ratio, goal, substitute };
+      return { name, unit, etcd, quorate, floor: of('floor'), before: of('before'), ratio, goal, substitute };
     });
   }
 }
@@ -50,7 +51,7 @@ export function rowsBelowGoal(rows: readonly Row[]): Row[] {
   return rows.filter((row) => best(row) < 1).sort((a, b) => best(a) - best(b));
 }
 
-const headings = ['figure', 'unit', 'etcd', 'quorate', 'ratio', 'goal', 'floor'];
+const headings = ['figure', 'unit', 'etcd', 'quorate', 'ratio', 'goal', 'floor', 'before'];
 
 export function heading(): string {
   return columns(headings);
@@ -60,14 +61,14 @@ export function formatRow(row: Row): string {
   return columns([
     ...[row.name, row.unit, formatValue(row.etcd, row), formatValue(row.quorate, row)],
     ...[formatRatio(row.ratio), row.goal === undefined ? '' : formatRatio(row.goal)],
-    row.floor === undefined ? '' : formatValue(row.floor, row),
+    ...[row.floor, row.before].map((value) => (value === undefined ? '' : formatValue(value, row))),
   ]);
 }
 
 function columns([name = '', unit = '', ...numbers]: readonly string[]): string {
-  const [etcd = '', quorate = '', ratio = '', goal = '', floor = ''] = numbers;
+  const [etcd = '', quorate = '', ratio = '', goal = '', floor = '', before = ''] = numbers;
   const line = `${name.padEnd(36)} ${unit.padEnd(11)} ${etcd.padStart(12)} ${quorate.padStart(12)} ${ratio.padStart(8)}`;
-  return `${line} ${goal.padStart(6)} ${floor.padStart(10)}`.trimEnd();
+  return `${line} ${goal.padStart(6)} ${floor.padStart(10)} ${before.padStart(10)}`.trimEnd();
 }
 
 const formatRatio = (ratio: number | undefined): string =>

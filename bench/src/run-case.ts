@@ -31,7 +31,12 @@ async function* roundsOf(testCase: Case, kind: ServerKind): AsyncGenerator<reado
 /** Runs a case alternately on those kinds of server that can serve it. */
 export async function runCase(testCase: Case, kinds: readonly ServerKind[], rounds: number): Promise<Row[]> {
   const samples = new Samples();
-  const canServe = { etcd: testCase.quorateOnly !== true, quorate: true, floor: testCase.hasFloor === true };
+  const canServe = {
+    etcd: testCase.quorateOnly !== true,
+    quorate: true,
+    before: true,
+    floor: testCase.hasFloor === true,
+  };
   const runs = kinds.filter((kind) => canServe[kind]).map((kind) => ({ kind, results: roundsOf(testCase, kind) }));
   try {
     for (let round = 1; round <= rounds; round++) {

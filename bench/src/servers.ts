@@ -12,8 +12,11 @@ import {
 } from '@quorate/harness';
 import { readUsage, type Usage } from './process-usage.ts';
 
-/** The floor is the minimal program in `floor/`. */
-export type ServerKind = 'etcd' | 'quorate' | 'floor';
+/** The floor is the minimal program in `floor/`. `before` is the program {@link beforeCommand}. */
+export type ServerKind = 'etcd' | 'quorate' | 'floor' | 'before';
+
+/** The command `quorate` of another build, which then runs in the same rounds. It may be empty. */
+export const beforeCommand = process.env.QUORATE_BEFORE ?? '';
 
 const builtEtcd = serverProgram('etcd37');
 /** The etcd that the conformance suites have built, or else the one on the PATH. */
@@ -22,6 +25,7 @@ export const etcdCommand = builtEtcd.found ? builtEtcd.command : 'etcd';
 const programs = {
   etcd: { command: etcdCommand },
   quorate: {},
+  before: { command: beforeCommand, commandArgs: [] },
   floor: { command: process.execPath, commandArgs: [fileURLToPath(new URL('floor/main.js', import.meta.url))] },
 };
 
