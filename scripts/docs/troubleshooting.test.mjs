@@ -20,7 +20,7 @@ const exists = (message) =>
   new RegExp(message.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&').replaceAll('…', '.+')).test(source);
 
 test('every message on the page is in the source', () => {
-  const messages = spans.filter((span) => !/^(…$|--\S+$|quorate ctl\b|ss )/.test(span));
+  const messages = spans.filter((span) => !/^(…$|--\S+$|quorate (ctl|recover)\b|ss |cp )/.test(span));
   assert.ok(messages.length > 50);
   assert.deepEqual(
     messages.filter((message) => !exists(message)),
@@ -30,7 +30,7 @@ test('every message on the page is in the source', () => {
 });
 
 test('every flag and command on the page is in the reference', () => {
-  const reference = ['flags', 'ctl', 'utl'].map((name) => read(`reference/${name}.md`)).join('');
+  const reference = ['flags', 'ctl', 'utl', 'recover'].map((name) => read(`reference/${name}.md`)).join('');
   const flags = spans.flatMap((span) => span.match(/--[a-z-]+/g) ?? []);
   const commands = spans.flatMap(
     (span) => /^quorate ctl (?:--\S+ )?([a-z][a-z-]*(?: [a-z][a-z-]*)?)/.exec(span)?.[1] ?? [],
