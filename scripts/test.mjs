@@ -13,7 +13,9 @@ import { root } from './checkout.mjs';
 import { testEnvironment } from './test-environment.mjs';
 import { isLongTest, packageOf, testFiles, testsOfTier, testTimeoutMs } from './test-files.mjs';
 
-const batchFilesMax = 80;
+const batchFilesMax = 120;
+/** Smaller packages share their processes with each other. */
+const ownBatchFilesMin = 20;
 const flagsFile = join(import.meta.dirname, 'quick-test-flags.mjs');
 /** Matches the code of a test file that changes or measures its whole process, or has hooks for all tests in it. */
 const needsOwnProcess =
@@ -25,17 +27,18 @@ const needsOwnProcess =
  * @param {string} folder gets a file for each batch, which imports its test files
  */
 function batchesOf(files, folder) {
-  const alone = [];
-  const packages = new Map();
-  for (const path of files) {
-    const name = packageOf(root, path);
-    if (isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);
-    else packages.set(name, [...(packages.get(name) ?? []), path]);
-  }
-  const batches = [...packages]
-    .flatMap(([name, paths]) => {
+  const alone = files.filter((path) => isLongTest(path) || needsOwnProcess.test(readFileSync(path, 'utf8')));
+  const shared = files.filter((path) => !alone.includes(path));
+  const packages = shared.map((path) => packageOf(root, path));
+  const groups = packages.map((name) =>
+    packages.filter((other) => other === name).length < ownBatchFilesMin ? 'others' : name,
+  );
+  const batches = [...new Set(groups)]
+    .flatMap((name) => {
+      const paths = shared.filter((_, i) => groups[i] === name);
       const count = Math.ceil(paths.length / batchFilesMax);
-      return Array.from({ length: count }, (_, i) => ({ name, paths: paths.filter((_, at) => at % count === i) }));
+      const size = Math.ceil(paths.length / count);
+      return Array.from({ length: count }, (_, i) => ({ name, paths: paths.slice(i * size, (i + 1) * size) }));
     })
     // Node.js starts the files in the order of their names. A large batch at the end would leave processors idle.
     .sort((a, b) => b.paths.length - a.paths.length)
