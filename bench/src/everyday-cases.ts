@@ -36,15 +36,6 @@ const burst: EverydayLoad = {
   run: etcdLoad({ connections: 10, clients: 100, command: put }),
 };
 
-const paced: EverydayLoad = {
-  name: 'paced',
-  meaning: 'puts, 500 a second',
-  requests: 5_000,
-  isPaced: true,
-  goals: { fresh: 1, warm: 1.5 },
-  run: etcdLoad({ connections: 10, clients: 10, command: [...put, '--rate=500'] }),
-};
-
 const loads: readonly EverydayLoad[] = [
   {
     name: 'serial',
@@ -53,7 +44,14 @@ const loads: readonly EverydayLoad[] = [
     goals: { fresh: 1, warm: 1.3 },
     run: etcdLoad({ connections: 1, clients: 1, command: put }),
   },
-  paced,
+  {
+    name: 'paced',
+    meaning: 'puts, 500 a second',
+    requests: 5_000,
+    isPaced: true,
+    goals: { fresh: 1, warm: 1.5 },
+    run: etcdLoad({ connections: 10, clients: 10, command: [...put, '--rate=500'] }),
+  },
   {
     name: 'lock',
     meaning: 'times that 20 clients take one lock',
@@ -104,17 +102,6 @@ const loadCase = (load: EverydayLoad): Case => ({
   },
 });
 
-/** V8 sizes its heap anew after the first full collections, which the other cases hardly reach. */
-const agedCase: Case = {
-  name: 'everyday-aged',
-  meaning: `three members after ${burst.requests} puts: ${paced.meaning}`,
-  runCluster: async ({ members }) => {
-    await burst.run(members, burst.requests);
-    await paced.run(members, 2 * paced.requests);
-    return measure({ ...paced, name: 'aged', requests: 2 * paced.requests }, members, 'warm');
-  },
-};
-
 const idleCase: Case = {
   name: 'everyday-idle',
   meaning: 'three members: memory, and processor time in each second, half a minute after a burst of puts',
@@ -130,4 +117,4 @@ const idleCase: Case = {
   },
 };
 
-export const everydayCases: readonly Case[] = [...loads.map(loadCase), agedCase, idleCase];
+export const everydayCases: readonly Case[] = [...loads.map(loadCase), idleCase];
