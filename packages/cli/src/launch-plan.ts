@@ -22,8 +22,9 @@ const oldSpaceMebibytesMin = 256;
 const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'help', 'version', '--version', '--help'];
 
 /**
- * V8 counts new buffers as growth of its heap, and would collect a small heap after each 8 MB of values. Below this
- * size, V8 collects only after each 64 MiB of buffers. The size is fixed, because compiled code is valid for one size.
+ * V8 counts new buffers as growth of its heap, and would collect a small heap after each 8 MB of values. While the
+ * heap is smaller than this option's size, V8 collects only after each 64 MiB of buffers. All members get the same
+ * size, because V8 rejects code that it has compiled with another size.
  */
 export const collectionFloorOption = '--initial-old-space-size=112';
 

@@ -38,7 +38,7 @@ export interface WriteTurnsStatus {
 
 interface DelayedRequest<Result, Failure, Author> {
   readonly kind: number;
-  /** It begins with the request, and belongs to the pool. */
+  /** The first `length` bytes of this buffer are the request. The buffer belongs to the pool. */
   readonly buffer: Uint8Array;
   readonly length: number;
   /** The length of the request and its extra bytes. */
