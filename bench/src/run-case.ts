@@ -40,7 +40,9 @@ export async function runCase(testCase: Case, kinds: readonly ServerKind[], roun
   const runs = kinds.filter((kind) => canServe[kind]).map((kind) => ({ kind, results: roundsOf(testCase, kind) }));
   try {
     for (let round = 1; round <= rounds; round++) {
-      for (const { kind, results } of runs) {
+      // A run inherits the free memory of the run before it, so the other servers take turns to follow the first.
+      const order = round % 2 === 1 ? runs : [...runs.slice(0, 1), ...runs.slice(1).reverse()];
+      for (const { kind, results } of order) {
         for (const figure of (await results.next()).value ?? []) samples.add(kind, figure);
         // A cluster that has finished must not take processor time from the next one.
         if (round === rounds) await results.return(undefined);
