@@ -15,7 +15,6 @@ import {
 import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
-import { collectionFloorOption } from '../../packages/cli/dist/launch-plan.js';
 import { bundleCommonJs, bundleModules } from '../bundling.mjs';
 import { buildOrExit, root } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
@@ -43,7 +42,7 @@ function run(command, ...args) {
 
 async function buildExecutable() {
   // The guard of the heap calls the collector.
-  const options = keepsOptions ? ['--expose-gc', collectionFloorOption] : [];
+  const options = keepsOptions ? ['--expose-gc'] : [];
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));

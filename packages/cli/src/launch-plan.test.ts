@@ -48,6 +48,13 @@ test('a member with a limit can call the collector, and the options of the user 
   assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
 });
 
+test('only a member lets its heap grow before the first collection, because other commands have no guard', () => {
+  const hasFloor = (args: string[]) => optionsOfV8(args).includes('--initial-old-space-size=112');
+  for (const args of [[], ['etcd'], ['--name', 'gateway'], ['etcd', '-name=a']]) assert.ok(hasFloor(args), `${args}`);
+  for (const command of ['grpc-proxy', 'gateway', 'dashboard', 'playground', 'recover', 'backup', '--version'])
+    assert.deepEqual([hasFloor([command]), hasFloor(['etcd', command])], [false, false], command);
+});
+
 test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {
   assert.equal(optionsOfV8(['--memory-limit=128MiB'])[1], optionsOfV8([])[1]);
   assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /max-old-space/);

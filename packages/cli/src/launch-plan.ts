@@ -24,9 +24,10 @@ const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'he
 /**
  * V8 counts new buffers as growth of its heap, and would collect a small heap after each 8 MB of values. While the
  * heap is smaller than this option's size, V8 collects only after each 64 MiB of buffers. All members get the same
- * size, because V8 rejects code that it has compiled with another size.
+ * size, because V8 rejects code that it has compiled with another size. Other commands do not get the option, because
+ * they have no guard that keeps this much garbage within a memory limit.
  */
-export const collectionFloorOption = '--initial-old-space-size=112';
+const collectionFloorOption = '--initial-old-space-size=112';
 
 /** The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. */
 const guardOptions = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
@@ -39,7 +40,9 @@ exec { $ARGV[0] } @ARGV or die "quorate: cannot run $ARGV[0]: $!\\n"`;
 
 /** All launchers follow this plan. @param args the arguments of the command `quorate` */
 export function planLaunch(args: readonly string[], env: Environment, versions: Environment): LaunchPlan {
-  const isPlain = plainCommands.includes(args[args[0] === 'etcd' ? 1 : 0] ?? '');
+  const command = args[args[0] === 'etcd' ? 1 : 0] ?? '';
+  const isPlain = plainCommands.includes(command);
+  const isMember = command === '' || command.startsWith('-');
   const folders = env.NOTIFY_SOCKET && !isPlain ? (env.PATH?.split(delimiter) ?? []) : [];
   const perl = folders.map((folder) => join(folder, 'perl')).find(existsSync);
   const wrapper = perl === undefined ? [] : [perl, '-e', openNotifySocket, '--'];
@@ -57,7 +60,7 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
     ...(has(/--max[-_]old[-_]space[-_]size/) ? [] : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
-    collectionFloorOption,
+    ...(isMember ? [collectionFloorOption] : []),
     ...(closesDebugger ? ['--disable-sigusr1'] : []),
     ...(Number.isFinite(memoryLimitBytes) ? guardOptions : []),
     ...own,
