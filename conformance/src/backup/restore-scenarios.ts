@@ -62,8 +62,11 @@ async function followProductionPage(site: BackupSite): Promise<void> {
   await write(first, 'not saved');
   await killAll(cluster);
   const page = new Page('production');
+  // The site's directory stands for the working directory of the backup's machine, and for root's home on `m1`.
   const inSite = (word: string) =>
-    word.replace(/=restored$/, `=${site.directory}/restored`).replace('https://10.0.0.1:2380', first.peerUrl);
+    word
+      .replace(/=(\/root\/)?restored$/, `=${site.directory}/restored`)
+      .replace('https://10.0.0.1:2380', first.peerUrl);
   const words = `${page.inline('backup restore')} ${page.inline('--name=m1')}`.split(' ').slice(2);
   await site.target.run(...words.filter((word) => !word.startsWith('--from=')).map(inSite));
   for (const machine of cluster) machine.kind = 'quorate';
