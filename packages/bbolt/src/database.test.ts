@@ -189,6 +189,24 @@ test('a commit reports the time of the disk apart from its other work', async ()
   assert.deepEqual(database.commitTimes, { rebalanceMs: 0, spillMs: 0, writeMs: 22 });
 });
 
+test('the borrowed chunks of an image have the same bytes, and share one buffer', async () => {
+  const database = await open(new MemoryDisk());
+  const transaction = begin(database, 'a');
+  transaction.bucket(name)?.put(
+    latin1ToBytes('long'),
+    new Uint8Array(7_000_000).map((_, i) => i % 251),
+  );
+  await transaction.commit();
+  const image = database.image();
+  const [copies, buffers] = [[] as Uint8Array[], new Set<ArrayBufferLike>()];
+  for await (const chunk of image.borrowedChunks()) {
+    // The first chunk has the meta pages, which are not read from the file.
+    if (copies.push(new Uint8Array(chunk)) > 1) buffers.add(chunk.buffer);
+  }
+  assert.deepEqual([copies.length, buffers.size], [5, 1]);
+  assert.ok(Buffer.concat(copies).equals(await buffer(image.chunks())));
+});
+
 test('an image has its commit in chunks of any size, until it is closed or the file is cut', async () => {
   const disk = await diskWith(samplePages());
   const database = await open(disk);

@@ -1,4 +1,4 @@
-import { allocateUnsafe, type DiskFile } from '@quorate/base';
+import { allocateUnsafe, BufferPool, type DiskFile } from '@quorate/base';
 import { encodeMetaPages } from './compact.ts';
 import { bboltError } from './errors.ts';
 import type { ReadTransaction } from './read-transaction.ts';
@@ -40,14 +40,31 @@ export class DatabaseImage {
    * Yields the image from its beginning. Each chunk is new and belongs to the receiver.
    * @throws CodedError bbolt/transaction-over, bbolt/corrupt
    */
-  async *chunks(chunkBytes: number = chunkBytesDefault): AsyncGenerator<Uint8Array, void, undefined> {
+  chunks(chunkBytes: number = chunkBytesDefault): AsyncGenerator<Uint8Array, void, undefined> {
+    return this.read(chunkBytes, allocateUnsafe);
+  }
+
+  /**
+   * Yields the same bytes as {@link chunks}, but each chunk is valid only until the next one is requested. With new
+   * chunks, up to 64 MiB of them wait for V8's next collection.
+   * @throws CodedError bbolt/transaction-over, bbolt/corrupt
+   */
+  borrowedChunks(): AsyncGenerator<Uint8Array, void, undefined> {
+    const pool = new BufferPool(Number.POSITIVE_INFINITY);
+    return this.read(chunkBytesDefault, (size) => pool.lend(size).subarray(0, size));
+  }
+
+  private async *read(
+    chunkBytes: number,
+    allocate: (size: number) => Uint8Array,
+  ): AsyncGenerator<Uint8Array, void, undefined> {
     const { meta } = this.transaction;
     const { pageSize } = meta;
     yield encodeMetaPages(meta);
     const readBytes = Math.ceil(chunkBytes / pageSize) * pageSize;
     for (let position = 2 * pageSize; position < this.sizeBytes; position += readBytes) {
       this.checkOpen();
-      const slots = allocateUnsafe(Math.min(readBytes, this.sizeBytes - position));
+      const slots = allocate(Math.min(readBytes, this.sizeBytes - position));
       const count = await this.file.read(slots, position);
       // The pages of a closed image may have changed.
       this.checkOpen();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors, etcdserverpb } from '@quorate/api';
-import { concatBytes } from '@quorate/base';
+import { copyBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { StreamCall } from '@quorate/transport';
 import { SnapshotStreams } from './snapshot-streams.ts';
@@ -19,8 +19,9 @@ class SlowCall {
   private cancel = () => {};
 
   readonly call = {
-    writeChunks: (chunks: readonly Uint8Array[]) => {
-      const message = concatBytes(chunks);
+    write: (borrowed: Uint8Array) => {
+      const message = copyBytes(borrowed);
+
       this.messages.push(etcdserverpb.SnapshotResponse.decode(message));
       this.queued += message.length;
       return this.queued <= 256 * kibibyte;

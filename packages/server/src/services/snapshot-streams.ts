@@ -1,11 +1,12 @@
-import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
-import { allocateUnsafe, type Clock, copyBytes } from '@quorate/base';
+import { etcdserverpb, GrpcStatus } from '@quorate/api';
+import { BufferPool, type Clock } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { failCall } from '../calls/responses.ts';
 import type { Digest } from '../contracts/member-deps.ts';
-import { fieldLength } from './header-bytes.ts';
+
+const { SnapshotResponse } = etcdserverpb;
 
 export interface SnapshotStreamsDeps {
   readonly clock: Clock;
@@ -63,16 +64,17 @@ export class SnapshotStreams {
   }
 
   private async sendAll(call: StreamCall, snapshot: BackendSnapshot): Promise<void> {
-    const versionField = encodePart({ version: this.deps.storageVersion() });
+    const version = this.deps.storageVersion();
     const digest = this.deps.sha256();
+    const pool = new BufferPool(2 * chunkBytes);
     let remaining = snapshot.sizeBytes;
     const send = async (blob: Uint8Array): Promise<boolean> => {
-      // The blob is sent as it was read; only the fields around it are encoded.
-      const remainingField = encodePart({ remainingBytes: remaining });
-      const tag = allocateUnsafe(fieldLength(blob.length) - blob.length);
-      tag[0] = 0x1a;
-      writeVarint(blob.length, tag, 1);
-      const canWrite = call.writeChunks([remainingField, tag, blob, versionField]) || (await this.waitForDrain(call));
+      const response = SnapshotResponse.create({ remainingBytes: remaining, blob, version });
+      const buffer = pool.lend(SnapshotResponse.byteLength(response));
+      const message = buffer.subarray(0, SnapshotResponse.write(response, buffer, 0));
+
+      const canWrite = call.write(message) || (await this.waitForDrain(call));
+
       return canWrite && !call.cancelled;
     };
     for await (const chunk of snapshot.chunks()) {
@@ -83,7 +85,7 @@ export class SnapshotStreams {
         if (!(await send(blob))) return;
       }
     }
-    if (await send(copyBytes(digest.finish()))) call.end();
+    if (await send(digest.finish())) call.end();
   }
 
   /**
@@ -106,9 +108,4 @@ export class SnapshotStreams {
       call.onCancel(resume);
     });
   }
-}
-
-/** Encodes some fields of a message. The parts of a message are sent in the order of their fields. */
-function encodePart(fields: Partial<etcdserverpb.SnapshotResponse>): Uint8Array {
-  return copyBytes(etcdserverpb.SnapshotResponse.encode(etcdserverpb.SnapshotResponse.create(fields)));
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { buffer } from 'node:stream/consumers';
+
 import { mock, test } from 'node:test';
 import {
   crc32c,
@@ -208,12 +208,15 @@ for (const [index, options] of optionSets.entries()) {
 
 /** Writes a snapshot to a file of this disk, and closes the snapshot. */
 async function saveImage(snapshot: Awaited<ReturnType<Backend['snapshot']>>, disk: Disk, name: string): Promise<void> {
-  const image = await buffer(snapshot.chunks());
-  snapshot.close();
-  assert.equal(image.length, snapshot.sizeBytes);
   const file = await disk.open(name, { write: true, create: true });
-  await file.write([image], 0);
+  let length = 0;
+  for await (const chunk of snapshot.chunks()) {
+    await file.write([chunk], length);
+    length += chunk.length;
+  }
+  snapshot.close();
   await file.close();
+  assert.equal(length, snapshot.sizeBytes);
 }
 
 /**

@@ -67,8 +67,8 @@ export interface BackendSnapshot {
   readonly consistentIndex: number;
   readonly consistentTerm: number;
   /**
-   * Yields the image from its beginning; call it once. Each chunk belongs to the receiver. The file is read
-   * asynchronously, in chunks.
+   * Yields the image from its beginning; call it once. The file is read asynchronously, in chunks. A chunk may be
+   * overwritten once the next chunk is requested.
    */
   chunks(): AsyncIterable<Uint8Array>;
   /** Allows the database to reuse the pages. Call it also after the last chunk. A second call does nothing. */

@@ -550,7 +550,7 @@ class BboltBackend implements Backend {
       sizeBytes: image.sizeBytes,
       consistentIndex,
       consistentTerm,
-      chunks: () => image.chunks(),
+      chunks: () => image.borrowedChunks(),
       close: () => {
         image.close();
         if (!isClosed) this.metrics.snapshotSeconds.observe((this.clock.nowMs() - startMs) / 1000);

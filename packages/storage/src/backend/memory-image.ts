@@ -28,7 +28,7 @@ export async function imageOf(
     sizeBytes: image.sizeBytes,
     consistentIndex,
     consistentTerm,
-    chunks: () => image.chunks(),
+    chunks: () => image.borrowedChunks(),
     close: () => image.close(),
   };
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { buffer } from 'node:stream/consumers';
+
 import { test } from 'node:test';
 import { crc32c, latin1FromBytes, latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
@@ -101,7 +101,10 @@ test('reads agree with plain maps before, during and after a commit, in a file a
       if (round % 8 === 7) await backend.defragment();
     }
     backend.setConsistentIndex(7, 3);
-    await deps.disk.put('/image', await buffer((await backend.snapshot()).chunks()));
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of (await backend.snapshot()).chunks()) chunks.push(new Uint8Array(chunk));
+    await deps.disk.put('/image', Buffer.concat(chunks));
+
     const loaded = await loadMemoryBackend(deps, deps.disk, '/image');
     model.assertSame(loaded);
     assert.deepEqual(
