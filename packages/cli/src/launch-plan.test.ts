@@ -55,6 +55,16 @@ test('only a member lets its heap grow before the first collection, because othe
     assert.deepEqual([hasFloor([command]), hasFloor(['etcd', command])], [false, false], command);
 });
 
+test('the backup job gets a small young generation where V8 would let it grow, and other backup commands do not', {
+  skip: containerLimitBytes() < 2 ** 30 && 'this container is small',
+}, () => {
+  const options = (args: string[], node: string, env = {}) => planLaunch(args, env, { node }).nodeOptions;
+  assert.deepEqual(options(['backup', 'run', '--to=a'], '24.1.0'), ['--max-semi-space-size=8']);
+  assert.deepEqual(options(['backup', 'run', '--to=a'], '22.1.0'), []);
+  assert.deepEqual(options(['backup', 'list', '--from=a'], '24.1.0'), []);
+  assert.deepEqual(options(['backup', 'run'], '24.1.0', { NODE_OPTIONS: '--max-semi-space-size=32' }), []);
+});
+
 test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {
   assert.equal(optionsOfV8(['--memory-limit=128MiB'])[1], optionsOfV8([])[1]);
   assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /max-old-space/);

@@ -29,6 +29,9 @@ const plainCommands = ['ctl', 'etcdctl', 'utl', 'etcdutl', 'backup', 'cert', 'he
  */
 const collectionFloorOption = '--initial-old-space-size=112';
 
+/** The backup job reaches this size during its first snapshot. V8 would double it again with later snapshots. */
+const backupJobOption = '--max-semi-space-size=8';
+
 /** The guard of the heap calls the collector, and must not count buffers that a collection has already found dead. */
 const guardOptions = ['--expose-gc', '--no-concurrent-array-buffer-sweeping'];
 
@@ -48,14 +51,19 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const wrapper = perl === undefined ? [] : [perl, '-e', openNotifySocket, '--'];
   const own = env.QUORATE_NODE_OPTIONS?.split(/\s+/).filter(Boolean) ?? [];
   if (versions.bun !== undefined || versions.deno !== undefined) return { nodeOptions: [], variables: {}, wrapper };
-  if (isPlain) return { nodeOptions: own, variables: {}, wrapper };
+  const has = (pattern: RegExp) => hasNodeOption(pattern, { env, execArgv: [] });
+  const [major = 0, minor = 0] = versions.node?.split('.').map(Number) ?? [];
+  if (isPlain) {
+    const isJob = command === 'backup' && args.includes('run');
+    const limitsJob = isJob && hasLargeYoungGeneration(major) && !has(/--max[-_]semi[-_]space[-_]size/);
+    return { nodeOptions: [...(limitsJob ? [backupJobOption] : []), ...own], variables: {}, wrapper };
+  }
   const givenBytes = givenLimitBytes(args, env);
   const containerBytes = containerLimitBytes();
   const memoryLimitBytes = Math.min(givenBytes, containerBytes);
   const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
-  const has = (pattern: RegExp) => hasNodeOption(pattern, { env, execArgv: [] });
   // Without this option, a signal can open the debugger before the first script runs.
-  const [major = 0, minor = 0] = versions.node?.split('.').map(Number) ?? [];
+
   const closesDebugger = (major > 23 || (major === 22 && minor >= 14)) && !has(debuggerOptions);
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
@@ -71,6 +79,11 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   if (Number.isFinite(givenBytes) || memoryLimitBytes <= 1024 * mebibyte)
     variables.MALLOC_MMAP_THRESHOLD_ = env.MALLOC_MMAP_THRESHOLD_ || '32768';
   return { nodeOptions, variables, wrapper };
+}
+
+/** Older versions of Node.js, and machines or containers with less memory, keep the young generation small anyway. */
+function hasLargeYoungGeneration(nodeMajor: number): boolean {
+  return nodeMajor >= 24 && Math.min(containerLimitBytes(), totalmem()) >= 1024 * mebibyte;
 }
 
 /**
