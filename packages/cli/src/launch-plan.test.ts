@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
+import { run, scratchDir } from '@quorate/harness';
 import { containerLimitBytes } from 'quorate/parts';
 import { planLaunch } from './launch-plan.ts';
 
@@ -55,14 +55,20 @@ test('only a member lets its heap grow before the first collection, because othe
     assert.deepEqual([hasFloor([command]), hasFloor(['etcd', command])], [false, false], command);
 });
 
-test('the backup job gets a small young generation where V8 would let it grow, and other backup commands do not', {
-  skip: containerLimitBytes() < 2 ** 30 && 'this container is small',
-}, () => {
-  const options = (args: string[], node: string, env = {}) => planLaunch(args, env, { node }).nodeOptions;
-  assert.deepEqual(options(['backup', 'run', '--to=a'], '24.1.0'), ['--max-semi-space-size=8']);
-  assert.deepEqual(options(['backup', 'run', '--to=a'], '22.1.0'), []);
-  assert.deepEqual(options(['backup', 'list', '--from=a'], '24.1.0'), []);
-  assert.deepEqual(options(['backup', 'run'], '24.1.0', { NODE_OPTIONS: '--max-semi-space-size=32' }), []);
+test('the backup job gets a small young generation where V8 would let it grow, unless it has inherited a descriptor', {
+  skip: (process.platform !== 'linux' || containerLimitBytes() < 2 ** 30) && 'this needs Linux and 1 GiB',
+}, async () => {
+  const script = `const { planLaunch } = await import(${JSON.stringify(new URL('./launch-plan.js', import.meta.url))});
+    const options = (command, node, env = {}) => planLaunch(['backup', command], env, { node }).nodeOptions;
+    const own = { NODE_OPTIONS: '--max-semi-space-size=32' };
+    const plans = [options('run', '24.1.0'), options('run', '22.1.0'), options('list', '24.1.0')];
+    console.log(plans.concat(options('run', '24.1.0', own)).flat().join());`;
+  const optionsWith = async (redirection: string) => {
+    const line = `: | "$0" --input-type=module --eval "$1" ${redirection}`;
+    return (await run('sh', ['-c', line, process.execPath, script])).stdout;
+  };
+  const outputs = await Promise.all(['', '9<"$0"', '3<&0', '4</'].map(optionsWith));
+  assert.deepEqual(outputs, ['--max-semi-space-size=8\n', '\n', '\n', '\n']);
 });
 
 test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {

@@ -3,6 +3,7 @@ import { totalmem } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { attempt } from '@quorate/base';
 import { containerLimitBytes, memoryBudgetOf, readSize } from 'quorate/parts';
+import { mayLoseDescriptors } from './inherited-descriptors.ts';
 import { debuggerOptions, hasNodeOption } from './signal-policy.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -55,7 +56,10 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const [major = 0, minor = 0] = versions.node?.split('.').map(Number) ?? [];
   if (isPlain) {
     const isJob = command === 'backup' && args.includes('run');
-    const limitsJob = isJob && hasLargeYoungGeneration(major) && !has(/--max[-_]semi[-_]space[-_]size/);
+    const needsLimit = isJob && hasLargeYoungGeneration(major) && !has(/--max[-_]semi[-_]space[-_]size/);
+    // The option only saves memory. That is not worth a relaunch that loses a descriptor, such as the lock of `flock`.
+    const limitsJob = needsLimit && !mayLoseDescriptors();
+
     return { nodeOptions: [...(limitsJob ? [backupJobOption] : []), ...own], variables: {}, wrapper };
   }
   const givenBytes = givenLimitBytes(args, env);
