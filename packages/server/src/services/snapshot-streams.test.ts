@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors, etcdserverpb } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
+import { concatBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { StreamCall } from '@quorate/transport';
 import { SnapshotStreams } from './snapshot-streams.ts';
 
 const kibibyte = 1024;
-const chunk = 256 * kibibyte;
 
 /** A client that reads only when the test calls `read`. Its stream accepts 256 KiB before it reports a full buffer. */
 class SlowCall {
@@ -15,15 +14,15 @@ class SlowCall {
   queued = 0;
   cancelled = false;
   ended: string | undefined;
+  private readonly unread: { chunks: readonly Uint8Array[]; onSent: (() => void) | undefined }[] = [];
   private drain = () => {};
   private cancel = () => {};
 
   readonly call = {
-    write: (borrowed: Uint8Array) => {
-      const message = copyBytes(borrowed);
+    writeChunks: (chunks: readonly Uint8Array[], onSent?: () => void) => {
+      this.unread.push({ chunks, onSent });
+      for (const { length } of chunks) this.queued += length;
 
-      this.messages.push(etcdserverpb.SnapshotResponse.decode(message));
-      this.queued += message.length;
       return this.queued <= 256 * kibibyte;
     },
     onDrain: (callback: () => void) => {
@@ -45,6 +44,10 @@ class SlowCall {
   }
 
   read(): void {
+    for (const { chunks, onSent } of this.unread.splice(0)) {
+      this.messages.push(etcdserverpb.SnapshotResponse.decode(concatBytes(chunks)));
+      onSent?.();
+    }
     this.queued = 0;
     this.drain();
   }
@@ -55,7 +58,7 @@ class SlowCall {
   }
 }
 
-function start(chunks: number, streamsMax = 8) {
+function start(chunks: number, streamsMax = 8, chunk = 256 * kibibyte) {
   const clock = new ManualClock({ turns: 'automatic' });
   const counts = { read: 0, open: 0 };
   const streams = new SnapshotStreams(
@@ -68,9 +71,10 @@ function start(chunks: number, streamsMax = 8) {
           consistentIndex: 1,
           consistentTerm: 1,
           chunks: async function* () {
+            const reused = new Uint8Array(chunk);
             for (let i = 0; i < chunks; i++) {
               counts.read++;
-              yield new Uint8Array(chunk).fill(i);
+              yield reused.fill(i);
             }
           },
           close: () => {
@@ -110,11 +114,26 @@ test('a client receives the database in order, and then its digest', async () =>
     await clock.settleAsync();
   }
   await sent;
+  slow.read();
   const blobs = slow.messages.map(({ blob }) => blob.length);
   assert.deepEqual(blobs, [...Array.from({ length: 24 }, () => 32 * kibibyte), 32]);
   assert.deepEqual(slow.messages.map(({ remainingBytes }) => Number(remainingBytes)).slice(-3), [32_768, 0, 0]);
   assert.equal(slow.messages[0]?.version, '3.7.0');
   assert.deepEqual([slow.ended, counts.open], ['ok', 0]);
+});
+
+test('no chunk is overwritten before the transport has sent it, although the stream accepts more', async () => {
+  const { streams, clock } = start(3, 8, 64 * kibibyte);
+  const slow = new SlowCall();
+  void streams.send(slow.asCall());
+  while (slow.messages.length < 7) {
+    await clock.settleAsync();
+    slow.read();
+  }
+  assert.deepEqual(
+    slow.messages.map(({ blob }) => blob[0]),
+    [0, 0, 1, 1, 2, 2, 7],
+  );
 });
 
 test('the stream of a client that stalls fails, so that its pages can be reused', async () => {

@@ -1,12 +1,11 @@
-import { etcdserverpb, GrpcStatus } from '@quorate/api';
-import { BufferPool, type Clock } from '@quorate/base';
+import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
+import { allocateUnsafe, type Clock, copyBytes, Deferred } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { failCall } from '../calls/responses.ts';
 import type { Digest } from '../contracts/member-deps.ts';
-
-const { SnapshotResponse } = etcdserverpb;
+import { fieldLength } from './header-bytes.ts';
 
 export interface SnapshotStreamsDeps {
   readonly clock: Clock;
@@ -64,35 +63,38 @@ export class SnapshotStreams {
   }
 
   private async sendAll(call: StreamCall, snapshot: BackendSnapshot): Promise<void> {
-    const version = this.deps.storageVersion();
+    const versionField = encodePart({ version: this.deps.storageVersion() });
     const digest = this.deps.sha256();
-    const pool = new BufferPool(2 * chunkBytes);
     let remaining = snapshot.sizeBytes;
-    const send = async (blob: Uint8Array): Promise<boolean> => {
-      const response = SnapshotResponse.create({ remainingBytes: remaining, blob, version });
-      const buffer = pool.lend(SnapshotResponse.byteLength(response));
-      const message = buffer.subarray(0, SnapshotResponse.write(response, buffer, 0));
-
-      const canWrite = call.write(message) || (await this.waitForDrain(call));
-
-      return canWrite && !call.cancelled;
+    const send = async (blob: Uint8Array, onSent?: () => void): Promise<boolean> => {
+      // The blob is sent as it was read; only the fields around it are encoded.
+      const remainingField = encodePart({ remainingBytes: remaining });
+      const tag = allocateUnsafe(fieldLength(blob.length) - blob.length);
+      tag[0] = 0x1a;
+      writeVarint(blob.length, tag, 1);
+      const canWrite = call.writeChunks([remainingField, tag, blob, versionField], onSent);
+      return canWrite ? !call.cancelled : this.waitForReader(call, (resume) => call.onDrain(resume));
     };
     for await (const chunk of snapshot.chunks()) {
       digest.update(chunk);
+      const sent = new Deferred();
+
       for (let start = 0; start < chunk.length; start += chunkBytes) {
         const blob = chunk.subarray(start, start + chunkBytes);
         remaining -= blob.length;
-        if (!(await send(blob))) return;
+        if (!(await send(blob, start + chunkBytes >= chunk.length ? sent.resolve : undefined))) return;
       }
+      // The next chunk overwrites this one.
+      if (!(await this.waitForReader(call, (resume) => void sent.promise.then(resume)))) return;
     }
-    if (await send(digest.finish())) call.end();
+    if (await send(copyBytes(digest.finish()))) call.end();
   }
 
   /**
-   * Resolves with true when the stream accepts more data, and with false when the call was cancelled. Fails the call
+   * Resolves with true when the event of `subscribe` happens, and with false when the call was cancelled. Fails the call
    * when its client stalls.
    */
-  private waitForDrain(call: StreamCall): Promise<boolean> {
+  private waitForReader(call: StreamCall, subscribe: (resume: () => void) => void): Promise<boolean> {
     const { clock } = this.deps;
     return new Promise((resolve) => {
       const timer = clock.setTimer(this.limits.stallMs, () => {
@@ -104,8 +106,14 @@ export class SnapshotStreams {
         timer.cancel();
         resolve(!call.cancelled);
       };
-      call.onDrain(resume);
+      subscribe(resume);
+
       call.onCancel(resume);
     });
   }
+}
+
+/** Encodes some fields of a message. The parts of a message are sent in the order of their fields. */
+function encodePart(fields: Partial<etcdserverpb.SnapshotResponse>): Uint8Array {
+  return copyBytes(etcdserverpb.SnapshotResponse.encode(etcdserverpb.SnapshotResponse.create(fields)));
 }

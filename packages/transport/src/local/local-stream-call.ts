@@ -80,8 +80,10 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
     );
   }
 
-  writeChunks(chunks: readonly Uint8Array[]): boolean {
-    return this.send(concatBytes(chunks));
+  writeChunks(chunks: readonly Uint8Array[], onSent?: () => void): boolean {
+    const canWrite = this.send(concatBytes(chunks));
+    onSent?.();
+    return canWrite;
   }
 
   writeSource(source: ByteSource): boolean {

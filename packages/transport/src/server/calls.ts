@@ -86,8 +86,12 @@ export interface StreamCall extends Call {
    * part is copied, and a large body is kept until it is sent.
    */
   writeShared(head: Uint8Array, body: Uint8Array): boolean;
-  /** Does the same for a message in chunks that the transport owns from then on. */
-  writeChunks(chunks: readonly Uint8Array[]): boolean;
+  /**
+   * Does the same for a message in chunks that the transport owns from then on.
+   * @param onSent is called when the memory of these and all earlier chunks can be used again. The handler writes
+   * nothing until then. It may never be called if the call or its connection ends before.
+   */
+  writeChunks(chunks: readonly Uint8Array[], onSent?: () => void): boolean;
   /** Sends a message like {@link UnaryCall.replySource}. The handler writes nothing until the source is closed. */
   writeSource?(source: ByteSource): boolean;
   /** Returns what `write` would return now. If it is false, the callback of `onDrain` runs later. */

@@ -58,6 +58,15 @@ describe('a client that compresses its requests', () => {
     assert.equal(bodies(harness), '0000000000', 'there is nothing to compress');
   });
 
+  test('keeps the chunks of a stream until they are compressed', () => {
+    const { harness, slow, calls } = start();
+    harness.feed(headersFrame(1, gzipHeaders('/t.T/Stream')));
+    const chunk = Uint8Array.of(9, 1);
+    calls[0]?.writeChunks([chunk], () => chunk.fill(0));
+    slow[0]?.();
+    assert.deepEqual([bodies(harness), chunk[0]], ['01000000037a0901', 0]);
+  });
+
   test('waits while the responses in compression exceed the limit', () => {
     const { harness, slow } = start();
     sendRequest(harness, 1, new Uint8Array(6000).fill(9));

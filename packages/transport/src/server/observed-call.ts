@@ -162,9 +162,9 @@ export class ObservedStreamCall extends ObservedCall<StreamCall> implements Stre
     return this.inner.writeShared(head, body);
   }
 
-  writeChunks(chunks: readonly Uint8Array[]): boolean {
+  writeChunks(chunks: readonly Uint8Array[], onSent?: () => void): boolean {
     this.sentAll(chunks);
-    return this.inner.writeChunks(chunks);
+    return this.inner.writeChunks(chunks, onSent);
   }
 
   writeSource(source: ByteSource): boolean {

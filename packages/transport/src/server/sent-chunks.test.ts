@@ -54,6 +54,27 @@ test('it is not used again after the client has cancelled the call', () => {
   assert.equal(sent, 0);
 });
 
+test('the memory of all messages of a stream can be used again when the system has taken over the last one', () => {
+  const harness = new ServerHarness();
+  const chunks = [1, 2, 3].map((value) => new Uint8Array(30_000).fill(value));
+  const expected = concatBytes(chunks.map((chunk) => message(chunk)));
+  const overwrite = () => {
+    for (const chunk of chunks) chunk.fill(9);
+  };
+  harness.server.registerStream('/t.T/Chunks', (call) => {
+    for (const chunk of chunks) call.writeChunks([chunk], chunk === chunks[2] ? overwrite : undefined);
+  });
+  harness.connect();
+  harness.feed(unaryRequest(1, '/t.T/Chunks'));
+  const first = dataOf(harness);
+  harness.stream.drains = false;
+  openWindows(harness);
+  const second = dataOf(harness);
+  assert.equal(chunks[0]?.[0], 1, 'the last write is pending');
+  harness.stream.finishWrite();
+  assert.deepEqual([chunks[0]?.[0], concatBytes([first, second])], [9, expected]);
+});
+
 test('a local call copies the response first', async () => {
   const { harness, chunks } = start();
   const expected = concatBytes(chunks);

@@ -79,14 +79,16 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     return this.hasCapacity();
   }
 
-  writeChunks(chunks: readonly Uint8Array[]): boolean {
+  writeChunks(chunks: readonly Uint8Array[], onSent?: () => void): boolean {
     if (this.finished || this.isEnding) return true;
     let length = 0;
     for (const chunk of chunks) length += chunk.length;
     if (this.refusesLength(length)) return true;
     this.beforeMessage(length);
     if (this.compressed !== null) this.compressed.write(chunks);
-    else this.connection.sender.sendOwnedMessage(this, chunks);
+    else this.connection.sender.sendOwnedMessage(this, chunks, false, onSent);
+    if (onSent !== undefined) this.compressed?.whenSent(onSent);
+
     return this.hasCapacity();
   }
 

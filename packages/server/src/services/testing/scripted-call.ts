@@ -175,8 +175,10 @@ export class ScriptedCall<Request = object, Response = object> implements UnaryC
     return this.writeChunks([head, body]);
   }
 
-  writeChunks(chunks: readonly Uint8Array[]): boolean {
+  writeChunks(chunks: readonly Uint8Array[], onSent?: () => void): boolean {
     if (this.status === 'open') this.responses.push(this.method.response.decode(copyBytes(concatBytes(chunks))));
+    onSent?.();
+
     return this.hasCapacity();
   }
 
