@@ -67,8 +67,9 @@ test('the backup job gets a small young generation where V8 would let it grow, u
     const line = `: | "$0" --input-type=module --eval "$1" ${redirection}`;
     return (await run('sh', ['-c', line, process.execPath, script])).stdout;
   };
-  const outputs = await Promise.all(['', '9<"$0"', '3<&0', '4</'].map(optionsWith));
-  assert.deepEqual(outputs, ['--max-semi-space-size=8\n', '\n', '\n', '\n']);
+  assert.equal(await optionsWith(''), '--max-semi-space-size=8\n');
+  for (const inherited of ['9<"$0"', '3<&0', '3<&0 8<&0', '3>&1', '4</', '5</dev/zero'])
+    assert.equal(await optionsWith(inherited), '\n', inherited);
 });
 
 test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OPTIONS moves it', () => {
