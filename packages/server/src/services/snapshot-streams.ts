@@ -91,8 +91,8 @@ export class SnapshotStreams {
   }
 
   /**
-   * Resolves with true when the event of `subscribe` happens, and with false when the call was cancelled. Fails the call
-   * when its client stalls.
+   * Resolves with true when the event of `subscribe` happens, and with false when the call was cancelled. Fails the
+   * call when its client stalls.
    */
   private waitForReader(call: StreamCall, subscribe: (resume: () => void) => void): Promise<boolean> {
     const { clock } = this.deps;
