@@ -19,6 +19,16 @@ FAIL`;
   assert.doesNotMatch(readOutcome('TestPut', output, 1).output, /starting server/);
 });
 
+test('the report of a failed subtest is not pushed out by a later subtest that passes', () => {
+  const output = `=== RUN   TestPut/TLS
+    put_test.go:12: the cause
+=== RUN   TestPut/NoTLS
+${'    put_test.go:9: progress\n'.repeat(100)}--- FAIL: TestPut (3.10s)
+    --- FAIL: TestPut/TLS (2.00s)
+    --- PASS: TestPut/NoTLS (1.00s)`;
+  assert.match(readOutcome('TestPut', output, 1).output, /^ +put_test.go:12: the cause\n--- FAIL: TestPut /);
+});
+
 test('a test that fails outside its subtests has failed', () => {
   const output = '--- FAIL: TestPut (3.10s)\n    --- PASS: TestPut/NoTLS (1.00s)\nFAIL';
   assert.deepEqual(resultsOf('TestPut', output, 1), { 'TestPut/NoTLS': 'passed', TestPut: 'failed' });

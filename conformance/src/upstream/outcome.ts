@@ -30,14 +30,21 @@ export function readOutcome(test: string, output: string, exit: number | string)
   const results = new Map([...all].filter(([name]) => !names.some((other) => other.startsWith(`${name}/`))));
   // The test itself has failed when all its subtests have passed.
   if (all.get(test) === 'failed' && ![...results.values()].includes('failed')) results.set(test, 'failed');
-  return { results, output: failureText(output) };
+  return { results, output: failureText(output, all) };
 }
 
-/** Returns the lines of test files (`file_test.go:12: …`) with their details, without the log of the framework. */
-function failureText(output: string): string {
-  const lines = output.split('\n').filter((line) => !/^\s*(logger\.go|testing\.go):\d+: /.test(line));
-  return lines
-    .filter((line) => line.trim() !== '' && !/^\s*=== (RUN|PAUSE|CONT|NAME) /.test(line))
-    .slice(-60)
-    .join('\n');
+/**
+ * Returns the lines of test files (`file_test.go:12: …`) with their details, without the log of the framework. It
+ * leaves out the lines of subtests that have passed, which would push those of a failure out of the report.
+ */
+function failureText(output: string, results: ReadonlyMap<string, Result>): string {
+  const kept: string[] = [];
+  let hasPassed = false;
+  for (const line of output.split('\n')) {
+    const name = /^\s*=== (?:RUN|PAUSE|CONT|NAME) +(\S*)/.exec(line)?.[1];
+    if (name !== undefined) hasPassed = results.get(name) === 'passed';
+    else if (/^--- (PASS|FAIL|SKIP): /.test(line)) hasPassed = false;
+    if (name === undefined && !hasPassed && line.trim() !== '' && !/^\s*logger\.go:\d+: /.test(line)) kept.push(line);
+  }
+  return kept.slice(-60).join('\n');
 }
