@@ -31,8 +31,8 @@ const blockedMsMax = 2500;
 interface Job {
   readonly revision: number;
   /**
-   * Holds the previous compacted revision. It is undefined when the previous compaction is unfinished, and this one
-   * then computes no hash.
+   * Holds the previous compacted revision. If the previous compaction does not end before this one starts, it is
+   * undefined, and this compaction computes no hash.
    */
   readonly hashFrom: number | undefined;
   readonly done: Deferred;
@@ -89,8 +89,8 @@ export class Compactor {
   }
 
   /**
-   * @param hashFrom the previous compacted revision, if that compaction is finished. Only then this compaction computes
-   * a hash.
+   * @param hashFrom the previous compacted revision, if that compaction is finished or running. Only then this
+   * compaction computes a hash.
    * @returns a promise that resolves when the compaction is on disk or {@link stop} has ended it
    */
   schedule(revision: number, hashFrom?: number): Promise<void> {
@@ -99,6 +99,11 @@ export class Compactor {
     if (this.last === undefined) void this.run();
     this.last = job;
     return job.done.promise;
+  }
+
+  /** Tells whether the newest compaction has started, so that the next one cannot join its run. */
+  get runsNewest(): boolean {
+    return this.last !== undefined && this.queue.length === 0;
   }
 
   /** Resolves when everything compacted so far is deleted and committed, or when {@link stop} has ended the work. */
@@ -254,7 +259,7 @@ export class Compactor {
   private async hashJobs(jobs: readonly Job[], work: LongWork): Promise<CompactionHash[]> {
     const hashes: CompactionHash[] = [];
     for (const { revision, hashFrom } of jobs) {
-      if (hashFrom === undefined || this.stopped) continue;
+      if (hashFrom === undefined || this.stopped || this.postponed !== undefined) continue;
       const hash = await hashForCompaction(this.store, revision, hashFrom, work);
       if (hash !== undefined) hashes.push({ ...hash, compactRevision: hashFrom, hashRevision: revision });
     }

@@ -77,7 +77,7 @@ test('a compaction stores the hash of its revision together with the previous co
   assert.equal(typeof restarted === 'object' && restarted.compactRevision, 8, 'lost on restart');
 });
 
-test('a compaction that follows an unfinished one stores no hash', async () => {
+test('a compaction that follows one that has not started stores no hash', async () => {
   const machine = await TestMachine.open(new NodeClock());
   const { store } = machine;
   for (let i = 0; i < 10; i++) machine.put('key', 'value');
@@ -87,6 +87,26 @@ test('a compaction that follows an unfinished one stores no hash', async () => {
   assert.deepEqual(await hashKeys(store, 5), before);
   const second = await hashKeys(store, 7);
   assert.equal(typeof second === 'object' && second.compactRevision, 7);
+});
+
+test('a compaction that arrives during another one stores the hash of a member that has finished the other', async (t) => {
+  for (const value of ['short', 'long'.repeat(2000)]) {
+    const [fast, slow] = [await TestMachine.open(new NodeClock()), await TestMachine.open(new NodeClock())];
+    for (const machine of [fast, slow])
+      for (let i = 1; i <= 40; i++)
+        machine.txn({ success: [i % 10 === 0 ? deleteOp('a') : putOp('ab'[i % 2] ?? '', value)] });
+    for (const revision of [11, 21]) await compact(fast, revision);
+    // The second request arrives while the first compaction deletes its records.
+    const remove = slow.backend.deleteRevision.bind(slow.backend);
+    t.mock.method(slow.backend, 'deleteRevision', (...args: Parameters<typeof remove>) => {
+      if (slow.store.compactRevision === 11) slow.store.compact(21);
+      remove(...args);
+    });
+    await compact(slow, 11);
+    await slow.store.whenCompacted();
+    assert.equal(slow.store.compactionHashes.find(21)?.compactRevision, 11);
+    assert.deepEqual(await hashKeys(slow.store, 21), await hashKeys(fast.store, 21));
+  }
 });
 
 test('when a delete at the revision leaves no keys, members with and without the compaction report both hashes', async () => {

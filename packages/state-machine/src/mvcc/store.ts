@@ -528,7 +528,8 @@ export class MvccStore implements History, StoreState {
     if (revision <= this.compactRevision) return { error: 'ErrGRPCCompacted', physical: this.compactor.whenIdle() };
     if (revision > this.currentRevision) return { error: 'ErrGRPCFutureRev', physical: Promise.resolve() };
     const previousRevision = this.compactRevision;
-    const hashFrom = this.isCompactionFinished() ? previousRevision : undefined;
+    // etcd has often finished a compaction that still runs here. Without the hash, HashKV would differ from etcd's.
+    const hashFrom = this.isCompactionFinished() || this.compactor.runsNewest ? previousRevision : undefined;
     this.compactRevision = revision;
     this.superseded.compact(revision);
     const key = latin1ToBytes(MetaKey.scheduledCompactRevision);
