@@ -1,5 +1,4 @@
 import { readdirSync } from 'node:fs';
-import { percentile } from '@quorate/bench/paced-calls';
 import { readUsage } from '@quorate/bench/process-usage';
 import { run } from '@quorate/harness';
 import type { Service } from './installed-site.ts';
@@ -26,12 +25,19 @@ export class Levels {
     quarters[quarter]?.push(value);
   }
 
-  /** Returns a line with the medians for each figure. A figure is level if it does not grow in the second half. */
+  /**
+   * Returns a line with the means for each figure. A figure is level if it does not grow in the second half. The line
+   * of a figure that grows also has the samples of that half, which tell a leak from one large process.
+   */
   summarize(): { readonly line: string; readonly isLevel: boolean }[] {
     return [...this.samples].map(([figure, quarters]) => {
-      const medians = quarters.map((values) => Math.round(percentile(values, 0.5)));
-      const [, , third = Number.NaN, fourth = Number.NaN] = medians;
-      return { line: `${figure}: ${medians.join(', ')}`, isLevel: fourth <= growthMax * third + slack };
+      // A member's memory is on one of two levels after each restart, and a median would jump between them.
+      const means = quarters.map((values) => Math.round(values.reduce((sum, value) => sum + value, 0) / values.length));
+      const [, , third = Number.NaN, fourth = Number.NaN] = means;
+      const line = `${figure}: ${means.join(', ')}`;
+      if (fourth <= growthMax * third + slack) return { line, isLevel: true };
+      const samples = quarters.slice(2).map((values) => values.map(Math.round).join(' '));
+      return { line: `${line} (samples: ${samples.join(' | ')})`, isLevel: false };
     });
   }
 }
