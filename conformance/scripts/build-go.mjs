@@ -117,7 +117,7 @@ function main() {
   const version = spawnSync('go', ['version'], { encoding: 'utf8' });
   if (version.status !== 0) {
     console.error(
-      `Go is missing: install Go 1.26 or later (https://go.dev/dl/) to build ${stale.map((p) => p.name).join(', ')}. ` +
+      `Go is missing: install Go 1.27 or later (https://go.dev/dl/) to build ${stale.map((p) => p.name).join(', ')}. ` +
         'Suites that need them are skipped until then.',
     );
     return 1;

@@ -1,6 +1,6 @@
 module quorate.dev/conformance/etcd38
 
-go 1.26.0
+go 1.27.0
 
 // The server of this alpha requires the other modules of etcd 3.7. With those modules, the program reports version 3.7.
 // So this file requires the same alpha of every module of etcd.

@@ -18,7 +18,7 @@ export function buildMissingPrograms(report: Report): void {
   const names = missing.join(', ');
   if (onPath('go') === undefined) {
     report.note(
-      `${names}: not built, and Go is not on the PATH. The suites that need them are skipped. Install Go 1.26 or later ` +
+      `${names}: not built, and Go is not on the PATH. The suites that need them are skipped. Install Go 1.27 or later ` +
         '(https://go.dev/dl/) and run this command again, or: npm run build-go -w @quorate/conformance',
     );
     return;
