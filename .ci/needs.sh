@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Installs and builds what the stages of .ci/run need. Each function does nothing if its result is there.
 
-# Node.js 20 loads extra authorities at each of its thousands of starts. Only the steps that use a registry need them.
+# Node.js loads extra authorities at each of its thousands of starts. Only the steps that use a registry need them.
 authorities=${NODE_EXTRA_CA_CERTS-}
 unset NODE_EXTRA_CA_CERTS
 online() (
@@ -36,11 +36,11 @@ need_debian() {
   )
 }
 
-# Puts a major version of Node.js first on the PATH.
+# Puts Node.js 26 first on the PATH.
 need_node() {
-  case $(node --version) in "v$1."*) return ;; esac
-  folder=$PWD/.build/node-$1
-  [ -x "$folder/node_modules/.bin/node" ] || online npm install --silent --no-audit --prefix "$folder" "node@$1"
+  case $(node --version) in v26.*) return ;; esac
+  folder=$PWD/.build/node-26
+  [ -x "$folder/node_modules/.bin/node" ] || online npm install --silent --no-audit --prefix "$folder" node@26
   PATH=$folder/node_modules/.bin:$PATH
 }
 
@@ -49,7 +49,7 @@ is_built=false
 
 # etcd's scenario files for Raft are not part of the repository. Without them, their test is reported as skipped.
 need_build() {
-  need_node 24
+  need_node
   "$is_built" || online node scripts/setup.mjs
   [ ! -d ../shared/raft-testdata ] || export RAFT_TESTDATA="${RAFT_TESTDATA:-$PWD/../shared/raft-testdata}"
 }
@@ -60,7 +60,7 @@ need_etcd() {
   need_debian etcd:etcd-server etcdctl:etcd-client chromium-headless-shell curl openssl strace perl python3 \
     flock:util-linux mkfs.ext4:e2fsprogs script:bsdutils pgrep:procps ip:iproute2 systemd-analyze:systemd busybox lintian
   # The Go of Debian is too old for etcd.
-  need go 'go-nocgo>=1.26'
+  need go 'go-nocgo>=1.27'
   node conformance/scripts/build-go.mjs etcd35 etcd36 etcd37 etcdctl37 etcdutl37 bbolt filecheck twinload honestclient "$@"
   need_build
   export QUORATE_NO_SKIPS=1

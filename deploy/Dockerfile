@@ -1,7 +1,7 @@
 # An image of a member that runs as an ordinary user on a read-only root file system. In the folder of the clone:
 #   docker build --file deploy/Dockerfile --tag quorate .
 #   docker run --read-only --publish 2379:2379 --volume quorate:/var/lib/quorate quorate
-FROM node:24-alpine AS build
+FROM node:26-alpine AS build
 WORKDIR /source
 COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund
@@ -9,7 +9,7 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 RUN npm pack --silent --pack-destination=/tmp && mkdir /quorate && tar -xzf /tmp/quorate-*.tgz -C /quorate --strip-components=1 \
   && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh deploy/fill-cache.sh deploy/health-check.sh /quorate
 
-FROM node:24-alpine
+FROM node:26-alpine
 COPY --from=build /quorate /usr/lib/quorate
 # A new volume gets the owner of its mount point, so the usual data directories of etcd exist too.
 RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \

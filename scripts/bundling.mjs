@@ -75,7 +75,7 @@ export function bundle({ plugins = [], ...options }, imported = []) {
 }
 
 /** @type {import('esbuild').BuildOptions} */
-const forNode = { platform: 'node', mainFields, target: 'node20.19' };
+const forNode = { platform: 'node', mainFields, target: 'node26' };
 
 /**
  * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail
@@ -290,7 +290,7 @@ export const loadServe = () => loadCompiled({ path, tag: 'serve-${digestOf(code)
 export async function bundleQuickFiles() {
   const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
   // Short names save a quarter of the file, which every start reads.
-  const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node20.19' })).code);
+  const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node26' })).code);
   const loader = `import { openCacheFolder } from './packages/cli/src/compile-cache.ts';
 import { loadCompiled } from './packages/cli/src/load-compiled.ts';
 const path = \`\${__dirname}/ctl-commands.cjs\`;

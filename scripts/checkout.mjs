@@ -36,9 +36,8 @@ export async function buildOrExit(build) {
 }
 
 function checkNodeVersion() {
-  const [major, minor] = process.versions.node.split('.').map(Number);
-  if (major < 20 || (major === 20 && minor < 19))
-    throw new Error(`Node.js 20.19 or newer is required, and this is ${process.versions.node}`);
+  if (Number.parseInt(process.versions.node, 10) < 26)
+    throw new Error(`Node.js 26 or newer is required, and this is ${process.versions.node}`);
 }
 
 /** @param {string} name for the error @param {string[]} words */

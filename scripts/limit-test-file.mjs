@@ -1,4 +1,4 @@
-// Ends the process of a test file that does not end by itself. The timeout of Node.js 24 covers each test, but not a
+// Ends the process of a test file that does not end by itself. The timeout of Node.js covers each test, but not a
 // server that a failed test has left running. Without this limit, such a run hangs and never prints the failure.
 import { testTimeoutMs, tierOf } from './test-files.mjs';
 

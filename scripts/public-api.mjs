@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { SyntaxKind } from 'typescript/unstable/ast';
-import { isIdentifier } from 'typescript/unstable/ast/is';
-import { API, SymbolFlags } from 'typescript/unstable/sync';
+import { SyntaxKind } from 'typescript/ast';
+import { isIdentifier } from 'typescript/ast/is';
+import { API, SymbolFlags } from 'typescript/sync';
 
-/** @typedef {import('typescript/unstable/ast').Node} Node */
+/** @typedef {import('typescript/ast').Node} Node */
 
 /** @type {ReadonlySet<number>} */
 const memberKinds = new Set([
@@ -72,11 +72,11 @@ export class PublicApi {
     this.index = fileURLToPath(new URL(`../packages/${name}/${file}`, import.meta.url));
     this.folder = mkdtempSync(join(tmpdir(), 'quorate-api-'));
     const config = join(this.folder, 'tsconfig.json');
-    const lib = ['ES2023', 'ESNext.Disposable'];
-    const compilerOptions = { target: 'ES2023', lib, module: 'NodeNext', types: [] };
+    const lib = ['ES2025', 'ESNext.Disposable'];
+    const compilerOptions = { target: 'ES2025', lib, module: 'NodeNext', types: [] };
     writeFileSync(config, JSON.stringify({ compilerOptions, files: [this.index] }));
     this.api = new API({ cwd: this.folder });
-    const project = this.api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const project = this.api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     if (project === undefined) throw new Error(`${config} was not read`);
     this.project = project;
     const { checker, program } = this.project;

@@ -4,4 +4,3 @@ import { setFlagsFromString } from 'node:v8';
 
 setFlagsFromString('--no-turbo-inlining');
 setFlagsFromString('--no-parallel-scavenge');
-if (process.version.startsWith('v20.')) setFlagsFromString('--interrupt-budget=1000000');

@@ -52,7 +52,7 @@ test('every released name can be imported', () => {
   writeFileSync(join(folder, 'names.ts'), Object.entries(names).map(importAll).join('\n'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   const compilerOptions = {
-    target: 'ES2023',
+    target: 'ES2025',
     module: 'NodeNext',
     moduleResolution: 'NodeNext',
     strict: true,

@@ -1,4 +1,4 @@
-// No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts. The
+// No test leaves the machine, and Node.js would load extra authorities at each of the many starts. The
 // user's settings for etcd and its tools would change the members and commands of the tests.
 const inherited = Object.entries(process.env).filter(
   ([name]) => !/^(NODE_EXTRA_CA_CERTS$|AWS_|ETCD(CTL)?_)/.test(name),

@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-latest
     # The stages install Debian's packages, and some tests create namespaces and cgroups.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     timeout-minutes: 60
     steps:

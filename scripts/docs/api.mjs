@@ -2,14 +2,14 @@
 
 import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import { SyntaxKind } from 'typescript/unstable/ast';
+import { SyntaxKind } from 'typescript/ast';
 import { root } from '../checkout.mjs';
 import { wrapComments } from '../comments.mjs';
 import { internalModules, libraries, modules } from '../package/modules.mjs';
 import { children, docsOf, isPrivate, PublicApi } from '../public-api.mjs';
 import { code, codeList, compare, page, plain, wrap } from './markdown.mjs';
 
-/** @typedef {import('typescript/unstable/ast').Node} Node */
+/** @typedef {import('typescript/ast').Node} Node */
 /** @typedef {{ specifiers: string[], folder: string, declarations: string, path: string }} Module */
 
 /** @param {string} folder */

@@ -6,8 +6,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { SyntaxKind } from 'typescript/unstable/ast';
-import { API } from 'typescript/unstable/sync';
+import { SyntaxKind } from 'typescript/ast';
+import { API } from 'typescript/sync';
 import { children } from '../public-api.mjs';
 import { compare } from './markdown.mjs';
 
@@ -37,7 +37,7 @@ const unreadable = (node) =>
   new Error(`${node.getSourceFile().fileName}: cannot read a metric from "${node.getText().split('\n')[0]}"`);
 
 class MetricReader {
-  /** @param {import('typescript/unstable/sync').Project} project @param {string} file */
+  /** @param {import('typescript/sync').Project} project @param {string} file */
   constructor(project, file) {
     this.project = project;
     this.file = file;
@@ -153,7 +153,7 @@ export function findMetrics(sources) {
   writeFileSync(config, JSON.stringify({ compilerOptions: { noResolve: true, noLib: true, types: [] }, files }));
   const api = new API({ cwd: folder });
   try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     if (project === undefined) throw new Error(`${config} was not read`);
     /** @type {Map<string, Metric>} */
     const found = new Map();

@@ -9,7 +9,7 @@
 import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { parseArgs } from 'node:util';
-import { groupBy, nextBelow, SeededRandom } from '@quorate/base';
+import { nextBelow, SeededRandom } from '@quorate/base';
 import { root } from '../checkout.mjs';
 import { isLongTest, packageOf, testFiles, testsOfTier } from '../test-files.mjs';
 import { MutatedCopy, testCommand } from './mutated-copy.mjs';
@@ -30,7 +30,7 @@ const textTests = /scripts[\\/]mutation[\w-]*\.test\.mjs$/;
 /** Each package has its own command, because a command runs again after each detection. */
 const testCommands = (/** @type {string} */ tier, /** @type {number} */ silenceMsMax) => {
   const files = testsOfTier(root, tier).filter((path) => !textTests.test(path));
-  return [...groupBy(files, (path) => packageOf(root, path)).values()].map((own) =>
+  return [...Map.groupBy(files, (path) => packageOf(root, path)).values()].map((own) =>
     testCommand(
       own.map((path) => relative(root, path)),
       silenceMsMax,
@@ -149,7 +149,7 @@ if (values.tests === undefined) await runFarTests();
 
 for (const { number, source, line, changed } of survivors())
   console.log(`${number} ${source}: NOT DETECTED\n    - ${line}\n    + ${changed}`);
-for (const [name, own] of groupBy(drawn, ({ source }) => source.split('/')[0])) printScore(name, own);
+for (const [name, own] of Map.groupBy(drawn, ({ source }) => source.split('/')[0])) printScore(name, own);
 printScore('total', drawn);
 const counted = drawn.filter((one) => results.get(one) !== 'broken').length;
 process.exitCode = survivors().length <= (1 - goals[values.slow ? 'slow' : 'quick']) * counted ? 0 : 1;

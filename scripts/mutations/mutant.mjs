@@ -37,7 +37,7 @@ if (search === undefined) {
   const { beforeEach } = await import('node:test');
   /** @type {{ name: string, signal: AbortSignal }[]} */
   const started = [];
-  // No timer or I/O is left that could end a waiting test. Node.js 24 would let such a test wait forever.
+  // No timer or I/O is left that could end a waiting test. Node.js would let such a test wait forever.
   process.prependListener('beforeExit', () => {
     const waiting = started.findLast(({ signal }) => !signal.aborted);
     if (waiting !== undefined) report({ kind: 'detected', checker: 'unit test', text: waiting.name });

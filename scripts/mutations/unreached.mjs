@@ -10,7 +10,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { groupBy } from '@quorate/base';
 import { root } from '../checkout.mjs';
 import { moduleOf, sourcesIn } from './scope.mjs';
 
@@ -57,5 +56,5 @@ rmSync(folder, { recursive: true });
 const results = modules.map((one) => ({ source: one.source, lines: unreachedLines(one) }));
 for (const { source, lines } of values.in === undefined ? [] : results)
   if (lines.length > 0) console.log([`== ${source}`, ...lines].join('\n'));
-for (const [name, own] of groupBy(results, ({ source }) => dirname(source)))
+for (const [name, own] of Map.groupBy(results, ({ source }) => dirname(source)))
   console.log(`${name}: ${own.flatMap(({ lines }) => lines).length} lines`);

@@ -4,18 +4,15 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
-import { tool } from '../platforms/tools.mjs';
 import { buildPackage } from './build.mjs';
 import { packDebian } from './debian-package.mjs';
 
 const output = join(root, '.build', 'quorate.deb');
 const dist = join(scratchDir('dist'), 'dist');
-const node = await buildOrExit(async () => {
+const node = process.execPath;
+await buildOrExit(async () => {
   commandOf(programOnPath('dpkg-deb'));
   await buildPackage(dist);
-  if (Number.parseInt(process.versions.node, 10) >= 24) return process.execPath;
-  console.error(`Node.js 24 is faster than ${process.versions.node}, so the package gets Node.js 24 from npm.`);
-  return tool(`node-linux-${process.arch}@24`, 'bin/node');
 });
 
 /** Returns a copy of Node.js without its symbols. */

@@ -2,19 +2,9 @@
 // script. Then it tries it.
 
 import { spawnSync } from 'node:child_process';
-import {
-  chmodSync,
-  copyFileSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
-import { inject } from 'postject';
 import { bundleCommonJs, bundleModules } from '../bundling.mjs';
 import { buildOrExit, root } from '../checkout.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
@@ -24,13 +14,6 @@ import { tryAwsSdk } from './try-aws-sdk.mjs';
 const folder = join(root, '.build', 'executable');
 const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe' : 'quorate');
 const licensesFile = join(folder, 'third-party-licenses.txt');
-
-const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-/** Older versions of Node.js ignore the options of an executable. */
-const keepsOptions = major > 24 || (major === 24 && minor >= 6);
-
-/** Node.js looks for the script behind this mark. */
-const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 const entryPoint = "import { runSingleFile } from './packages/cli/src/single-file.ts'; runSingleFile();";
 
@@ -42,7 +25,7 @@ function run(command, ...args) {
 
 async function buildExecutable() {
   // The guard of the heap calls the collector.
-  const options = keepsOptions ? ['--expose-gc'] : [];
+  const options = ['--expose-gc'];
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));
@@ -50,22 +33,15 @@ async function buildExecutable() {
   writeFileSync(licensesFile, bundledLicenses(inputs));
   const settings = {
     main: 'quorate.cjs',
-    output: 'quorate.blob',
+    output: program,
     disableExperimentalSEAWarning: true,
     useCodeCache: true,
     execArgv: options,
   };
   writeFileSync(join(folder, 'settings.json'), JSON.stringify(settings));
   // The compiled code is valid only for the same options.
-  run(process.execPath, ...options, '--experimental-sea-config', 'settings.json');
   rmSync(program, { force: true });
-  copyFileSync(process.execPath, program);
-  chmodSync(program, 0o755);
-  // It warns of names that Node.js has no use for.
-  const { warn } = console;
-  console.warn = () => undefined;
-  await inject(program, 'NODE_SEA_BLOB', readFileSync(join(folder, 'quorate.blob')), { sentinelFuse: fuse });
-  console.warn = warn;
+  run(process.execPath, ...options, '--build-sea=settings.json');
 }
 
 /** Starts a member and adds a user, whose password a worker thread hashes. */

@@ -70,7 +70,7 @@ export async function tryReadmes(parent) {
       const project = await installAsOn(parent, page, text);
       if (existsSync(examples)) resolveImports(project, examples);
       for (const { code, isTypeScript } of blocks) {
-        const program = isTypeScript ? transformSync(code, { loader: 'ts', target: 'node20' }).code : code;
+        const program = isTypeScript ? transformSync(code, { loader: 'ts', target: 'node26' }).code : code;
         await runBlock(project, program, cluster).catch((error) => {
           throw new Error(`${page}:\n${code}\n${error.message}`);
         });

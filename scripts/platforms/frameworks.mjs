@@ -52,14 +52,14 @@ async function checkRecipes(project) {
   await run(project, [node, 'node_modules/typescript/bin/tsc', ...options, ...files]);
 }
 
-const nest = ['@nestjs/core@11', '@nestjs/common@11', 'typescript@5', '@types/node@20'];
+const nest = ['@nestjs/core@11', '@nestjs/common@11', 'typescript@5', '@types/node@26'];
 
 export const frameworks = [
   framework('Next.js 16', ['next@16', 'react@19', 'react-dom@19'], checkNext),
   framework('bun --hot', [], checkBunHot),
   framework('node --watch', [], checkNodeWatch),
   framework('pm2 7', [], checkPm2),
-  framework('the recipes under strict', ['node-cron@4', 'typescript@5', '@types/node@20'], checkRecipes),
+  framework('the recipes under strict', ['node-cron@4', 'typescript@5', '@types/node@26'], checkRecipes),
   framework('NestJS 11', nest, checkNest, libraries),
   framework('Jest 30 with jsdom', ['jest@30', 'jest-environment-jsdom@30'], checkJsdom, libraries),
 ];

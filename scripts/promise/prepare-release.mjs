@@ -57,9 +57,7 @@ export function prepareRelease(release, folder) {
     noImplicitAny: false,
     noUncheckedIndexedAccess: false,
   };
-  // The project has a declaration of node:sqlite, which the types of Node.js 20 lack.
-  const declarations = [...files.paths].filter((path) => path.endsWith('/node-sqlite.d.ts'));
-  const scriptErrors = compile(folder, [...scripts, ...declarations], asJavaScript);
+  const scriptErrors = compile(folder, scripts, asJavaScript);
   // A block that uses a name without declaring it is only a part of a program.
   const fragments = new Set(
     scriptErrors

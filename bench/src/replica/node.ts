@@ -25,7 +25,7 @@ async function run({ bytes, inFlight, durationMs }: Load): Promise<Figures> {
   const latencies: number[] = [];
   const beganMs = performance.now();
   const work = async () => {
-    for (let sinceMs = beganMs; sinceMs - beganMs < durationMs; ) {
+    for (let sinceMs = beganMs; sinceMs - beganMs < durationMs;) {
       await replica.propose(command);
       const nowMs = performance.now();
       latencies.push(nowMs - sinceMs);

@@ -71,7 +71,7 @@ async function checkComposeOfEtcd(machine: Machine, lab: Lab, dataDir: string, f
   };
   mkdirSync(lab.share('etcd'), { recursive: true });
   cpSync(commandOf(serverProgram('etcd37')), lab.share('etcd/etcd'), { dereference: true });
-  writeFileSync(lab.share('etcd/Dockerfile'), 'FROM node:24-alpine\nCOPY etcd /usr/local/bin/\n');
+  writeFileSync(lab.share('etcd/Dockerfile'), 'FROM node:26-alpine\nCOPY etcd /usr/local/bin/\n');
   write('etcd');
   await machine.run(`docker build --tag etcd /share/etcd; ${compose} up --detach`);
   await machine.waitFor(put);

@@ -1,4 +1,4 @@
-import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRandom } from '@quorate/base';
@@ -252,7 +252,7 @@ function keyTexts(method: (typeof signMethods)[number]): { publicKey: string; pr
   };
 }
 
-function keyPair(method: (typeof signMethods)[number]): KeyPairKeyObjectResult {
+function keyPair(method: (typeof signMethods)[number]): Record<'publicKey' | 'privateKey', KeyObject> {
   switch (method) {
     case 'ES256':
       return generateKeyPairSync('ec', { namedCurve: 'P-256' });

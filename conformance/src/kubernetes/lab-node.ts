@@ -36,7 +36,7 @@ async function bootNode(lab: Lab, part: string): Promise<Machine> {
   ];
   if (labParts[part]?.needsFormerImage) flags.push(`--bind-ro=${await imageArchive(formerCommit)}:/former-image.tar`);
   await runOnHost(lab.share(), shareScript, repositoryDir);
-  return lab.boot(nodeName, 8, { node: 24, hasContainers: true, flags });
+  return lab.boot(nodeName, 8, { node: 26, hasContainers: true, flags });
 }
 
 export async function runInLab(lab: Lab, part: string, dnsSeconds: number): Promise<void> {

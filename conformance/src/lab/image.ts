@@ -6,7 +6,7 @@ import type { Machine } from './machine.ts';
 import { copySources, sourceDigests } from './sources.ts';
 
 /**
- * The lab reaches no registry, so this script makes a substitute for node:24-alpine. It has glibc instead of musl.
+ * The lab reaches no registry, so this script makes a substitute for node:26-alpine. It has glibc instead of musl.
  * Debian's BusyBox lacks the `flock` and the `find -delete` of Alpine, so the separate programs replace them.
  */
 const baseImageScript = `
@@ -16,11 +16,11 @@ for name in $(busybox --list); do [ -e bin/$name ] || ln -s busybox bin/$name; d
 ln -s /bin/busybox usr/bin/env
 cp -L --parents $(ldd /usr/local/bin/node bin/{busybox,flock,find} | grep -o '/lib[^ :]*' | sort -u) .
 echo root:x:0:0::/root:/bin/sh >etc/passwd; echo root:x:0: >etc/group
-tar -c . -C / ./usr/local ./var/cache/npm | docker import --change 'ENV PATH=/usr/local/bin:/usr/bin:/bin' - node:24-alpine`;
+tar -c . -C / ./usr/local ./var/cache/npm | docker import --change 'ENV PATH=/usr/local/bin:/usr/bin:/bin' - node:26-alpine`;
 
 /** Boots the machine `docker`, which has the base image, and the sources in `/share/clone`. */
 export async function bootDocker(lab: Lab, commit?: string): Promise<Machine> {
-  const machine = await lab.boot('docker', 7, { node: 24, commit, hasContainers: true });
+  const machine = await lab.boot('docker', 7, { node: 26, commit, hasContainers: true });
   await copySources(lab.share('clone'), commit);
   await machine.run(`systemctl start docker\n${baseImageScript}`);
   return machine;
@@ -33,7 +33,7 @@ export async function bootDocker(lab: Lab, commit?: string): Promise<Machine> {
 export async function imageArchive(commit?: string): Promise<string> {
   const tag = commit === undefined ? 'quorate:latest' : 'quorate:former';
   const script = `cd /share/clone; docker build --file deploy/Dockerfile --tag ${tag} .
-    printf '%s\\n' 'FROM node:24-alpine' 'ENTRYPOINT ["sleep", "9999999"]' | docker build --tag pause:1 -
+    printf '%s\\n' 'FROM node:26-alpine' 'ENTRYPOINT ["sleep", "9999999"]' | docker build --tag pause:1 -
     docker save --output /share/image.tar ${tag} pause:1`;
   const sources = commit ?? (await sourceDigests('deploy/Dockerfile', ':(glob)deploy/*.sh', '.dockerignore'));
   const folder = await cached('image', baseImageScript + script + sources, async (target) => {

@@ -41,7 +41,7 @@ function loadDecoder(): (bytes: Buffer) => Family {
 export function textOfPage(page: Buffer): string {
   const decode = loadDecoder();
   const lines: string[] = [];
-  for (let offset = 0; offset < page.length; ) {
+  for (let offset = 0; offset < page.length;) {
     let length = 0;
     for (let shift = 0; ; shift += 7) {
       const byte = page[offset++] as number;

@@ -32,9 +32,9 @@ export function debianPackage(page: Page): Installation {
   const [command = '', ...steps] = page.take('Install').split('\n');
   const install = 'apt-get install -y --reinstall /share/clone/.build/quorate.deb';
   return {
-    name: 'the Debian package with Node.js 24',
+    name: 'the Debian package with Node.js 26',
     async install(machines) {
-      await machines.addAdmin(24);
+      await machines.addAdmin(26);
       await build(machines, command, 'quorate.deb');
       await Promise.all(names.map((name) => machines.addMember(name, undefined)));
       await machines.run(steps.join('\n'));

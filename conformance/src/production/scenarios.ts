@@ -35,7 +35,7 @@ export function productionScenarios(page: Page, report: Report): Scenario<Machin
   });
   const debian = debianPackage(page);
   return [
-    ...[debian, npmPackage(20)].flatMap((installation) => [
+    ...[debian, npmPackage(26)].flatMap((installation) => [
       scenario(
         installation,
         'a secure cluster survives new CAs, an upgrade, a reboot and a lost majority',
@@ -43,7 +43,7 @@ export function productionScenarios(page: Page, report: Report): Scenario<Machin
       ),
       scenario(installation, 'a cluster moves from http to https, and root gets a new password', checkMove),
     ]),
-    scenario(npmPackage(24), 'etcd 3.7 works with the same folders, and Quorate replaces it', checkEtcd),
+    scenario(npmPackage(26), 'etcd 3.7 works with the same folders, and Quorate replaces it', checkEtcd),
   ];
 }
 

@@ -28,8 +28,6 @@ export class Node<Served extends Actions = Actions> extends Child {
 /** The directory and the processes of one scenario, inside a package that has installed the library. */
 export class Project {
   readonly directory: string;
-  /** The Node.js that runs the programs. */
-  execPath = process.execPath;
   /** Receives the end of a process that the scenario has not killed. */
   fail: (error: Error) => void = () => {};
   private readonly nodes = new Set<Node>();
@@ -55,7 +53,7 @@ export class Project {
     assert.ok(!this.isClosed, 'the scenario has ended');
     // The cache shortens the many restarts.
     const env = { NODE_COMPILE_CACHE: join(this.directory, '../compile-cache') };
-    const node = new Node<Served>(this.execPath, args.map(String), { cwd: this.directory, env });
+    const node = new Node<Served>(process.execPath, args.map(String), { cwd: this.directory, env });
     this.nodes.add(node);
     void node.exited.then((exit) => {
       if (!node.isKilled) this.fail(new Error(`${args.join(' ')} has ended (${exit}):\n${node.stderr}`));

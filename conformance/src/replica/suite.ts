@@ -32,9 +32,6 @@ export async function runReplicaSuite(options: Options, report: Report): Promise
     name,
     isQuick: true,
     async run(project) {
-      // The SQLite example needs a newer Node.js than the library. The table of platforms installs the same version.
-      if (name.startsWith('sqlite') && Number.parseInt(process.versions.node, 10) < 24)
-        project.execPath = await (await importScript('platforms/tools.mjs')).tool('node@26', 'bin/node');
       const summary = await new Promise((resolve, reject) => {
         project.fail = reject;
         void sleep(scenarioMsMax, new Error('the scenario does not end'), { ref: false }).then(reject);

@@ -176,7 +176,7 @@ export async function runTarget(target: Target, input: Uint8Array, watchdog?: Wa
   }
 }
 
-/** The young generation is mostly garbage, and from Node.js 24 on it is larger than the limit. */
+/** The young generation is mostly garbage, and is larger than the limit. */
 function youngBytes(): number {
   return getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space')?.space_used_size ?? 0;
 }

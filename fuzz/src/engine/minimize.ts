@@ -17,7 +17,7 @@ export async function minimize(
     return true;
   };
   for (let size = best.length >>> 1; size >= 1 && runs < runsMax; size >>>= 1) {
-    for (let at = 0; at < best.length && runs < runsMax; ) {
+    for (let at = 0; at < best.length && runs < runsMax;) {
       const without = concatBytes([best.subarray(0, at), best.subarray(at + size)]);
       if (!(await tryCandidate(without))) at += size;
     }

@@ -13,7 +13,7 @@ export function joinParts(parts: readonly Uint8Array[]): Uint8Array {
 
 export function splitParts(input: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let position = 0; position + 2 <= input.length; ) {
+  for (let position = 0; position + 2 <= input.length;) {
     const length = (input[position] as number) | ((input[position + 1] as number) << 8);
     const end = Math.min(input.length, position + 2 + length);
     parts.push(input.subarray(position + 2, end));

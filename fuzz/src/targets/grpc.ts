@@ -12,7 +12,7 @@ interface SplitResult {
 /** Splits a stream as the specification describes it (gRPC over HTTP/2: Length-Prefixed-Message). */
 function splitReference(bytes: Uint8Array): SplitResult {
   const messages: Uint8Array[] = [];
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     if (position === bytes.length) return { messages, end: 'idle' };
     if ((bytes[position] as number) > 1) return { messages, end: 'bad-flag' };
     if (position + 5 > bytes.length) return { messages, end: 'more' };

@@ -142,7 +142,7 @@ function addFrame(output: StreamOutput, type: number, flags: number, payload: Ui
 /** Returns the complete frames of the client. */
 export function framesOf(bytes: Uint8Array): raw.RawFrame[] {
   const frames: raw.RawFrame[] = [];
-  for (let at = 0; at + 9 <= bytes.length; ) {
+  for (let at = 0; at + 9 <= bytes.length;) {
     const end = at + 9 + (readUint32BE(bytes, at) >>> 8);
     if (end > bytes.length) break;
     const streamId = readUint32BE(bytes, at + 5) & 0x7fff_ffff;

@@ -37,7 +37,7 @@ class ClientConnection extends Duplex {
 
 function frameTypes(bytes: Uint8Array): number[] {
   const types: number[] = [];
-  for (let at = 0; at + 9 <= bytes.length; ) {
+  for (let at = 0; at + 9 <= bytes.length;) {
     types.push(bytes[at + 3] as number);
     at += 9 + (((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number));
   }

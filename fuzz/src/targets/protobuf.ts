@@ -66,7 +66,7 @@ function withChangedFields(input: Uint8Array, random: Random): Uint8Array {
 function splitFields(bytes: Uint8Array): Uint8Array[] {
   const fields: Uint8Array[] = [];
   try {
-    for (let position = 0; position < bytes.length; ) {
+    for (let position = 0; position < bytes.length;) {
       const tag = api.readTag(bytes, position, bytes.length);
       const end = api.skipField(bytes, api.cursor.position, bytes.length, tag);
       fields.push(bytes.subarray(position, end));

@@ -7,7 +7,7 @@ import { cursor, DecodeError, readTag, skipField, WireType } from '@quorate/api'
  */
 export function rejectUnusualFields(bytes: Uint8Array, single = 0, start = 0, end: number = bytes.length): void {
   let singles = 0;
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const tag = readTag(bytes, position, end);
     if ((tag & 7) === WireType.groupStart) throw new DecodeError('invalid-tag', position);
     if (tag === ((single << 3) | WireType.bytes) && ++singles > 1) throw new DecodeError('invalid-tag', position);

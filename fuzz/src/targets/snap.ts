@@ -49,7 +49,7 @@ function randomSnapshot(random: Random): Snapshot {
 /** Returns the bytes of the last message in this field. */
 function fieldIn(bytes: Uint8Array, fieldNumber: number): Uint8Array {
   let found: Uint8Array = emptyBytes;
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const tag = readTag(bytes, position, bytes.length);
     position = skipField(bytes, cursor.position, bytes.length, tag);
     // skipField leaves the cursor after the length.

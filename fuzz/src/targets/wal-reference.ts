@@ -73,7 +73,7 @@ function segmentsOf(files: readonly LogFile[]): LogFile[] {
  * unwritten.
  */
 function isTorn(bytes: Uint8Array, { start, next }: Frame): boolean {
-  for (let at = start; at < next; ) {
+  for (let at = start; at < next;) {
     const end = Math.min(next, (Math.floor(at / 512) + 1) * 512);
     if (bytes.subarray(at, end).every((byte) => byte === 0)) return true;
     at = end;

@@ -20,7 +20,7 @@ export function decodeByteText(bytes: Uint8Array, start = 0, end = bytes.length)
   if (valid !== undefined) return valid;
   let text = '';
   let validStart = start;
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const length = sequenceLength(bytes, position, end);
     if (length > 0) position += length;
     else {

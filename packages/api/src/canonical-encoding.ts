@@ -37,7 +37,7 @@ export function canonicalEncoding<M extends object>(codec: MessageCodec<M>, requ
 function isCanonical(layout: Layout, bytes: Uint8Array, start: number, end: number): boolean {
   let lastTag = 0;
   let hasOneof = false;
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const low = bytes[position++] as number;
     // No field has a tag of three bytes, so a longer tag matches none.
     const tag = low > 0x7f ? (low & 0x7f) | ((bytes[position++] as number) << 7) : low;

@@ -10,12 +10,7 @@ import { shareErrorClass } from './share-error-class.ts';
  *   merging the duplicates is too much work.
  */
 export type DecodeErrorCode =
-  | 'truncated'
-  | 'varint-overflow'
-  | 'out-of-range'
-  | 'invalid-tag'
-  | 'invalid-utf8'
-  | 'too-deep';
+  'truncated' | 'varint-overflow' | 'out-of-range' | 'invalid-tag' | 'invalid-utf8' | 'too-deep';
 
 /** Reports that the input bytes are not a valid encoding of the expected message. */
 export class DecodeError extends Error {

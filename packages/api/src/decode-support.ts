@@ -71,7 +71,7 @@ export function mergeDuplicates(bytes: Uint8Array, start: number, end: number, t
    * oneof.
    */
   const open = new Map<number, Part>();
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const tag = readTag(bytes, position, end);
     const value = cursor.position;
     const next = skipField(bytes, value, end, tag);
@@ -101,7 +101,7 @@ export function mergeDuplicates(bytes: Uint8Array, start: number, end: number, t
  * after the merge.
  */
 function checkFields(bytes: Uint8Array, start: number, end: number): void {
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const tag = readTag(bytes, position, end);
     position = skipField(bytes, cursor.position, end, tag);
   }

@@ -35,7 +35,7 @@ function countFields(
   depth: number,
   budget: { left: number },
 ): void {
-  for (let position = start, groups = 0; position < end && budget.left >= 0; ) {
+  for (let position = start, groups = 0; position < end && budget.left >= 0;) {
     const tag = readTag(bytes, position, end);
     const type = tag & 7;
     budget.left -= 1 + Math.floor(depth / levelsPerWeight);

@@ -130,7 +130,7 @@ function takeLargeId(
 
 /** Returns the position of the id in a message, after its tag. */
 function findId(bytes: Uint8Array, start: number, end: number, idTag: number): number | undefined {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const tag = readTag(bytes, at, end);
     if (tag === idTag) return cursor.position;
     at = skipField(bytes, cursor.position, end, tag);
@@ -139,7 +139,7 @@ function findId(bytes: Uint8Array, start: number, end: number, idTag: number): n
 }
 
 function findInRequest(bytes: Uint8Array, start: number, end: number): number | undefined {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const tag = readTag(bytes, at, end);
     const idTag = idTagsInRequest.get(tag);
     at = skipField(bytes, cursor.position, end, tag);

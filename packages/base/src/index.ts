@@ -17,7 +17,6 @@ export { Deferred } from './deferred.ts';
 export * from './disk.ts';
 export * from './errors.ts';
 export { Fifo } from './fifo.ts';
-export { groupBy } from './group-by.ts';
 export { humanBytes } from './human-bytes.ts';
 export { type Interval, IntervalTree, openEnd } from './interval-tree.ts';
 export * from './json-loss.ts';

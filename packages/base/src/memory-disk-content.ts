@@ -15,7 +15,7 @@ class Pages {
 
   read(target: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(target.length, this.size - position));
-    for (let filled = 0; filled < length; ) {
+    for (let filled = 0; filled < length;) {
       const start = (position + filled) % pageSizeBytes;
       const count = Math.min(pageSizeBytes - start, length - filled);
       const page = this.pages[(position + filled - start) / pageSizeBytes];
@@ -29,7 +29,7 @@ class Pages {
   /** Writes the bytes. A page that is shared with `other` is copied first. */
   write(source: Uint8Array, position: number, other: Pages): void {
     const end = position + source.length;
-    for (let writePosition = position; writePosition < end; ) {
+    for (let writePosition = position; writePosition < end;) {
       const start = writePosition % pageSizeBytes;
       const count = Math.min(pageSizeBytes - start, end - writePosition);
       const page = this.ownPage((writePosition - start) / pageSizeBytes, count === pageSizeBytes, other);
@@ -259,7 +259,7 @@ export class MemoryContent {
     }
     const { data, position } = change;
     const end = position + data.length;
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const part = Math.min(unitBytes - (at % unitBytes), end - at);
       if (nextBelow(random, 8) < keptOutOf8) {
         this.durable.write(data.subarray(at - position, at - position + part), at, this.current);

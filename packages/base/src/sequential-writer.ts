@@ -47,7 +47,7 @@ export class SequentialWriter {
 
   /** Copies the bytes. Only one call may run at a time. */
   async append(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + bufferBytes - this.length);
       this.buffer.set(part, this.length);
       this.length += part.length;

@@ -127,7 +127,7 @@ export class SliceScheduler {
 
   /** Calls `work` in one turn after another until it returns true. */
   async finish(work: (slice: Slice) => boolean, share?: SliceShare): Promise<void> {
-    for (let isDone = false; !isDone; ) isDone = await this.run(work, share);
+    for (let isDone = false; !isDone;) isDone = await this.run(work, share);
   }
 
   /** Runs all steps, at least one in each slice. @returns their result */

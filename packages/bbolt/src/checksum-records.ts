@@ -126,7 +126,7 @@ export async function readChecksumRecords(disk: Disk, databasePath: string): Pro
 export async function readSavedIndex(disk: Disk, databasePath: string): Promise<number> {
   const bytes = await readBytes(disk, databasePath);
   let index = 0;
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const record = recordAt(bytes, start);
     index = Math.max(index, record?.meta.stamp.mark.index ?? 0);
     start = record?.end ?? start + 4;
@@ -143,7 +143,7 @@ export interface SlotVisitor {
 function paritiesOf(runs: Uint8Array): Uint8Array {
   let at = 0;
   while (readUint32LE(runs, at) !== 0) at += 8 + 4 * readUint32LE(runs, at + 4);
-  for (at += 4; at < runs.length && readUint32LE(runs, at + 4) !== 0; ) at += 8;
+  for (at += 4; at < runs.length && readUint32LE(runs, at + 4) !== 0;) at += 8;
   return runs.subarray(at);
 }
 

@@ -147,7 +147,7 @@ test('a power cut between the syncs of a large commit leaves all old or all new 
     return transaction.commit();
   };
   let n = 0;
-  for (let isWhole = false; !isWhole; ) {
+  for (let isWhole = false; !isWhole;) {
     const disk = new MemoryDisk();
     const database = await Database.open({ disk, clock }, path);
     await putAll(database, oldValue);

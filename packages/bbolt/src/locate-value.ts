@@ -43,7 +43,7 @@ function readLongLeafHead(pager: Pager, id: number): Page | undefined {
 
 function searchLeaf(pager: Pager, head: Page, key: Uint8Array): StoredValue | undefined {
   const { id } = head;
-  for (let low = 0, high = head.count - 1; low <= high; ) {
+  for (let low = 0, high = head.count - 1; low <= high;) {
     const index = (low + high) >>> 1;
     const [at, length] = [head.valueStart(index), head.valueLength(index)];
     if (at + length > (head.overflow + 1) * pager.pageSize)

@@ -49,7 +49,7 @@ test('a leaf is cached at its first read, and a leaf of a few slots at its secon
 test('a scan and the check of a leaf cache no leaf, and a search caches the leaf that it needs again', async () => {
   const { database, read, bucket, readsOf, locate } = await open(samplePages());
   const cursor = read.scan(name)?.cursor() ?? assert.fail();
-  for (let found = cursor.first(); found; ) found = cursor.next();
+  for (let found = cursor.first(); found;) found = cursor.next();
   assert.equal(await readsOf(() => [...'aba'].map((key) => read.checkLeaf(bucket, latin1ToBytes(key)))), '4+1');
   assert.equal(database.stats().cacheBytes, 2 * pageSize);
   assert.equal(await readsOf(() => [...'tuatatat'].map(locate)), '8+1 4+1 8+1 4+1');

@@ -218,7 +218,7 @@ export class Pager implements Pages {
 
   private fill(id: number, target: Uint8Array): void {
     const position = id * this.pageSize;
-    for (let filled = 0; filled < target.length; ) {
+    for (let filled = 0; filled < target.length;) {
       const remaining = filled === 0 ? target : target.subarray(filled);
       const count = this.read(remaining, position + filled);
       if (count === undefined) throw this.damaged(id, corruptPage(id, 'the device cannot read it'));

@@ -90,7 +90,7 @@ export class Spill {
   /** Removes empty children and merges small ones with a neighbour. */
   private mergeChildren(branch: Node): void {
     const bytesMin = Math.floor(this.owner.pageSize / mergePageDivisor);
-    for (let i = 0; i < branch.count; ) {
+    for (let i = 0; i < branch.count;) {
       const child = branch.children[i];
       if (child?.shrunk !== true) {
         i += 1;

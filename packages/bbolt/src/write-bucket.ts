@@ -248,7 +248,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
    */
   dropHole({ pageId, firstKey, slots }: Hole): boolean {
     if (slots === undefined || unlessDamaged(() => this.pages.pageToChange(pageId)) !== undefined) return false;
-    for (let node: Node | undefined = this.rootNode(); node?.isLeaf === false; ) {
+    for (let node: Node | undefined = this.rootNode(); node?.isLeaf === false;) {
       const branch: Node = node;
       const index = childIndexOf(branch.search(firstKey, 0, firstKey.length));
       if (branch.children[index] === undefined && branch.childId(index) === pageId) {
@@ -268,7 +268,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
    * @throws CodedError bbolt/corrupt if no neighbour shows that the damaged page is a leaf
    */
   appendLeaf(key: Uint8Array): void {
-    for (let node = this.rootNode(); !node.isLeaf; ) {
+    for (let node = this.rootNode(); !node.isLeaf;) {
       const [branch, last] = [node, node.count - 1];
       const child = unlessDamaged(() => childNode(this.pages, branch, last));
       if (child === undefined && last > 0 && childOf(this.pages, branch, last - 1).isLeaf)

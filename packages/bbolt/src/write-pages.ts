@@ -77,7 +77,7 @@ function runsOf(pages: readonly NewPage[], pageSize: number) {
   const runs: { chunks: Uint8Array[]; position: number; size: number }[] = [];
   const sorted = [...pages].sort(byId);
   const zeros = new Uint8Array(pageSize);
-  for (let i = 0; i < sorted.length; ) {
+  for (let i = 0; i < sorted.length;) {
     const position = (sorted[i] as NewPage).id * pageSize;
     const chunks: Uint8Array[] = [];
     let size = 0;

@@ -6,9 +6,9 @@ import { run, scratchDir } from '@quorate/harness';
 import { containerLimitBytes } from 'quorate/parts';
 import { planLaunch } from './launch-plan.ts';
 
-const node24 = { v8: '13.6.233.10-node.28' };
-const heapOf = (args: string[], env = {}) => planLaunch(args, env, node24).nodeOptions[0];
-const optionsOfV8 = (args: string[], env = {}) => planLaunch(args, env, node24).nodeOptions;
+const versions = { node: '26.0.0' };
+const heapOf = (args: string[], env = {}) => planLaunch(args, env, versions).nodeOptions[0];
+const optionsOfV8 = (args: string[], env = {}) => planLaunch(args, env, versions).nodeOptions;
 
 test('a memory limit sizes the heap, however it is spelled', () => {
   const small = '--max-semi-space-size=4';
@@ -27,7 +27,7 @@ test('a memory limit sizes the heap, however it is spelled', () => {
     assert.equal(heapOf([`--config-file=${file}`]), small, String(text));
     assert.equal(heapOf([], { ETCD_CONFIG_FILE: file }), small);
   }
-  assert.equal(planLaunch(['--memory-limit=2GiB'], {}, node24).variables.MALLOC_MMAP_THRESHOLD_, '32768');
+  assert.equal(planLaunch(['--memory-limit=2GiB'], {}, versions).variables.MALLOC_MMAP_THRESHOLD_, '32768');
 });
 
 test('a limit that the member will refuse does not stop the launcher', () => {
@@ -45,7 +45,7 @@ test('a member without a memory limit gets only the sizes of its heap', {
 test('a member with a limit can call the collector, and the options of the user come last', () => {
   const options = optionsOfV8(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' });
   assert.deepEqual(options.slice(3), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
-  assert.deepEqual(planLaunch([], {}, { ...node24, bun: '1.3.0' }).nodeOptions, []);
+  assert.deepEqual(planLaunch([], {}, { ...versions, bun: '1.3.0' }).nodeOptions, []);
 });
 
 test('only a member lets its heap grow before the first collection, because other commands have no guard', () => {
@@ -59,10 +59,9 @@ test('the backup job gets a small young generation where V8 would let it grow, u
   skip: (process.platform !== 'linux' || containerLimitBytes() < 2 ** 30) && 'this needs Linux and 1 GiB',
 }, async () => {
   const script = `const { planLaunch } = await import(${JSON.stringify(new URL('./launch-plan.js', import.meta.url))});
-    const options = (command, node, env = {}) => planLaunch(['backup', command], env, { node }).nodeOptions;
+    const options = (command, env = {}) => planLaunch(['backup', command], env, {}).nodeOptions;
     const own = { NODE_OPTIONS: '--max-semi-space-size=32' };
-    const plans = [options('run', '24.1.0'), options('run', '22.1.0'), options('list', '24.1.0')];
-    console.log(plans.concat(options('run', '24.1.0', own)).flat().join());`;
+    console.log([options('run'), options('list'), options('run', own)].flat().join());`;
   const optionsWith = async (redirection: string) => {
     const line = `: | "$0" --input-type=module --eval "$1" ${redirection}`;
     return (await run('sh', ['-c', line, process.execPath, script])).stdout;
@@ -77,14 +76,9 @@ test('a lower --memory-limit leaves the end of the heap where it is, and NODE_OP
   assert.doesNotMatch(String(optionsOfV8([], { NODE_OPTIONS: '--max_old_space_size=900' })), /max-old-space/);
 });
 
-test('SIGUSR1 is disabled where Node.js has the option, unless the operator wants the debugger', () => {
-  const isDisabled = (node: string, env = {}) =>
-    planLaunch([], env, { node }).nodeOptions.includes('--disable-sigusr1');
-  assert.deepEqual(
-    ['20.19.0', '22.13.1', '22.14.0', '24.0.0'].map((node) => isDisabled(node)),
-    [false, false, true, true],
-  );
-  for (const name of ['NODE_OPTIONS', 'QUORATE_NODE_OPTIONS'])
-    assert.ok(!isDisabled('24.0.0', { [name]: '--inspect-port=0' }));
-  assert.ok(isDisabled('24.0.0', { NODE_OPTIONS: '--inspect-publish-uid=http' }));
+test('SIGUSR1 is disabled, unless the operator wants the debugger', () => {
+  const isDisabled = (env = {}) => optionsOfV8([], env).includes('--disable-sigusr1');
+  assert.ok(isDisabled());
+  for (const name of ['NODE_OPTIONS', 'QUORATE_NODE_OPTIONS']) assert.ok(!isDisabled({ [name]: '--inspect-port=0' }));
+  assert.ok(isDisabled({ NODE_OPTIONS: '--inspect-publish-uid=http' }));
 });

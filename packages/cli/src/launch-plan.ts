@@ -53,10 +53,9 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const own = env.QUORATE_NODE_OPTIONS?.split(/\s+/).filter(Boolean) ?? [];
   if (versions.bun !== undefined || versions.deno !== undefined) return { nodeOptions: [], variables: {}, wrapper };
   const has = (pattern: RegExp) => hasNodeOption(pattern, { env, execArgv: [] });
-  const [major = 0, minor = 0] = versions.node?.split('.').map(Number) ?? [];
   if (isPlain) {
     const isJob = command === 'backup' && args.includes('run');
-    const needsLimit = isJob && hasLargeYoungGeneration(major) && !has(/--max[-_]semi[-_]space[-_]size/);
+    const needsLimit = isJob && hasLargeYoungGeneration() && !has(/--max[-_]semi[-_]space[-_]size/);
     // The option only saves memory. That is not worth a relaunch that loses a descriptor, such as the lock of `flock`.
     const limitsJob = needsLimit && !mayLoseDescriptors();
 
@@ -67,8 +66,7 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   const memoryLimitBytes = Math.min(givenBytes, containerBytes);
   const { semiSpaceBytes } = memoryBudgetOf({ memoryLimitBytes, requestBytesMax: 0 });
   // Without this option, a signal can open the debugger before the first script runs.
-
-  const closesDebugger = (major > 23 || (major === 22 && minor >= 14)) && !has(debuggerOptions);
+  const closesDebugger = !has(debuggerOptions);
   const nodeOptions = [
     `--max-semi-space-size=${Math.max(1, semiSpaceBytes / mebibyte)}`,
     ...(has(/--max[-_]old[-_]space[-_]size/) ? [] : [`--max-old-space-size=${oldSpaceMebibytes(containerBytes)}`]),
@@ -85,9 +83,9 @@ export function planLaunch(args: readonly string[], env: Environment, versions: 
   return { nodeOptions, variables, wrapper };
 }
 
-/** Older versions of Node.js, and machines or containers with less memory, keep the young generation small anyway. */
-function hasLargeYoungGeneration(nodeMajor: number): boolean {
-  return nodeMajor >= 24 && Math.min(containerLimitBytes(), totalmem()) >= 1024 * mebibyte;
+/** On a machine or in a container with less memory, V8 keeps the young generation small anyway. */
+function hasLargeYoungGeneration(): boolean {
+  return Math.min(containerLimitBytes(), totalmem()) >= 1024 * mebibyte;
 }
 
 /**

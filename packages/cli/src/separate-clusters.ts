@@ -1,5 +1,4 @@
 import { instanceStatus, services } from '@quorate/api';
-import { groupBy } from '@quorate/base';
 import type { Client } from '@quorate/client';
 import { callPolicies } from '@quorate/client';
 import { listed, printable } from '@quorate/text-formats';
@@ -39,7 +38,7 @@ export function separateClusters(identities: readonly ClusterIdentity[]): string
   const [groups = []] = (['clusterId', 'instance', 'onlyMember'] as const)
     .map((field) => {
       const known = identities.filter((identity) => identity[field] !== undefined);
-      return [...groupBy(known, (identity) => identity[field]).values()];
+      return [...Map.groupBy(known, (identity) => identity[field]).values()];
     })
     .sort((a, b) => b.length - a.length);
   if (groups.length < 2) return undefined;

@@ -31,8 +31,7 @@ import { withJson } from './with-json.ts';
 
 /** A user name with its password, or a token that the program gets elsewhere. */
 export type Credentials =
-  | { readonly user: string; readonly password: string }
-  | { readonly token: string | (() => string | Promise<string>) };
+  { readonly user: string; readonly password: string } | { readonly token: string | (() => string | Promise<string>) };
 
 /** Configures a client. */
 export interface ClientOptions {

@@ -1,5 +1,3 @@
-import { groupBy } from '@quorate/base';
-
 /** The severities, worst first. A note does not change the exit code. */
 export const severities = ['critical', 'warning', 'note'] as const;
 export type Severity = (typeof severities)[number];
@@ -127,5 +125,5 @@ export function firstOf(items: readonly string[], total = items.length): string[
 
 /** Groups items by a key. The largest group is the first. */
 export function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {
-  return ([...groupBy(items, keyOf).values()] as [Item, ...Item[]][]).sort((a, b) => b.length - a.length);
+  return ([...Map.groupBy(items, keyOf).values()] as [Item, ...Item[]][]).sort((a, b) => b.length - a.length);
 }

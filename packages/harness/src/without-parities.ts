@@ -7,7 +7,7 @@ export function withoutParities(file: Uint8Array, firstRecord = 0): Uint8Array {
     const whole = file.subarray(start, start + readUint32LE(file, start + 4));
     let end = 128;
     while (readUint32LE(whole, end) !== 0) end += 8 + 4 * readUint32LE(whole, end + 4);
-    for (end += 4; end < whole.length && readUint32LE(whole, end + 4) !== 0; ) end += 8;
+    for (end += 4; end < whole.length && readUint32LE(whole, end + 4) !== 0;) end += 8;
     const record = Uint8Array.from(records.length < firstRecord ? whole : whole.subarray(0, end));
     writeUint32LE(record.length, record, 4);
     writeUint32LE(crc32c(0, record, 4), record, 0);

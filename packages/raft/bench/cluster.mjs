@@ -74,7 +74,7 @@ export class Cluster {
 
   /** Handles Readys and delivers messages until no node has work. */
   settle() {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const node of this.nodes) if (node.work(this.send)) busy = true;
     }

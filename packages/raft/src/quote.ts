@@ -15,7 +15,7 @@ const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 /** Quotes bytes as a string. Text stays readable; characters that cannot be printed and invalid UTF-8 are escaped. */
 export function quote(bytes: Uint8Array): string {
   let text = '"';
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const length = sequenceLength(bytes, i);
     if (length === 0) {
       text += `\\x${(bytes[i++] as number).toString(16).padStart(2, '0')}`;

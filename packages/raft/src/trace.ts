@@ -7,10 +7,7 @@ import type { HardState, StateType } from './state.ts';
  * has no pre-votes.
  */
 export type TraceMessageKind =
-  | 'AppendEntriesRequest'
-  | 'AppendEntriesResponse'
-  | 'RequestVoteRequest'
-  | 'RequestVoteResponse';
+  'AppendEntriesRequest' | 'AppendEntriesResponse' | 'RequestVoteRequest' | 'RequestVoteResponse';
 
 /** The name of an event: a change of role or log, a sent or received message, a step of a configuration change. */
 export type TraceEventName =

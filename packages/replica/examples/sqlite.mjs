@@ -1,4 +1,4 @@
-// Notes in a replicated SQLite database, for Node.js 24 or later. Start `node sqlite.mjs 1`, and the same with 2 and 3.
+// Notes in a replicated SQLite database. Start `node sqlite.mjs 1`, and the same with 2 and 3.
 // `curl -d hello localhost:8001` adds a note and prints its id, and `curl localhost:8002/1` reads the note with id 1.
 import { createServer } from 'node:http';
 import { DatabaseSync } from 'node:sqlite';

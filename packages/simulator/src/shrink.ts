@@ -41,7 +41,7 @@ export async function shrink(failing: Scenario, checker: string, run: RunScenari
   };
   await halveOperations();
   for (let size = Math.ceil(current().faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    for (let from = 0; from < current().faults.length; ) {
+    for (let from = 0; from < current().faults.length;) {
       if (!(await fails({ ...current(), faults: without(current().faults, from, size) }))) from += size;
     }
   }

@@ -52,7 +52,7 @@ let dropped = 0;
 let longest = 0;
 measure('compact', count, () => {
   const sink = { drop: () => dropped++ };
-  for (let from = 1; from !== 0; ) {
+  for (let from = 1; from !== 0;) {
     const start = performance.now();
     from = index.compactIds(from, 1000, main, sink, () => {});
     while (!index.releaseDropped(64, sink));

@@ -24,7 +24,7 @@ export function goQuote(value: Uint8Array | string): string {
   const ascii = latin1FromBytes(value);
   if (!/[^ -~]|["\\]/.test(ascii)) return `"${ascii}"`;
   let quoted = '';
-  for (let position = 0; position < value.length; ) {
+  for (let position = 0; position < value.length;) {
     const character = decodeCharacter(value, position);
     if (character === undefined) {
       quoted += `\\x${(value[position] as number).toString(16).padStart(2, '0')}`;

@@ -32,7 +32,7 @@ export async function* yamlParts(buffer: TextBuffer, list: ListStart | undefined
     return;
   }
   const nextEntry = new RegExp(`\n${list.indent}-[ \t\n]`, 'g');
-  for (let { offset } = list; buffer.text !== ''; ) {
+  for (let { offset } = list; buffer.text !== '';) {
     nextEntry.lastIndex = offset + groupCharacters;
     const match = nextEntry.exec(buffer.text);
     if (match === null && (await buffer.grow(yamlEntryMebibytesMax))) continue;

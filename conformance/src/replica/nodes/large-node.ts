@@ -28,7 +28,7 @@ const actions = serve({
     stateBytes: records.size * recordBytes,
   }),
   async fill(bytes: number) {
-    for (let key = 0; key < bytes / recordBytes; ) await Promise.all(Array.from({ length: 20 }, () => put(key++)));
+    for (let key = 0; key < bytes / recordBytes;) await Promise.all(Array.from({ length: 20 }, () => put(key++)));
   },
   /** Replaces records while the member joins, and returns the time of the slowest command. */
   async add(id: number, url: string) {

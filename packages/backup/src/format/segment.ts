@@ -61,7 +61,7 @@ export const joinBlocks = (blocks: readonly Uint8Array[]): Uint8Array =>
   concatBytes(blocks.flatMap((block) => [uint32(block.length), block]));
 
 export function* splitBlocks(content: Uint8Array): Generator<Uint8Array> {
-  for (let position = 0; position < content.length; ) {
+  for (let position = 0; position < content.length;) {
     const start = position + 4;
     position = start + readUint32BE(content, position);
     yield content.subarray(start, position);

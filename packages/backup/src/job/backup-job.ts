@@ -213,7 +213,7 @@ export class BackupJob {
 
   private async run(first: OpenTimeline): Promise<never> {
     this.monitorEndpoints().catch(() => {});
-    for (let timeline = first, failures = 0; ; ) {
+    for (let timeline = first, failures = 0; ;) {
       const end = await timeline.follow();
       this.requireRunning();
       logTimelineEnd(this.deps.logger, timeline.id, timeline.revision, end);

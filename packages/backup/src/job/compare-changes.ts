@@ -16,7 +16,7 @@ export async function countUncompacted(
   revisionAt: (i: number) => number,
 ): Promise<number> {
   let count = 0;
-  for (let limit = length; count < limit; ) {
+  for (let limit = length; count < limit;) {
     const middle = (count + limit) >>> 1;
     if (await reads.isCompacted(revisionAt(middle))) limit = middle;
     else count = middle + 1;
@@ -49,7 +49,7 @@ export async function compareReceived(
 
 /** @throws CodedError backup/timeline-end unless the changes from the start on add up to the sum at the end */
 export async function compareChanges(watch: RevisionWatch, start: Position, end: Position): Promise<void> {
-  for (let position = start; ; ) {
+  for (let position = start; ;) {
     let sum = 0;
     for await (const { first, parts } of watch.open(position)) {
       for (const { events, isComplete } of parts) {

@@ -14,8 +14,7 @@ import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts'
 
 /** The last segment of a timeline that the cluster continues, or the reason why it does not. */
 export type Proof =
-  | { readonly header: SegmentHeader; readonly untilMs: number; readonly needsSnapshot: boolean }
-  | TimelineEnd;
+  { readonly header: SegmentHeader; readonly untilMs: number; readonly needsSnapshot: boolean } | TimelineEnd;
 
 /** Asks the cluster whether its history contains that of a timeline. @throws the errors of the client and the store */
 export async function proveTimeline(

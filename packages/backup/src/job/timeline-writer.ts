@@ -105,7 +105,7 @@ export class TimelineWriter {
     const { clock, report, wall, run, store, flushMs, users } = this.deps;
     const hasJumped = () => wall.read().job !== builder.job;
     const isUrgent = () => this.isEnding || this.isFull || hasJumped();
-    for (let cutMs = -Infinity; ; ) {
+    for (let cutMs = -Infinity; ;) {
       const isAwaited = () => flushMs() !== undefined && clock.nowMs() >= cutMs + options.timing.probeMs;
       await scope.until(() => isUrgent() || isAwaited(), cutMs + options.intervalMs - clock.nowMs());
       await scope.until(() => isUrgent() || builder.hasChanges, cutMs + options.timing.idleMs - clock.nowMs());

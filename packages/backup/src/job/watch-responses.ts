@@ -35,7 +35,7 @@ export function* slicesOf({
   eventCount,
 }: LazyWatchResponse): Generator<{ events: mvccpb.Event[]; isLast: boolean }> {
   let events: mvccpb.Event[] = [];
-  for (let position = 0, left = eventCount; left > 0; ) {
+  for (let position = 0, left = eventCount; left > 0;) {
     const tag = readTag(bytes, position, bytes.length);
     if (tag !== eventsTag) {
       position = skipField(bytes, cursor.position, bytes.length, tag);

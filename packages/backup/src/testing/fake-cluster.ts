@@ -171,7 +171,7 @@ export class FakeCluster {
     signal.addEventListener('abort', listener);
     try {
       yield response({ created: true });
-      for (let next = start; ; ) {
+      for (let next = start; ;) {
         signal.throwIfAborted();
         if (this.connection !== connection) throw new Error('the connection is lost');
         if (next < this.compactRevision) yield response({ canceled: true, compactRevision: this.compactRevision });

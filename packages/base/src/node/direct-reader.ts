@@ -5,14 +5,11 @@ import fsPromises, { type FileHandle } from 'node:fs/promises';
 const blockBytes = 4096;
 const bufferBytes = 1024 * 1024;
 
-/** TypeScript's library for Node.js 20 lacks the second argument. */
-const ResizableBuffer = ArrayBuffer as new (size: number, options: { maxByteLength: number }) => ArrayBuffer;
-
 /** Reads an open file past the cache of Linux (O_DIRECT). */
 export class DirectReader {
   private readonly handle: FileHandle;
   /** V8 maps a resizable buffer at the start of a memory page. */
-  private readonly buffer = new Uint8Array(new ResizableBuffer(bufferBytes, { maxByteLength: bufferBytes }));
+  private readonly buffer = new Uint8Array(new ArrayBuffer(bufferBytes, { maxByteLength: bufferBytes }));
   private last: Promise<unknown> = Promise.resolve();
 
   private constructor(handle: FileHandle) {

@@ -80,7 +80,7 @@ function readLong(flags: readonly Flag[], argument: string, next: Next, values: 
 
 /** Reads `-w json`, `-wjson`, `-w=json`, and several letters such as `-il`. */
 function readShort(flags: readonly Flag[], letters: string, next: Next, values: FlagValues): void {
-  for (let rest = letters; rest !== ''; ) {
+  for (let rest = letters; rest !== '';) {
     const letter = rest[0] as string;
     const flag = shortFlag(flags, letter);
     if (flag === undefined) {

@@ -32,7 +32,7 @@ type Handler = (stream: ServerHttp2Stream) => void;
 async function serve(t: TestContext, onSnapshot: Handler, onProbe: Handler = () => {}): Promise<string> {
   const server = createServer().on('stream', (stream, headers) => {
     stream.on('error', () => {}).resume();
-    (headers[':path']?.endsWith('/Snapshot') ? onSnapshot : onProbe)(stream);
+    (headers[':path']?.endsWith('/Snapshot') ? onSnapshot : onProbe)(stream as ServerHttp2Stream);
   });
   return `--endpoints=127.0.0.1:${await listenOnLoopback(t, server)}`;
 }

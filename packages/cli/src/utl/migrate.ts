@@ -133,7 +133,7 @@ function planSteps(current: string, target: string, logger: Logger): string[] {
     refuse('changing major storage version is not supported');
   }
   const steps: string[] = [];
-  for (let minor = from; minor !== to; ) {
+  for (let minor = from; minor !== to;) {
     // Each step belongs to the higher of its two versions.
     const higher = `${major}.${Math.max(minor, minor + Math.sign(to - from))}.0`;
     const isKnown = compareVersions(higher, firstWithKey) >= 0 && compareVersions(higher, newestVersion) <= 0;

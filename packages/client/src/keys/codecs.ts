@@ -51,8 +51,7 @@ interface SchemaIssue {
 }
 
 type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** The interface of Standard Schema (standardschema.dev), which Zod, Valibot, ArkType and others implement. */
 export interface StandardSchema<Output, Input = unknown> {

@@ -99,7 +99,7 @@ function extract<Item>(
   const items: Item[] = [];
   const parts: Uint8Array[] = [];
   let partStart = 0;
-  for (let position = 0; position < end; ) {
+  for (let position = 0; position < end;) {
     const tag = readTag(bytes, position, end);
     if (tag === itemTag) {
       if (partStart < position) parts.push(view(bytes, partStart, position));

@@ -1,4 +1,3 @@
-import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fieldOf, fingerprint, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call } from './marks.ts';
 import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
@@ -123,7 +122,7 @@ export class Merge {
     const places = [...(list?.parts.values() ?? [])];
     if (list !== undefined) this.checkOrder(list, places, wanted);
     const isUnchanged = list !== undefined && !this.isMoved(list, path) && list.print === fingerprint(wanted);
-    const leaves = groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
+    const leaves = Map.groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
     const counts = new Map([...leaves].map(([print, all]) => [print, all.length]));
     const sources: (Origin | undefined)[] = [];
     let isEdited = false;

@@ -1,4 +1,3 @@
-import { groupBy } from '@quorate/base';
 import { columnOf, type Fields, fingerprint, hasFields, isContainer, isSame, type Path } from './fingerprint.ts';
 import type { Call, Lineage } from './marks.ts';
 import { idOf, isItem, isTracedObject, namesOf, type Origin, slotIn } from './origins.ts';
@@ -65,7 +64,7 @@ export class Owners {
   /** Tells whether a new object may be a changed copy of an object with hidden data. */
   get isInDoubt(): boolean {
     if (this.displaced.length > 0) return true;
-    const twins = groupBy(this.gone, ({ print }) => print);
+    const twins = Map.groupBy(this.gone, ({ print }) => print);
     const places = new Map(this.added.map(({ path, print }) => [idOf(path), print]));
     const isInPlace = ({ path, print }: Origin) => places.get(idOf(path)) === print;
     const left = this.gone.filter((one) => !isInPlace(one));
@@ -126,7 +125,7 @@ export class Owners {
       if (origin?.hidesData && isMixture(one, origin, here, all)) throw wouldSpread(origin);
       return origin === undefined ? [] : [{ one, origin }];
     });
-    for (const [origin, all] of groupBy(copies, ({ origin }) => origin)) {
+    for (const [origin, all] of Map.groupBy(copies, ({ origin }) => origin)) {
       const equal = all.filter(({ one }) => one.print === origin.print);
       // A program may keep the former version of a field elsewhere. The copy in the field still is that object.
       const inField = isItem(origin) ? [] : all.filter(({ one }) => one.slot === origin.slot);
@@ -163,8 +162,8 @@ export class Owners {
   }
 
   private pairEqual(origins: readonly Origin[], keyOf: (one: Origin | NewObject) => string): [NewObject, Origin][] {
-    const equals = groupBy(origins, keyOf);
-    const pairs = [...groupBy(this.unowned, keyOf)].flatMap(([key, copies]): [NewObject, Origin][] => {
+    const equals = Map.groupBy(origins, keyOf);
+    const pairs = [...Map.groupBy(this.unowned, keyOf)].flatMap(([key, copies]): [NewObject, Origin][] => {
       const twins = equals.get(key) ?? [];
       const byPlace = new Map(twins.map((one) => [idOf(one.path), one]));
       const inPlace = copies.filter(({ path }) => byPlace.has(idOf(path)));
@@ -185,7 +184,7 @@ export class Owners {
     if (hiding.length === 0 || unowned.length === 0) return;
     const replaced = this.findReplaced();
     const names = new Set(unowned.flatMap(({ value }) => namesOf(value)));
-    const byField = groupBy(
+    const byField = Map.groupBy(
       unowned.flatMap((one) =>
         namesOf(one.value).map((name) => ({ one, field: `${name} ${fingerprint(one.value[name])}` })),
       ),
@@ -241,7 +240,9 @@ export class Owners {
       return { item, previous };
     });
     const gone = items.filter(({ item }) => this.unclaimed.has(item));
-    return new Map([...groupBy(gone, (one) => one.previous)].map(([key, all]) => [key, all.map(({ item }) => item)]));
+    return new Map(
+      [...Map.groupBy(gone, (one) => one.previous)].map(([key, all]) => [key, all.map(({ item }) => item)]),
+    );
   }
 }
 

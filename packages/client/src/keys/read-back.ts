@@ -1,4 +1,4 @@
-import { attempt, groupBy, typeOf } from '@quorate/base';
+import { attempt, typeOf } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import {
   columnOf,
@@ -107,7 +107,7 @@ export class ReadBack {
     [this.root, this.conversions, this.probes] = [root, [], undefined];
     this.checkPart(root, this.parse(source), { stored: [], read: [] });
     // One rejected output must not hide the other conversions. The items of a list are tried together.
-    for (const group of groupBy(this.conversions, ({ stored }) => columnOf(stored)).values())
+    for (const group of Map.groupBy(this.conversions, ({ stored }) => columnOf(stored)).values())
       this.checkConversions(group);
   }
 
@@ -174,7 +174,7 @@ export class ReadBack {
     const items = [...(list.parts?.values() ?? [])];
     const [prints, readPrints] = [items.map(({ wanted }) => fingerprint(wanted)), read.map(fingerprint)];
     const moved = [...read.keys()].filter((i) => prints[i] !== readPrints[i]);
-    const free = groupBy(moved.toReversed(), (i) => readPrints[i]);
+    const free = Map.groupBy(moved.toReversed(), (i) => readPrints[i]);
     const equals = prints.map((print, i) => (print === readPrints[i] ? i : free.get(print)?.pop()));
     const rest = [...free.values()].flat().sort((a, b) => b - a);
     const indexes =
@@ -183,7 +183,7 @@ export class ReadBack {
         : equals.map((index) => index ?? (rest.pop() as number));
     if (indexes.some((index, i) => index !== i)) {
       // If the schema converts an item into the twin of another, nothing tells which of the two to check.
-      const twins = groupBy(readPrints, (print) => print);
+      const twins = Map.groupBy(readPrints, (print) => print);
       const hasTwin = (index: number) => (twins.get(readPrints[index] as string)?.length ?? 0) > 1;
       if (indexes.some((index, i) => equals[i] === undefined && hasTwin(index))) throw misread(paths.stored);
       // A second sort changes nothing, unlike a second reversal.

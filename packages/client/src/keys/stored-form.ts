@@ -1,5 +1,4 @@
 // Compares the input of a schema with its output.
-import { groupBy } from '@quorate/base';
 import { parseTime } from '@quorate/text-formats';
 import { fingerprint, hasFields, isContainer, isSame, partAt } from './fingerprint.ts';
 
@@ -59,7 +58,7 @@ const hasSame = (a: unknown, b: unknown, name: string): boolean => partAt(a, [na
 export function storedItemsOf(stored: unknown, read: readonly unknown[]): readonly unknown[] | undefined {
   if (!Array.isArray(stored) || stored.length !== read.length) return undefined;
   const inOrderOf = (nameOf: (item: unknown) => unknown) => {
-    const groups = groupBy(stored.toReversed(), nameOf);
+    const groups = Map.groupBy(stored.toReversed(), nameOf);
     const items = read.map((item) => groups.get(nameOf(item))?.pop());
     return items.includes(undefined) ? undefined : items;
   };
@@ -76,6 +75,6 @@ export function storedItemsOf(stored: unknown, read: readonly unknown[]): readon
 
 /** Returns the index in `list` of each of these items. Equal items get their indexes in order. */
 export function indexesIn(list: readonly unknown[], items: readonly unknown[]): number[] {
-  const indexes = groupBy([...list.keys()].reverse(), (index) => list[index]);
+  const indexes = Map.groupBy([...list.keys()].reverse(), (index) => list[index]);
   return items.map((item) => indexes.get(item)?.pop() as number);
 }

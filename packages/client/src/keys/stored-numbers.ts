@@ -1,6 +1,5 @@
 // Programs in other languages store numbers that JavaScript rounds or writes differently, such as 64-bit ids and 1.0.
 import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quorate/api';
-import { groupBy } from '@quorate/base';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame } from './fingerprint.ts';
 
@@ -50,7 +49,7 @@ export function keepNumbers(storedSource: string, changedSource: string): string
   if (!numbers.some(isRewritten)) return changedSource;
   const document = parseJsonDocument(storedSource, Infinity);
   const spellings = findSpellings(document, '', new Map());
-  const texts = groupBy(new Set(numbers), Number);
+  const texts = Map.groupBy(new Set(numbers), Number);
   /** The rounded numbers that are still in their place, and those that a new short number equals. */
   const [kept, equalled] = [new Set<string>(), new Set<string>()];
 

@@ -1,5 +1,4 @@
 // The schema *supplies* defaults, computed fields, and the texts that it only normalizes.
-import { groupBy } from '@quorate/base';
 import { type Fields, fingerprint, type Path } from './fingerprint.ts';
 import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
 
@@ -26,7 +25,7 @@ export function findRepeated(formers: readonly Origin[], staying: ReadonlySet<Or
   const keptSlots = new Set([...staying].map(({ slot }) => slot));
   const fields = formers.flatMap((former) => [...former.parts].map(([name, part]) => ({ former, name, part })));
   const groups = new Map(
-    [...groupBy(fields, ({ name, part }) => `${name} ${part.print}`)].flatMap(([key, equal]) => {
+    [...Map.groupBy(fields, ({ name, part }) => `${name} ${part.print}`)].flatMap(([key, equal]) => {
       const side = (is: boolean) => equal.flatMap(({ former, part }) => (isSupplied(part) === is ? former : []));
       const supplied = side(true);
       if (supplied.length === 0) return [];

@@ -32,7 +32,7 @@ async function listen(t: TestContext, server: Server, host = '127.0.0.1', port =
 }
 
 const respondWith = (respond: (stream: ServerHttp2Stream) => void) =>
-  createHttp2Server().on('stream', (stream) => respond(stream.on('error', () => {})));
+  createHttp2Server().on('stream', (stream) => respond(stream.on('error', () => {}) as ServerHttp2Stream));
 
 const brokenServers = {
   'status 502': () => respondWith((stream) => stream.respond({ ':status': 502 }, { endStream: true })),

@@ -127,7 +127,7 @@ export class Registration implements AsyncDisposable {
   /** Runs the action again and again until the registration is closed, with a pause after each failure. */
   private async repeat(action: () => Promise<void>): Promise<void> {
     const { signal } = this.ending;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         await action();
         failures = 0;

@@ -105,7 +105,7 @@ class JsonWriter {
     const [before, after] = this.form.around ?? ['', ''];
     this.text = before;
     const steps = this.message(type, this.length);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       await slices.run((slice) => {
         let drained: Promise<void> | undefined;
         do {

@@ -42,8 +42,7 @@ export interface SharedWatchDeps {
 
 /** The servers either create a watch or reject it. */
 export type Created =
-  | { readonly header: etcdserverpb.ResponseHeader }
-  | { readonly rejection: etcdserverpb.WatchResponse };
+  { readonly header: etcdserverpb.ResponseHeader } | { readonly rejection: etcdserverpb.WatchResponse };
 
 /**
  * Distributes the events of one watch at the servers to any number of receivers. If its stream fails, it continues on a

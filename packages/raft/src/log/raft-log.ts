@@ -284,7 +284,7 @@ export class RaftLog {
    * @returns whether it returned true.
    */
   scan(lo: number, hi: number, pageSize: number, visit: (entries: readonly Entry[]) => boolean): boolean {
-    for (let next = lo; next < hi; ) {
+    for (let next = lo; next < hi;) {
       const page = this.slice(next, hi, pageSize);
       if (page === undefined || page.length === 0) {
         const why = page === undefined ? logCompacted().message : `got 0 entries in [${next}, ${hi})`;

@@ -53,7 +53,7 @@ export function parseScenario(text: string): { cases: ScenarioCase[]; trailing: 
   if (lines.at(-1) === '') lines.pop();
   const cases: ScenarioCase[] = [];
   let leading = '';
-  for (let i = 0; i < lines.length; ) {
+  for (let i = 0; i < lines.length;) {
     const first = lines[i] as string;
     if (/^\s*(?:#|$|subtest(?:\s|$))/.test(first)) {
       leading += `${first}\n`;

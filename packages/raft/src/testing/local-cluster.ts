@@ -60,7 +60,7 @@ export class LocalCluster {
   /** Handles all Readys and delivers all messages until no work is left. */
   settle(): void {
     let handled = 0;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       more = false;
       for (const node of this.nodes.values()) {
         while (node.raw.hasReady()) {

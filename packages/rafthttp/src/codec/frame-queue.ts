@@ -97,7 +97,7 @@ export class FrameQueue {
     const copy = allocate(end - this.offset);
     copy.set(chunk.subarray(this.offset, end));
     this.consume(copy.length);
-    for (let start = 0; start < copy.length; ) {
+    for (let start = 0; start < copy.length;) {
       const next = start + lengthSize + readUint64BE(copy, start);
       handle(copy, start + lengthSize, next);
       start = next;

@@ -26,7 +26,7 @@ function decodeAll(decoder: StreamDecoder, chunks: readonly Uint8Array[]): Messa
 
 function split(whole: Uint8Array, sizeOf: () => number): Uint8Array[] {
   const chunks: Uint8Array[] = [];
-  for (let start = 0; start < whole.length; ) {
+  for (let start = 0; start < whole.length;) {
     const size = sizeOf();
     chunks.push(whole.subarray(start, start + size));
     start += size;

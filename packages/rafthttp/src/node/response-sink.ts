@@ -14,7 +14,7 @@ const chunk = new Uint8Array(copiedBytesMax + 16);
 /**
  * Collects the body of a response, and writes it to the socket as one chunk, with one system call and at once. A leader
  * sends entries before it writes them to its own disk. `ServerResponse.write` waits for the end of the turn, and
- * Node.js 24 then writes the parts of a chunk separately.
+ * Node.js then writes the parts of a chunk separately.
  */
 export class ResponseSink implements PeerSink {
   events: PeerSinkEvents | undefined;

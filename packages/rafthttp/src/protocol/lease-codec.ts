@@ -53,7 +53,7 @@ function joinMessages(messages: readonly Uint8Array[]): Uint8Array {
 
 function splitMessages(body: Uint8Array): Uint8Array[] {
   const messages: Uint8Array[] = [];
-  for (cursor.position = 0; cursor.position < body.length; )
+  for (cursor.position = 0; cursor.position < body.length;)
     messages.push(readBytes(body, cursor.position, body.length));
   return messages;
 }

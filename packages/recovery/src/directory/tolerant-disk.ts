@@ -96,7 +96,7 @@ export class TolerantDisk implements Disk {
 
   private readBlocks(file: DiskFile, target: Uint8Array, position: number): number {
     const length = Math.max(0, Math.min(target.length, file.size() - position));
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const block = Math.floor((position + at) / blockBytes);
       const part = target.subarray(at, Math.min(length, (block + 1) * blockBytes - position));
       try {

@@ -40,7 +40,7 @@ export async function driveRepair(
   repair: Repair,
 ): Promise<{ readonly plan: RepairPlan; readonly findings: RepairFindings }> {
   const { config, layout } = repair;
-  for (let findings = first; ; ) {
+  for (let findings = first; ;) {
     const plan = planRepair(findings, may);
     let found: Partial<RepairFindings>;
     if (plan.kind === 'ask-members')

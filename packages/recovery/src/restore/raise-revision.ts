@@ -84,7 +84,7 @@ async function applyLog(deps: LogReplayDeps, config: RepairConfig, { backend, ra
   const replay = opened.add(await LogReplay.open(deps, config, backend));
   try {
     const end = raftStorage.lastIndex() + 1;
-    for (let next = backend.consistentIndex + 1; next < end; ) {
+    for (let next = backend.consistentIndex + 1; next < end;) {
       const entries = raftStorage.entries(next, end, sliceBytes);
       for (const entry of entries) replay.apply(entry);
       next += entries.length;

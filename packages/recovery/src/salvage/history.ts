@@ -161,7 +161,7 @@ function* recordsOfRun({ source, ids }: Run, from: Position): Generator<StoredRe
 /** Yields each record of overlapping leaves once, except the puts that a compaction has removed from one of them. */
 function* mergeLeaves(ascending: readonly Leaf[]): Generator<StoredRecord> {
   let open: { readonly leaf: Leaf; readonly records: StoredRecord[] }[] = [];
-  for (let next = 0; next < ascending.length || open.length > 0; ) {
+  for (let next = 0; next < ascending.length || open.length > 0;) {
     const heads = open.map(({ records }) => records.at(-1) as StoredRecord);
     const position = heads.reduce((lowest, head) => earlier(lowest, head.position), allPositions.to);
     const leaf = ascending[next];

@@ -174,7 +174,7 @@ export class EntryChain {
 
   async visit(deps: InspectionDeps, visit: (entry: Entry) => void, pause?: () => Promise<void>): Promise<void> {
     const { links } = this;
-    for (let at = 0, next = links[0]?.first ?? 0; at < links.length; ) {
+    for (let at = 0, next = links[0]?.first ?? 0; at < links.length;) {
       const [{ log }, firstIndex] = [(links[at] as Link).run, next];
       let ordinal = 0;
       const visitEntry = (entry: Entry) => {

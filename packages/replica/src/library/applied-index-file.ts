@@ -49,7 +49,7 @@ export class AppliedIndexFile {
   }
 
   private async writeNewest(): Promise<void> {
-    for (let written = 0; written < this.index; ) {
+    for (let written = 0; written < this.index;) {
       written = this.index;
       const bytes = new Uint8Array(fileBytes);
       writeUint64BE(written, bytes, 0);

@@ -88,7 +88,7 @@ export class PackedStorage extends MemoryStorage {
       size += entrySize(entry);
       return size <= maxSize || entries.length === 0;
     };
-    for (let index = lo; index < hi; ) {
+    for (let index = lo; index < hi;) {
       const block = index <= packedIndex ? this.blockOf(index) : undefined;
       const source = block === undefined ? super.entries(index, hi, maxSize) : this.unpack(block);
       for (let at = index - (block?.firstIndex ?? index); at < source.length && index < hi; at++, index++) {
@@ -119,7 +119,7 @@ export class PackedStorage extends MemoryStorage {
   private blockOf(index: number): Block {
     const { blocks } = this;
     let low = 0;
-    for (let high = blocks.length - 1; low < high; ) {
+    for (let high = blocks.length - 1; low < high;) {
       const middle = (low + high + 1) >>> 1;
       if ((blocks[middle] as Block).firstIndex <= index) low = middle;
       else high = middle - 1;

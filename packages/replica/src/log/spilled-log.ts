@@ -66,7 +66,7 @@ export class SpilledLog implements Storage {
       this.clear();
       return;
     }
-    for (let firstIndex = memory.firstIndex(); firstIndex <= index; ) {
+    for (let firstIndex = memory.firstIndex(); firstIndex <= index;) {
       const entries = memory.entries(firstIndex, index + 1, batchBytes);
       const bytes = encode(entries);
       const batch: Batch = {
@@ -205,7 +205,7 @@ function encode(entries: readonly Entry[]): Uint8Array {
 
 function decode(bytes: Uint8Array): Entry[] {
   const entries: Entry[] = [];
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const length = readLength(bytes, position, bytes.length);
     position = cursor.position + length;
     entries.push(decodeEntry(bytes, position - length, position));

@@ -6,7 +6,7 @@ import type { RawSettings } from './parse.ts';
  */
 export const unsupportedFlags: ReadonlyMap<string, string> = new Map([
   ['memory-mlock', 'Node.js cannot lock memory, and Quorate does not map the database into memory'],
-  ['socket-reuse-port', 'Node.js 20 cannot set SO_REUSEPORT'],
+  ['socket-reuse-port', 'Quorate does not set SO_REUSEPORT'],
 ]);
 
 /** Returns the error of an unsupported flag that is on, or undefined if there is none. */

@@ -87,7 +87,7 @@ export class Scrubber implements MemberPart {
   private async run(): Promise<void> {
     const { clock, logger } = this.deps;
     await this.reportHealings().catch(() => undefined);
-    for (let waitMs = this.intervalMs / firstPassDivisor; this.intervalMs > 0 && !this.isStopped; ) {
+    for (let waitMs = this.intervalMs / firstPassDivisor; this.intervalMs > 0 && !this.isStopped;) {
       const startMs = clock.nowMs() + waitMs;
       try {
         await this.wait(waitMs);
@@ -133,7 +133,7 @@ export class Scrubber implements MemberPart {
   /** A file that replaces the database meanwhile has just been read, so the pass simply goes on in it. */
   private async scrubDatabase(): Promise<number> {
     let count = 0;
-    for (let id: number | undefined = 0; id !== undefined; ) {
+    for (let id: number | undefined = 0; id !== undefined;) {
       const step: ScrubStep | undefined = await this.deps.backend().protection?.scrub(id, true);
       if (step === undefined) break;
       count += step.rewrittenIds.length;

@@ -36,7 +36,7 @@ export class RequestSummary {
 
   /** Sets the range to the first bytes field with this number in `message[start, end)`, or to an empty range. */
   select(message: Uint8Array, start: number, end: number, field: number): boolean {
-    for (let position = start; position < end && this.fieldsLeft-- > 0; ) {
+    for (let position = start; position < end && this.fieldsLeft-- > 0;) {
       const tag = readTag(message, position, end);
       if (tag === ((field << 3) | WireType.bytes)) {
         const length = readLength(message, cursor.position, end);
@@ -102,7 +102,7 @@ function selectOperation(
   depth: number,
 ): boolean {
   for (let branch: number = TxnField.success; branch <= TxnField.failure; branch++) {
-    for (let next = start; summary.select(message, next, end, branch); ) {
+    for (let next = start; summary.select(message, next, end, branch);) {
       next = summary.end;
       const field = summary.start < next ? readTag(message, summary.start, next) >>> 3 : 0;
       if (!summary.descend(message, field)) continue;

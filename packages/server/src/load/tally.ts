@@ -1,5 +1,4 @@
 import { type LoadRates, type LoadRow, type LoadTables, othersName, sortLoad } from '@quorate/api';
-import { groupBy } from '@quorate/base';
 
 /** The load of one row of a table in the current interval. It has amounts, not rates. */
 export class Tally implements LoadRates {
@@ -71,7 +70,7 @@ export function mergeTables(all: readonly LoadTables[], factor = 1): LoadTables 
 }
 
 function mergeRows<Row extends LoadRow>(rows: readonly Row[], factor: number): Row[] {
-  const byName = groupBy(rows, ({ name }) => name);
+  const byName = Map.groupBy(rows, ({ name }) => name);
   return [...byName.values()].map((same) => ({ ...(same.at(-1) as Row), ...sumOf(same, factor) }));
 }
 

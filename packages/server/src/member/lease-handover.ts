@@ -88,7 +88,7 @@ export class LeaseHandover implements MemberPart {
     const isNeeded = () => this.primaryTerm === term;
     const expiriesMs = new Map<bigint, number>();
     const endMs = clock.nowMs() + askingElections * this.electionMs;
-    for (let offset: number | undefined = 0; offset !== undefined && isNeeded(); ) {
+    for (let offset: number | undefined = 0; offset !== undefined && isNeeded();) {
       const response = await this.ask(leader, term - 1, offset);
       if (response.kind === 'times') {
         // The time counts from now, which is after the former leader has stopped counting.

@@ -40,7 +40,7 @@ export async function enableInitialAuth(deps: InitialAuthDeps, form: EntryForm):
     if (deps.isRestored()) return false;
     return served.length === 0 ? !deps.hasKeys() : deps.isFounder && !served.includes(deps.memberId);
   };
-  for (let lastField = 0, failure: ErrorSymbol | undefined; !auth.isEnabled && isNew(); ) {
+  for (let lastField = 0, failure: ErrorSymbol | undefined; !auth.isEnabled && isNew();) {
     // A member that joins an old cluster first applies the entries from the time when that cluster was new.
     const error = await deps.catchUp();
     if (error !== undefined) return error;

@@ -45,7 +45,7 @@ export async function streamRange(
   // One pin serves the reader and all chunks, so that the progress of the client counts for all of them.
   reader.pinWith(pin.hold(store.pins, revision));
   const messages = new StreamMessages(response);
-  for (let chunkKeys = firstChunkKeys; ; ) {
+  for (let chunkKeys = firstChunkKeys; ;) {
     [size.bytes, size.heldBytes] = [0, requestBytes];
     const list = new KeyValueList(store, 2, draft, { ...request, revision }, 'part');
     const isFull = () => list.count === chunkKeys || list.bytes >= chunkRequestsMax * requestBytesMax;
@@ -74,7 +74,7 @@ interface Chunk {
 function* fillChunk({ reader, found, isFull, addFound }: Chunk): Steps<void> {
   for (; found.length === 0 ? !reader.isDone : !isFull(); yield) {
     if (found.length === 0) reader.step(keysPerStep);
-    for (let bytes = 0; found.length > 0 && !isFull() && bytes < 1024 * keysPerStep; )
+    for (let bytes = 0; found.length > 0 && !isFull() && bytes < 1024 * keysPerStep;)
       bytes += addFound(found.shift() as number);
   }
 }

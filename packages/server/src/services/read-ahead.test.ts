@@ -15,7 +15,7 @@ test('a reader gets all bytes in order, however its reads and the reading ahead 
     };
     const source = new ReadAhead({ length: whole.length, read, reopen: () => parts.reopen() });
     const steps = source.readRest(() => false);
-    for (let position = 0; position < whole.length; ) {
+    for (let position = 0; position < whole.length;) {
       if (nextBelow(random, 3) === 0) steps.next();
       const bytes = source.read(nextBelow(random, 200_000));
       assert.ok(whole.subarray(position, position + bytes.length).equals(bytes), `seed ${seed}`);

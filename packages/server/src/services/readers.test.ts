@@ -229,7 +229,7 @@ class Run {
   private async resumeByHeader(connection: PacedConnection, prefix: string, revision: number): Promise<void> {
     const expected = this.history.eventsAfter(prefix, revision);
     const received: etcdserverpb.WatchResponse[] = [];
-    for (let after = revision; this.history.eventsAfter(prefix, after).length > 0; ) {
+    for (let after = revision; this.history.eventsAfter(prefix, after).length > 0;) {
       const createRequest = WatchCreateRequest.create({ ...rangeOf(prefix), prevKv: true, startRevision: after + 1 });
       const { stream, messages } = connection.open(services.Watch.methods.Watch, { createRequest });
       while (messages[1] === undefined) await once(stream.resume(), 'data');

@@ -1,4 +1,4 @@
-import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
+import { constants, type PerformanceNodeEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import type { MetricsRegistry } from '@quorate/telemetry';
 
@@ -21,7 +21,7 @@ export function monitorHeap(metrics: MetricsRegistry): () => void {
   const pauses = new Map([...collectionKinds].map(([code, kind]) => [code, pausesOf(kind)]));
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      const { kind } = (entry as unknown as { detail: NodeGCPerformanceDetail }).detail;
+      const { kind }: { kind: number } = (entry as PerformanceNodeEntry).detail;
       // Later releases of V8 have a second collector for young objects.
       (pauses.get(kind) ?? pausesOf('minor')).observe(entry.duration / 1000);
     }

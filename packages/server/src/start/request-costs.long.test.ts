@@ -20,7 +20,7 @@ const changeMax = 0.1;
 /** A slow reader makes the member take a few more buffers. */
 const slack: Counts = { bufferBytes: 300, heapBytes: 500 };
 /** The objects of V8 differ between its versions. */
-const isHeapKnown = /^v2[04]\./.test(process.version);
+const isHeapKnown = process.version.startsWith('v26.');
 const [pods, requests] = [4000, 1000];
 const pod = 'x'.repeat(8000);
 const podKey = (i: number) => `/registry/pods/${pods + ((i * 1237) % pods)}`;

@@ -20,7 +20,7 @@ export async function runRecover(
   const probe: MemberRecoveryDeps['probe'] = async (url) =>
     cluster.nodes.some((one) => one.url === url && one !== node && one.isAlive) ? 'accepted' : 'refused';
   const withMembership: MemberRecoveryDeps['withMembership'] = (target, use) => use(membershipOf(piloted, target));
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     node.disk.plannedFaults.length = 0;
     if (chance(random, 0.5)) piloted.crashAtDisk(node, 60, 'quorate.recovery.tmp');
     await node.runTool(async (deps, config) => {

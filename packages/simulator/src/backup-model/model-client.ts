@@ -98,7 +98,7 @@ async function* watch({ endpoint, clock }: ClientDeps, cluster: ModelCluster, st
   signal.addEventListener('abort', listener);
   try {
     yield { created: true };
-    for (let next = start; ; ) {
+    for (let next = start; ;) {
       if (signal.aborted) throw signal.reason;
       if (endpoint.connection !== connection) throw new Error('the connection is lost');
       if (next < cluster.compactRevision) yield { canceled: true, compactRevision: cluster.compactRevision };

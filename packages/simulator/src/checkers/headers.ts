@@ -1,5 +1,4 @@
 import type { etcdserverpb } from '@quorate/api';
-import { groupBy } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { completedOperations, inOrderOfInvocation, nameOf } from './operations.ts';
 import { RunningMaximum } from './running-maximum.ts';
@@ -24,7 +23,7 @@ export function checkHeaders({ operations }: History): Violation[] {
       violations.push({ checker, text: `${nameOf(operation)} has a response without a header` });
     else all.push({ operation, header });
   }
-  for (const responses of groupBy(all, ({ operation }) => operation.member).values()) {
+  for (const responses of Map.groupBy(all, ({ operation }) => operation.member).values()) {
     for (const text of checkMember(responses)) violations.push({ checker, text });
   }
   return violations;

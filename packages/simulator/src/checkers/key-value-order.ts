@@ -1,5 +1,5 @@
 import { errors } from '@quorate/api';
-import { groupBy, latin1FromBytes } from '@quorate/base';
+import { latin1FromBytes } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { initialState, putsOf } from '../model/state.ts';
 import { GroupModel, type GroupOperation, responseWithoutPastReads, withoutPastReads } from './group-model.ts';
@@ -140,7 +140,7 @@ class Plan {
       this.knownRevision.advance(source.invokedMs);
       return { source, call: this.callOf(source) };
     });
-    return groupBy(members, ({ source }) => this.partition.groupOf(source.request) ?? -1);
+    return Map.groupBy(members, ({ source }) => this.partition.groupOf(source.request) ?? -1);
   }
 
   private findCreators(): void {

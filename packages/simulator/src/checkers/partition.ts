@@ -81,7 +81,7 @@ export class Partition {
   private find(index: number): number {
     let root = index;
     while (this.parents[root] !== root) root = this.parents[root] as number;
-    for (let i = index; i !== root; ) {
+    for (let i = index; i !== root;) {
       const next = this.parents[i] as number;
       this.parents[i] = root;
       i = next;

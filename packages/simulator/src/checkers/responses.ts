@@ -1,5 +1,4 @@
 import { errors } from '@quorate/api';
-import { groupBy } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { findDifference } from './difference.ts';
 import {
@@ -98,7 +97,7 @@ function findEntry(
  */
 function* checkOccurrences(operations: readonly Operation[], replay: Replay): Iterable<string> {
   const writes = operations.filter(({ request }) => !isRead(request));
-  for (const [content, group] of groupBy(writes, ({ request }) => contentOf(request))) {
+  for (const [content, group] of Map.groupBy(writes, ({ request }) => contentOf(request))) {
     const entries = replay.withContent(content);
     const [first] = group as [Operation];
     // Members with automatic compaction propose compactions themselves.

@@ -61,7 +61,7 @@ export function findLogHits(segments: readonly InspectedFile[]): LogHits {
 /** Stops at the zeros or the torn write at the end. @returns that position */
 function readRecords({ stored, written }: InspectedFile, records: WrittenRecord[]): number {
   let crc = 0;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const length = at + 8 > written.length ? 0 : readUint32LE(written, at);
     const next = at + 8 + length + (-length & 7);
     if (length < 4 || next > written.length) return at;

@@ -216,7 +216,7 @@ export class AuthModel {
 function covers(grants: readonly Grant[], key: string, rangeEnd: string): boolean {
   const isSingle = rangeEnd === '' || (rangeEnd !== open && rangeEnd <= key);
   const end = isSingle ? `${key}\0` : rangeEnd;
-  for (let covered = key; ; ) {
+  for (let covered = key; ;) {
     const fitting = grants.filter((grant) => grant.key <= covered && isBelow(covered, endOf(grant)));
     if (fitting.some((grant) => endOf(grant) === open)) return true;
     const next = fitting.map(endOf).reduce((a, b) => (a > b ? a : b), covered);

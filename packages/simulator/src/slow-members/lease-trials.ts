@@ -109,7 +109,7 @@ export async function reportedTimes(trial: TrialContext, leader: SimulatedNode):
   const next = await trial.leader(leader);
   const isLate = chance(random, 0.5);
   if (isLate) leader.pause(scheduler.nowMs + between(random, 50, 500));
-  for (const endMs = scheduler.nowMs + 200; scheduler.nowMs < endMs; ) await client.timeToLive(next, lease);
+  for (const endMs = scheduler.nowMs + 200; scheduler.nowMs < endMs;) await client.timeToLive(next, lease);
   const toldSeconds = Math.max(...lease.renewals.slice(1).map(({ ttlSeconds }) => ttlSeconds));
   trial.check('requests for the TTL restart no lease', isLate || toldSeconds <= 2, `${toldSeconds} s are left`);
   await scheduler.delay(5_500);

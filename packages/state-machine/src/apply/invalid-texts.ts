@@ -33,7 +33,7 @@ export function invalidTextsIn(data: Uint8Array): readonly string[] {
 }
 
 function mayHaveInvalidText(data: Uint8Array): boolean {
-  for (let position = 0; position < data.length; ) {
+  for (let position = 0; position < data.length;) {
     const tag = readTag(data, position, data.length);
     const start = cursor.position;
     if (tag >>> 3 >= textFieldMin || (tag === headerTag && !hasAsciiUsername(data, start))) return true;
@@ -46,7 +46,7 @@ function mayHaveInvalidText(data: Uint8Array): boolean {
 function hasAsciiUsername(data: Uint8Array, start: number): boolean {
   const length = readLength(data, start, data.length);
   const end = cursor.position + length;
-  for (let position = cursor.position; position < end; ) {
+  for (let position = cursor.position; position < end;) {
     const tag = readTag(data, position, end);
     const valueStart = cursor.position;
     position = skipField(data, valueStart, end, tag);

@@ -45,7 +45,7 @@ export function applyMembershipRequest(
 }
 
 function isAboutMembership(data: Uint8Array): boolean {
-  for (let position = 0; position < data.length; ) {
+  for (let position = 0; position < data.length;) {
     const tag = readTag(data, position, data.length);
     const field = tag >>> 3;
     if (field >= firstField && field <= lastField) return true;

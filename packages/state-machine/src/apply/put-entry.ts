@@ -77,7 +77,7 @@ export class PutEntry {
     call.lease = 0n;
     call.prevKv = call.ignoreValue = call.ignoreLease = false;
     let lastTag = 0;
-    for (let position = start; position < end; ) {
+    for (let position = start; position < end;) {
       const tag = data[position++] as number;
       if (tag <= lastTag) return false;
       lastTag = tag;

@@ -92,7 +92,7 @@ async function runCrashes(seed: number): Promise<void> {
   let backend = await open();
   let machine = await TestMachine.open(clock, { backend });
   let hasCrashed = false;
-  for (let at = machine.applier.appliedIndex; at < entries.length; ) {
+  for (let at = machine.applier.appliedIndex; at < entries.length;) {
     for (let i = nextBelow(random, 30); i >= 0 && at < entries.length; i--) {
       machine.applier.apply(entries[at++] as (typeof entries)[number]);
     }

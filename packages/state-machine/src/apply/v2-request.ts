@@ -17,7 +17,7 @@ export const v2KeysPath = '/1/';
  * Request.
  */
 export function readV2Request(data: Uint8Array): etcdserverpb.Request | undefined {
-  for (let position = 0; position < data.length; ) {
+  for (let position = 0; position < data.length;) {
     const tag = readTag(data, position, data.length);
     if (tag !== 0x12) {
       position = skipField(data, cursor.position, data.length, tag);

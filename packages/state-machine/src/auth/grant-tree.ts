@@ -36,7 +36,7 @@ export class GrantTree {
 
   private insert(interval: Interval): void {
     const path: Node[] = [];
-    for (let at = this.root; at !== undefined; ) {
+    for (let at = this.root; at !== undefined;) {
       path.push(at);
       at = at[this.sideOf(interval, at.interval)];
     }

@@ -323,7 +323,7 @@ export class Compactor {
     const { batch, pauseMs, commitBytes } = this.options;
     let supersededBytes = superseded.totalBytes;
     let committed: Promise<void> | undefined;
-    for (let uncommitted = 0; ; ) {
+    for (let uncommitted = 0; ;) {
       if (this.stopped) return false;
       const deleted = this.deleteBatch(dropped, batch, remove);
       if (deleted < batch) break;

@@ -28,7 +28,7 @@ function collect(store: MvccStore, init: Partial<etcdserverpb.RangeRequest> = {}
 function readAll(part: BytePart, bytesMax: number): Buffer {
   if (part instanceof Uint8Array) return Buffer.from(part);
   const bytes = Buffer.alloc(part.length);
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const chunk = part.read(Math.min(bytesMax, bytes.length - position));
     assert.ok(chunk.length <= bytesMax);
     bytes.set(chunk, position);

@@ -15,7 +15,7 @@ test('a sort in steps gives the same order as Array.sort, and no step does much 
         comparisons += 1;
         return (numbers[a] as number) - (numbers[b] as number);
       });
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const items = 1 + nextBelow(random, 300);
         const before = comparisons;
         isDone = sorter.step(items);

@@ -83,7 +83,7 @@ class HistoryReader {
 
   /** Adds all records of the key, except for its current value. */
   *addTo(sums: Sums, key: Uint8Array): Steps<void> {
-    for (let atMain = Number.POSITIVE_INFINITY; atMain > 0; ) {
+    for (let atMain = Number.POSITIVE_INFINITY; atMain > 0;) {
       const revisions = this.search(key, atMain);
       atMain = revisions.length < revisionsPerSearch ? 0 : (revisions.at(-1)?.main ?? 0) - 1;
       for (const { main, sub, isTombstone } of revisions) {

@@ -322,7 +322,7 @@ export class RangeReader {
   private sort(budget: number): number {
     if (this.sortValues?.isInMemory === false) return this.sortStored(this.sortValues, budget);
     // Each number is compared about twenty times. That is twice as fast in a single array.
-    for (const end = Math.min(this.flatNumbers.length, this.flattenedCount + budget); this.flattenedCount < end; ) {
+    for (const end = Math.min(this.flatNumbers.length, this.flattenedCount + budget); this.flattenedCount < end;) {
       this.flatNumbers[this.flattenedCount] = this.sortNumbers.at(this.flattenedCount++);
     }
     if (this.flattenedCount < this.flatNumbers.length) return budget;

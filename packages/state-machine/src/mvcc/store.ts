@@ -337,7 +337,7 @@ export class MvccStore implements History, StoreState {
       if (id !== 0) remove(id);
       return deleted;
     }
-    for (let from: Uint8Array | undefined = key; from !== undefined; ) {
+    for (let from: Uint8Array | undefined = key; from !== undefined;) {
       const ids: number[] = [];
       from = index.scanBatch(from, end, keysPerStep, (id) => {
         if (index.isLive(id)) ids.push(id);

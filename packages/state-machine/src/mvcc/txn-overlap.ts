@@ -118,7 +118,7 @@ function addInterval(intervals: Interval[], { start, end }: Interval): void {
 
 function firstEndingAfter(intervals: readonly Interval[], key: string): number {
   let low = 0;
-  for (let high = intervals.length; low < high; ) {
+  for (let high = intervals.length; low < high;) {
     const middle = (low + high) >>> 1;
     if ((intervals[middle] as Interval).end > key) high = middle;
     else low = middle + 1;

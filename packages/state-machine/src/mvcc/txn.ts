@@ -341,7 +341,7 @@ function* holdsForAll(run: TxnRun, compare: etcdserverpb.Compare): Steps<boolean
   const end = intervalEnd(compare.rangeEnd) as KeyEnd;
   let found = false;
   let all = true;
-  for (let from: Uint8Array | undefined = compare.key; from !== undefined && all; ) {
+  for (let from: Uint8Array | undefined = compare.key; from !== undefined && all;) {
     const start = from;
     from = undefined;
     index.scan(start, end, (id) => {

@@ -91,7 +91,7 @@ export class CatchUpGroup implements ListItem {
     const previous: (Uint8Array | undefined)[] | undefined = (this.flags & WatchFlags.previous) === 0 ? undefined : [];
     let start = 0;
     let bytes = 0;
-    for (let at = 0; at < events.length; ) {
+    for (let at = 0; at < events.length;) {
       const revision = revisions[at] as number;
       let end = at;
       let more = 0;

@@ -131,7 +131,7 @@ test('groups whose copies of a long revision do not fit together read it one aft
     write(numberedKeys(4));
     const watchers = ['l', 'm', 'n'].map((rangeEnd) => watch({ startRevision: 2, rangeEnd }));
     for (const { output } of watchers)
-      output.long = { lacksMemory: () => false, send: assert.fail, fail: assert.ifError };
+      output.long = { lacksMemory: () => false, send: () => assert.fail(), fail: assert.ifError };
     clock.advance(100);
     for (const { output } of watchers) assert.deepEqual(sizesOf(output), [1, 4]);
     assert.equal(

@@ -26,7 +26,7 @@ function start(nearRevisions = 10) {
   const run = (ms = 0) => {
     clock.advance(ms);
     assert.equal(hasWork, planner.hasUndecided);
-    for (hasWork = false; planner.hasUndecided; ) planner.assignNext(current);
+    for (hasWork = false; planner.hasUndecided;) planner.assignNext(current);
   };
   /** Adds a watcher that lacks this many revisions. */
   const add = (distance: number, isNew = false) => {

@@ -29,7 +29,7 @@ test('a full stream holds the fragments of a shared response, unless the memory 
     const { clock, hub, metrics, write, watch } = createHub({ heldBytesMax: 1e6, fragmentBytes: 100 });
     write({ k1: 'v'.repeat(60), k2: 'v'.repeat(60) });
     const { output, stream } = watch();
-    output.long = { lacksMemory: () => lacksMemory, send: assert.fail, fail: assert.ifError };
+    output.long = { lacksMemory: () => lacksMemory, send: () => assert.fail(), fail: assert.ifError };
     stream.create(createRequest({ key: 'k', rangeEnd: 'l', startRevision: 2, fragment: true }));
     output.setBackpressure(true);
     clock.settle();

@@ -27,7 +27,7 @@ async function hashRevisions(reader: BackendReader, slice: Slice, start: number)
   let crc = start;
   let fromMain = 0;
   let fromSub = 0;
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     more = false;
     reader.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
       crc = crc32c(crc32c(crc, encodeRevisionKey(main, sub, tombstone)), value);

@@ -307,7 +307,7 @@ test('a scan of committed records agrees with a range, for values of any size', 
   await written.close();
   const backend = await open(disk);
   const [seen, expected]: [number[][], number[][]] = [[], []];
-  for (let from = 0, share = 0; share !== 1; ) {
+  for (let from = 0, share = 0; share !== 1;) {
     const limit = seen.length + 1 + nextBelow(random, 30);
     share = backend.scanCommitted?.(from, 0, (main, _sub, _tombstone, source, start, end) => {
       from = main;

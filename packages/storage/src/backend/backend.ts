@@ -82,11 +82,7 @@ export interface ShrinkResult {
 }
 
 export type BackendErrorCode =
-  | 'backend/closed'
-  | 'backend/failed'
-  | 'backend/corrupt'
-  | 'backend/not-a-store'
-  | 'backend/bad-copy';
+  'backend/closed' | 'backend/failed' | 'backend/corrupt' | 'backend/not-a-store' | 'backend/bad-copy';
 
 export type RevisionPair = readonly [main: number, sub: number];
 

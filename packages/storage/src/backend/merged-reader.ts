@@ -88,7 +88,7 @@ export function rangeMergedPairs(
   const cursor = committed.cursor(bucket);
   let remaining = limit;
   let hasStored = cursor?.seek(start) ?? false;
-  for (let position = 0; remaining > 0; ) {
+  for (let position = 0; remaining > 0;) {
     const stored = hasStored && cursor !== undefined ? latin1FromBytes(cursor.key) : undefined;
     const changed = keys[position];
     if (stored !== undefined && (to === undefined || stored < to) && (changed === undefined || stored < changed)) {

@@ -15,10 +15,7 @@ import { type DataDirectoryLayout, restoreDirectoryName } from './layout.ts';
 import { recoverReplacedFile } from './replace-file.ts';
 
 export type DataDirectoryErrorCode =
-  | 'datadir/locked'
-  | 'datadir/not-writable'
-  | 'datadir/both-member-and-proxy'
-  | 'datadir/unfinished-restore';
+  'datadir/locked' | 'datadir/not-writable' | 'datadir/both-member-and-proxy' | 'datadir/unfinished-restore';
 
 export interface DataDirectoryDeps {
   readonly disk: Disk;

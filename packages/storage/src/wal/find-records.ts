@@ -73,7 +73,7 @@ async function isRecordAt(file: DiskFile, start: ReadStart, clock: Clock): Promi
  */
 export async function hasLaterWrite(file: DiskFile, position: number, clock: Clock): Promise<boolean> {
   let hasMark = false;
-  for (let from = position; !hasMark; ) {
+  for (let from = position; !hasMark;) {
     const found = await findRecords(file, from, clock);
     if (found === undefined) return false;
     hasMark = found.followsSyncMark;

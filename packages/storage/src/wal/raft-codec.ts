@@ -88,7 +88,7 @@ export function decodeWalSnapshot(bytes: Uint8Array): WalSnapshot {
   let index = 0;
   let term = 0;
   let confState: ConfState | undefined;
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const tag = bytes[position++] as number;
     if (tag === 0x08) index = readUint(bytes, position, bytes.length);
     else if (tag === 0x10) term = readUint(bytes, position, bytes.length);

@@ -191,7 +191,7 @@ export class RecordReader {
     view.start = -1;
     view.end = -1;
     try {
-      for (let position = start; position < end; ) {
+      for (let position = start; position < end;) {
         const tag = buffer[position++] as number;
         if (tag === 0x1a) {
           const length = readLength(buffer, position, end);
@@ -241,7 +241,7 @@ export class RecordReader {
    */
   private isTorn(start: number, end: number): boolean {
     if (this.fileIndex !== this.files.length - 1) return false;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const pieceEnd = Math.min(end, at + sectorBytes - ((this.base + at) % sectorBytes));
       let isZero = true;
       for (; at < pieceEnd; at++) {

@@ -51,7 +51,7 @@ export async function scanWal(
   try {
     for (const file of files) {
       const isLast = file === files.at(-1);
-      for (let start: ReadStart | undefined = { position: 0, crc }; start !== undefined; ) {
+      for (let start: ReadStart | undefined = { position: 0, crc }; start !== undefined;) {
         const end = await new RecordReader([file], deps.clock, start).readAll(visitorOf(file, start, visit), pause);
         crc = end.crc;
         const found = await findRecords(file, end.position, deps.clock);

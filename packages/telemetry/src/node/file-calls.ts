@@ -14,7 +14,7 @@ export type FileCalls<Result> = Generator<FileCall, Result, unknown>;
 
 /** Runs a procedure with blocking calls. */
 export function runNow(calls: FileCalls<unknown>): void {
-  for (let step = calls.next(); !step.done; ) {
+  for (let step = calls.next(); !step.done;) {
     let result: unknown;
     try {
       result = step.value.now();
@@ -28,7 +28,7 @@ export function runNow(calls: FileCalls<unknown>): void {
 
 /** Runs a procedure with calls in the thread pool, one at a time. */
 export async function runInBackground(calls: FileCalls<unknown>): Promise<void> {
-  for (let step = calls.next(); !step.done; ) {
+  for (let step = calls.next(); !step.done;) {
     step = await step.value.inBackground().then(
       (result) => calls.next(result),
       (error) => calls.throw(error),

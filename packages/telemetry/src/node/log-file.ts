@@ -50,7 +50,7 @@ export class LogFile implements BackgroundTarget {
       runNow(this.open(path));
     } catch (error) {
       const { code, errno } = error as NodeJS.ErrnoException;
-      // Node.js 20 has no code for an exceeded quota.
+      // Node.js has no code for an exceeded quota.
       if (code !== 'ENOSPC' && errno !== -system.errno.EDQUOT) throw error;
     }
     // The member may lack the permission to read the file.

@@ -100,7 +100,7 @@ function entryOf(kind: InventoryEntry['kind'], { path }: PemFile, { x509 }: Pars
 /** Returns the first certificate and those of the others that lead from it to an authority. */
 function pathOf([leaf, ...others]: Chain, authorities: Chain): Chain {
   const path: ParsedCertificate[] = [];
-  for (let next = leaf; next !== undefined; ) {
+  for (let next = leaf; next !== undefined;) {
     const child = next;
     path.push(child);
     // Others ignore a root in the chain, and use the root in their CA file.

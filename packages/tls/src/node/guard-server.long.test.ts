@@ -283,7 +283,7 @@ test('a server can have a certificate with a SHA-1 signature, but rejects such c
   const { socket } = await connectTo(served, client, { ciphers: 'DEFAULT:@SECLEVEL=0' });
   assert.equal(socket.getPeerCertificate().subject.CN, 'old');
   assert.equal(await isServed(served, weak, { ciphers: 'DEFAULT:@SECLEVEL=0' }), false);
-  // From Node.js 24 on OpenSSL rejects the certificate itself, and the algorithm is not known.
+  // OpenSSL rejects the certificate itself, and the algorithm is not known.
   assert.equal(served.logger.rejections.length, 1);
   assert.match(String(served.logger.rejections[0]), /x509: .*insecure algorithm( ECDSA-SHA1$|, short key)/);
 });

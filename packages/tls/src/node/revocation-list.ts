@@ -95,7 +95,7 @@ function readList(list: Buffer): RevocationList {
 
 function readSerials(bytes: Buffer): Set<string> {
   const serials = new Set<string>();
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const entry = expect(readValue(bytes, offset, bytes.length), tags.sequence);
     const serial = expect(readValue(bytes, entry.start, entry.end), tags.integer);
     serials.add(serialText(bytes.subarray(serial.start, serial.end)));

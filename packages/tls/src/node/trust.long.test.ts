@@ -97,8 +97,6 @@ test('members and clients can use an accepted shape as their own certificate', a
     const port = await serve(t, settings);
     const { clientOptions } = await TlsMaterial.open(silentLogger, tlsSettings(settings), { dials: true });
     if (!(await visit(port, { host, ...clientOptions })).isServed) failed.push(`member: ${name}`);
-    // On Node.js 20, the client does not load such a certificate file.
-    if (name === 'a trusted intermediate signed with SHA-1') continue;
     if (!(await visit(port, { host, ...verifyServerOptions(ca), cert, key })).isServed) failed.push(`client: ${name}`);
   }
   assert.deepEqual(failed, []);

@@ -3,17 +3,19 @@ import { addressBytes, alternativeName, extension, pem } from '../node/certifica
 import { bitString, der, integer, objectId, sequence, tags, time } from '../node/der.ts';
 import { extensionIds, nameTags, usageIds } from '../node/parsed-certificate.ts';
 
+type KeyPair = { readonly publicKey: KeyObject; readonly privateKey: KeyObject };
+
 const keyKinds = {
-  'P-224': () => generateKeyPairSync('ec', { namedCurve: 'secp224r1' }),
-  'P-256': () => generateKeyPairSync('ec', { namedCurve: 'P-256' }),
-  'P-384': () => generateKeyPairSync('ec', { namedCurve: 'P-384' }),
-  'P-521': () => generateKeyPairSync('ec', { namedCurve: 'P-521' }),
-  secp256k1: () => generateKeyPairSync('ec', { namedCurve: 'secp256k1' }),
-  'RSA-512': () => generateKeyPairSync('rsa', { modulusLength: 512 }),
-  'RSA-1024': () => generateKeyPairSync('rsa', { modulusLength: 1024 }),
-  'RSA-2048': () => generateKeyPairSync('rsa', { modulusLength: 2048 }),
-  Ed25519: () => generateKeyPairSync('ed25519'),
-  Ed448: () => generateKeyPairSync('ed448'),
+  'P-224': (): KeyPair => generateKeyPairSync('ec', { namedCurve: 'secp224r1' }),
+  'P-256': (): KeyPair => generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+  'P-384': (): KeyPair => generateKeyPairSync('ec', { namedCurve: 'P-384' }),
+  'P-521': (): KeyPair => generateKeyPairSync('ec', { namedCurve: 'P-521' }),
+  secp256k1: (): KeyPair => generateKeyPairSync('ec', { namedCurve: 'secp256k1' }),
+  'RSA-512': (): KeyPair => generateKeyPairSync('rsa', { modulusLength: 512 }),
+  'RSA-1024': (): KeyPair => generateKeyPairSync('rsa', { modulusLength: 1024 }),
+  'RSA-2048': (): KeyPair => generateKeyPairSync('rsa', { modulusLength: 2048 }),
+  Ed25519: (): KeyPair => generateKeyPairSync('ed25519'),
+  Ed448: (): KeyPair => generateKeyPairSync('ed448'),
 };
 
 const keyUsageBits = { digitalSignature: 0x80, keyEncipherment: 0x20, keyCertSign: 0x04, cRLSign: 0x02 };

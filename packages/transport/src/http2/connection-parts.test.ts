@@ -37,7 +37,7 @@ test('a frame reader returns the same frames for every split of the input', () =
       },
       70_000,
     );
-    for (let at = 0; at < input.length; ) {
+    for (let at = 0; at < input.length;) {
       const length = round === 0 ? input.length : 1 + nextBelow(random, nextBelow(random, 4) === 0 ? 90_000 : 12);
       reader.push(input.subarray(at, at + length), 0);
       at += length;

@@ -135,7 +135,7 @@ export class StreamSender<S extends Http2Stream> {
   sendCopy(stream: S, bytes: Uint8Array, prefixBytes: 0 | typeof messagePrefixBytes = 0): void {
     const { output, settings } = this.connection;
     // The prefix has the positions before 0.
-    for (let start = 0 - prefixBytes; start < bytes.length; ) {
+    for (let start = 0 - prefixBytes; start < bytes.length;) {
       const position = output.reserve(frameHeaderBytes + Math.min(bytes.length - start, copyBytesMax));
       const length = Math.min(
         bytes.length - start,

@@ -24,8 +24,7 @@ export interface GrpcClientNodeSettings extends Partial<Omit<GrpcClientSettings,
 }
 
 type Target =
-  | { readonly path: string }
-  | { readonly host: string; readonly port: number; readonly lookup?: LookupFunction };
+  { readonly path: string } | { readonly host: string; readonly port: number; readonly lookup?: LookupFunction };
 
 function parseAddress(address: string): Target {
   if (address.startsWith('unix:')) return { path: address.slice(5).replace(/^\/\/(?=\/)/, '') };

@@ -29,7 +29,7 @@ export interface HttpServerSettings {
   readonly onRequest: (message: IncomingMessage, response: ServerResponse) => void;
   /** Receives requests that offer another protocol. Without it they are served like all others. */
   readonly onUpgrade?: (message: IncomingMessage, socket: Socket, head: Buffer) => void;
-  /** Selects the requests for `onUpgrade`. Node.js 20 passes it all of them. */
+  /** Selects the requests for `onUpgrade`. */
   readonly shouldUpgrade?: (message: IncomingMessage) => boolean;
 }
 

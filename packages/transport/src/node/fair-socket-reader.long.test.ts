@@ -37,7 +37,7 @@ test('sockets whose data takes long to process take turns, and a paused socket s
       reading.read((bytes) => {
         received += bytes.length;
         own.push(turn);
-        for (const startMs = performance.now(); performance.now() - startMs < 3; );
+        for (const startMs = performance.now(); performance.now() - startMs < 3;);
         if (i === 0 && own.length === 1) {
           reading.pause();
           const pausedAt = turn;
@@ -71,7 +71,7 @@ test('many sockets with short requests do not fill one turn', async (t) => {
       if (inTurn++ === 0) setImmediate(() => (inTurn = 0));
       inTurnMax = Math.max(inTurnMax, inTurn);
       received++;
-      for (const startMs = performance.now(); performance.now() - startMs < 1; );
+      for (const startMs = performance.now(); performance.now() - startMs < 1;);
     }, 1024);
   }
   for (const client of clients) client.end('x');

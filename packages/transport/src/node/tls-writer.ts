@@ -56,7 +56,7 @@ export class TlsWriter {
   private writePiece(onWritten: () => void): void {
     const { socket, rest } = this;
     socket.cork();
-    for (let room = this.pieceBytes; room > 0 && rest.length > 0; ) {
+    for (let room = this.pieceBytes; room > 0 && rest.length > 0;) {
       const chunk = rest.pop() as Uint8Array;
       if (chunk.length > room) rest.push(chunk.subarray(room));
       const part = chunk.subarray(0, room);

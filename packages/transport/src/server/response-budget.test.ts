@@ -207,7 +207,7 @@ describe('unread streams', () => {
 
   /** Writes to all streams in turn until none has capacity. Returns the number of bytes that are queued then. */
   function fill(calls: readonly StreamCall[]): number {
-    for (let hasWritten = true; hasWritten; ) {
+    for (let hasWritten = true; hasWritten;) {
       hasWritten = false;
       for (const call of calls) {
         if (!call.hasCapacity()) continue;

@@ -45,7 +45,7 @@ export class BlockingProxy {
 
   /** Forwards until nothing is left or all clients are blocked. */
   run(): void {
-    for (let isMoving = true; isMoving; ) {
+    for (let isMoving = true; isMoving;) {
       isMoving = false;
       for (const calls of this.clients) isMoving = this.readFrame(calls) || isMoving;
       for (const backend of this.backends) {

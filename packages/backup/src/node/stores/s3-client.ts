@@ -81,7 +81,7 @@ export class S3Client {
   async call(request: S3Request): Promise<S3Result> {
     const attempts = this.attemptsFor(request);
     const hashed = { ...request, headers: { ...request.headers, ...(await bodyHeaders(request.body)) } };
-    for (let timeouts = 0; ; ) {
+    for (let timeouts = 0; ;) {
       try {
         const bytesPerTimeout = this.limits.bytesPerTimeout / 2 ** Math.min(timeouts, timeoutDoublingsMax);
         const { response, secrets } = await this.send({ ...hashed, bytesPerTimeout });

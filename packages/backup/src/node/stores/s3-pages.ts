@@ -10,7 +10,7 @@ export async function* pagesOf(
   nextQuery: (xml: string) => Record<string, string>,
 ): AsyncGenerator<S3Result> {
   const seen = new Set<string>();
-  for (let position = {}; ; ) {
+  for (let position = {}; ;) {
     const page = await client.call({ ...request, query: { ...request.query, ...position } });
     yield page;
     if (textOf(page.xml, 'IsTruncated') !== 'true') return;

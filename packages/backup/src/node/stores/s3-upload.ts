@@ -65,7 +65,7 @@ class StreamUpload {
   }
 
   private async append(chunk: Uint8Array): Promise<void> {
-    for (let start = 0; start < chunk.length; ) {
+    for (let start = 0; start < chunk.length;) {
       if (this.filledBytes === this.filling.buffer.length) await this.nextBuffer();
       const slice = chunk.subarray(start, start + this.filling.buffer.length - this.filledBytes);
       this.filling.buffer.set(slice, this.filledBytes);

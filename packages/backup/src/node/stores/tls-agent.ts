@@ -68,7 +68,7 @@ export class TlsAgent extends https.Agent {
 }
 
 /**
- * A request must not get its socket during the handshake. Node.js 24 would take the server's part of the handshake for
+ * A request must not get its socket during the handshake. Node.js would take the server's part of the handshake for
  * an unexpected response, and close the connection.
  */
 async function afterHandshake(socket: tls.TLSSocket, signal: AbortSignal): Promise<tls.TLSSocket> {

@@ -73,7 +73,7 @@ class Tree {
 
   async print(prefix: Buffer, level: number): Promise<void> {
     let { key: from, rangeEnd } = rangeOf(prefix);
-    for (let limit = pageKeysMin; ; ) {
+    for (let limit = pageKeysMin; ;) {
       const [range, next] = within(this.options.ranges, { key: from, rangeEnd });
       if (range === undefined) return;
       const { kvs, more } = await this.read({ ...range, limit, keysOnly: true });

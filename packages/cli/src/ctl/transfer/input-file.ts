@@ -32,7 +32,7 @@ export async function* checkedInput(program: Program, path: string, check?: (fil
 
 /** @param start is null for the current position of the descriptor */
 async function* chunksOf(descriptor: number, start: number | null): Chunks {
-  for (let position = start; ; ) {
+  for (let position = start; ;) {
     const { buffer, bytesRead } = await readAt(descriptor, Buffer.allocUnsafe(chunkBytes), 0, chunkBytes, position);
     if (bytesRead === 0) return;
     if (position !== null) position += bytesRead;

@@ -6,8 +6,7 @@ import { failureText } from '../failures.ts';
 
 /** A file or directory with its content, or the reason why it cannot be read. */
 export type Part<Content> =
-  | { readonly path: string; readonly content: Content }
-  | { readonly path: string; readonly problem: string };
+  { readonly path: string; readonly content: Content } | { readonly path: string; readonly problem: string };
 
 export interface Overview {
   /** It is undefined unless the path is a data directory with a database and a log. */

@@ -44,7 +44,7 @@ export function folderOf(key: ByteString, prefix: ByteString, separator: ByteStr
 /** Returns the keys and folders directly below a prefix, from sorted keys. */
 function groupKeys(keys: readonly ByteString[], prefix: ByteString, separator: ByteString): Child[] {
   const children: Child[] = [];
-  for (let i = 0; i < keys.length; ) {
+  for (let i = 0; i < keys.length;) {
     const key = keys[i] as ByteString;
     const folder = folderOf(key, prefix, separator);
     const start = i++;

@@ -14,8 +14,7 @@ export const inactiveMsMax = 5 * 60_000;
 const silentPauseMsMax = 5_000;
 
 export type FollowerState =
-  | { readonly kind: 'following' | 'throttled' | 'inactive' }
-  | { readonly kind: 'failed'; readonly error: unknown };
+  { readonly kind: 'following' | 'throttled' | 'inactive' } | { readonly kind: 'failed'; readonly error: unknown };
 
 export interface TreeFollowerDeps {
   readonly gateway: Gateway;

@@ -44,7 +44,7 @@ export function withContext(all: readonly DifferenceLine[], context = 3): readon
     if (kind !== 'same') isNear.fill(1, Math.max(0, index - context), index + context + 1);
   }
   const parts: DifferencePart[] = [];
-  for (let start = 0; start < all.length; ) {
+  for (let start = 0; start < all.length;) {
     let end = start;
     while (end < all.length && isNear[end] === isNear[start]) end++;
     if (isNear[start] === 1) parts.push({ kind: 'lines', lines: all.slice(start, end) });

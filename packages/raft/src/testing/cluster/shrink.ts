@@ -38,7 +38,7 @@ class Shrinker {
   }
 
   shrink(): Shrunk {
-    for (let changed = true; changed; ) {
+    for (let changed = true; changed;) {
       changed = this.dropEvents();
       changed = this.dropNodes() || changed;
       changed = this.simplifySetup() || changed;

@@ -119,7 +119,7 @@ export class Environment {
 
   /** Runs everything that can happen without ticks, in rounds. */
   stabilize(ids: readonly bigint[]): void {
-    for (let done = false; !done; ) {
+    for (let done = false; !done;) {
       done = true;
       const under = (header: string, body: () => void) => {
         this.output.write(`> ${header}\n`);

@@ -73,7 +73,7 @@ export function countCommands(entries: readonly Entry[]): number {
   let count = 0;
   for (const { type, data } of entries) {
     if (type !== EntryType.Normal || data[0] !== EntryKind.commands) continue;
-    for (let offset = entryHeaderBytes + batchHeaderBytes; offset < data.length; ) {
+    for (let offset = entryHeaderBytes + batchHeaderBytes; offset < data.length;) {
       const { tag, bytes } = readItem(data, offset);
       if (tag !== ItemTag.json) count++;
       offset += itemHeaderBytes + bytes.length;

@@ -45,7 +45,7 @@ export async function* readFrames(file: DiskFile): AsyncGenerator<Uint8Array> {
     file.read(target, at).catch((error) => Promise.reject(withCode('replica/storage', error)));
   let buffer = allocateUnsafe(0);
   let position = 0;
-  for (let crc = 0; (await read(header, position)) === headerBytes; ) {
+  for (let crc = 0; (await read(header, position)) === headerBytes;) {
     const length = readUint32BE(header, 0);
     const end = position + headerBytes + length;
     if (end > size || (length === 0) !== (end === size)) break;

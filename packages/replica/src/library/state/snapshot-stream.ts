@@ -224,7 +224,7 @@ async function* readItems(
 ): AsyncGenerator<Item> {
   let slice = await slices.next();
   for await (const frame of frames) {
-    for (let position = 0; position < frame.length; ) {
+    for (let position = 0; position < frame.length;) {
       if (slice.isOver()) slice = await slices.next();
       checkRunning();
       const item = readItem(frame, position);

@@ -53,7 +53,7 @@ export async function restoreFlippedBits(
   });
   if (database === undefined) return false;
   try {
-    for (let id: number | undefined = 0; id !== undefined; ) id = (await database.scrub(id, true)).nextId;
+    for (let id: number | undefined = 0; id !== undefined;) id = (await database.scrub(id, true)).nextId;
     return database.mendedCount > 0;
   } finally {
     await database.close();

@@ -24,7 +24,7 @@ export function withCandidate(request: Uint8Array, { instance, afterIndex }: Can
 
 /** Returns undefined if the entry has no valid candidate. */
 export function readCandidate(data: Uint8Array): Candidate | undefined {
-  for (let position = 0; position < data.length; ) {
+  for (let position = 0; position < data.length;) {
     const tag = readTag(data, position, data.length);
     if (tag !== candidateTag) {
       position = skipField(data, cursor.position, data.length, tag);

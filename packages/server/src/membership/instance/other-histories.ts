@@ -1,5 +1,4 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
-import { groupBy } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
 import { describeInstance, type Instance, instanceText } from '@quorate/storage';
 import type { InstanceReport } from './instance-protocol.ts';
@@ -37,7 +36,7 @@ export class OtherHistories {
     this.members = members;
     if (!isDue || members.length === 0) return;
     this.warnedMs = clock.nowMs();
-    for (const group of groupBy(members, ({ instance }) => instanceText(instance)).values()) {
+    for (const group of Map.groupBy(members, ({ instance }) => instanceText(instance)).values()) {
       const { instance, evidence } = group[0] as OtherMember;
       const urls = group.map(({ url }) => url);
       const newest = Math.max(...group.map((member) => member.revision));

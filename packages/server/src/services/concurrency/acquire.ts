@@ -67,7 +67,7 @@ export async function acquire(deps: AcquireDeps, candidate: Candidate): Promise<
   let hasWaited = false;
   let written: { readonly revision: number; readonly isRemovable: boolean } | undefined;
   try {
-    for (let writes = 0; ; ) {
+    for (let writes = 0; ;) {
       if (cancellation.cancelled) throw cancelledError();
       const { own, ahead, header } = position;
       const isHeld = own && remover.isHeld(own.createRevision) && equalBytes(own.value, value ?? own.value);

@@ -23,7 +23,7 @@ interface WatchResult {
 /** Returns a function that waits for the next response of a watch. Each line or frame contains one response. */
 function resultsOf(source: Readable | WebSocket): () => Promise<WatchResult> {
   const texts = source instanceof WebSocket ? on(source, 'message') : on(createInterface(source), 'line');
-  return async () => JSON.parse(String((await texts.next()).value[0])).result;
+  return async () => JSON.parse(String((await texts.next()).value?.[0])).result;
 }
 
 /** Resolves when the stream is closed, with or without an error. */
@@ -125,7 +125,7 @@ describe('a client port without TLS', () => {
       await put(url, `${written} ${'x'.repeat(200_000)}`);
     }
     socket.resume();
-    for (let seen = 0; seen < written; ) {
+    for (let seen = 0; seen < written;) {
       const { events } = await next();
       for (const { kv } of events) assert.equal(atob(kv.value).split(' ')[0], String(++seen));
     }

@@ -78,7 +78,7 @@ test('batches fill a table up to its size, which grows fourfold only if many mor
   ] as const) {
     const { table, allocate } = numberedTable();
     const fill = () => {
-      for (const one = new Int32Array(1); !table.isFull; )
+      for (const one = new Int32Array(1); !table.isFull;)
         table.insertBatch(Int32Array.of(allocate(table.count)), Int32Array.of(table.count), 0, 1, one);
       return table.count - 1;
     };

@@ -95,7 +95,7 @@ function runRandom(seed: number, steps: number, space: number): void {
       compacted = Math.max(compacted, Math.max(1, current - nextBelow(random, 200)));
       const dropped: Revision[] = [];
       const sink = { drop: (main: number, sub: number, tombstone: boolean) => dropped.push({ main, sub, tombstone }) };
-      for (let from = 1; from !== 0; ) from = index.compactIds(from, 7, compacted, sink, () => {});
+      for (let from = 1; from !== 0;) from = index.compactIds(from, 7, compacted, sink, () => {});
       while (!index.releaseDropped(3, sink));
       const order = (a: Revision, b: Revision) => a.main - b.main || a.sub - b.sub;
       assert.deepEqual(dropped.sort(order), reference.compact(compacted).sort(order));
@@ -132,13 +132,13 @@ test('the keys stay in order while the tree grows in any order and until all key
     for (let id = 1; id <= count; id++) if (id % 10 !== 0) index.delete(id, main++, 0);
     assert.equal(index.liveCount, count / 10);
     const drop = { drop() {} };
-    for (let from = 1; from !== 0; ) {
+    for (let from = 1; from !== 0;) {
       from = index.compactIds(from, 1000, main, drop, () => {});
       index.verify();
     }
     assert.equal(index.keyCount, count / 10);
     for (let id = 1; id <= count; id++) if (id % 10 === 0) index.delete(id, main++, 0);
-    for (let from = 1; from !== 0; ) from = index.compactIds(from, 1000, main + 1, drop, () => {});
+    for (let from = 1; from !== 0;) from = index.compactIds(from, 1000, main + 1, drop, () => {});
     index.verify();
     assert.equal(index.keyCount, 0);
   }

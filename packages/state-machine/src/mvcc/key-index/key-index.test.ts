@@ -37,7 +37,7 @@ class Twins {
       drop: (main: number, sub: number, tombstone: boolean) => dropped.push(textOf({ main, sub, tombstone })),
     };
     const onRemoved = (id: number) => removed.push(index.keyText(id));
-    for (let from = 1; from !== 0; ) {
+    for (let from = 1; from !== 0;) {
       const next = index.compactIds(from, 7, revision, sink, onRemoved);
       assert.equal(next, from + 7 < index.idEnd ? from + 7 : 0);
       from = next;

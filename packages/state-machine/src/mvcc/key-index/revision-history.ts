@@ -74,7 +74,7 @@ export class RevisionHistory {
 
   /** Finds the newest revision with main <= `atMain`. Returns false when there is none. */
   findAt(head: number, atMain: number): boolean {
-    for (let block = head; block !== 0; ) {
+    for (let block = head; block !== 0;) {
       const word = block & wordMask;
       const floats = this.floats[block >>> chunkWordBits] as Float64Array;
       const ints = this.ints[block >>> chunkWordBits] as Int32Array;
@@ -95,7 +95,7 @@ export class RevisionHistory {
     visit: (main: number, sub: number, isTombstone: boolean) => boolean,
     atMain = Number.POSITIVE_INFINITY,
   ): void {
-    for (let block = head; block !== 0; ) {
+    for (let block = head; block !== 0;) {
       const word = block & wordMask;
       const floats = this.floats[block >>> chunkWordBits] as Float64Array;
       const ints = this.ints[block >>> chunkWordBits] as Int32Array;
@@ -117,7 +117,7 @@ export class RevisionHistory {
    * @returns the new first block of the chain
    */
   compact(head: number, atMain: number, keepNewest: boolean, dropped: DroppedRevisions): number {
-    for (let block = head, newer = 0; block !== 0; ) {
+    for (let block = head, newer = 0; block !== 0;) {
       const word = block & wordMask;
       const floats = this.floats[block >>> chunkWordBits] as Float64Array;
       const ints = this.ints[block >>> chunkWordBits] as Int32Array;

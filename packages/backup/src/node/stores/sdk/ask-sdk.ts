@@ -18,8 +18,7 @@ export interface SdkTask {
 }
 
 export type SdkResult =
-  | { readonly credentials: Credentials; readonly lifetimeMs: number }
-  | Pick<StoreError, 'code' | 'message' | 'data'>;
+  { readonly credentials: Credentials; readonly lifetimeMs: number } | Pick<StoreError, 'code' | 'message' | 'data'>;
 
 /**
  * Runs the AWS SDK in a thread that ends with the task. The SDK reads only `process.env` and cannot be cancelled, but

@@ -25,9 +25,8 @@ subscribe('http.client.response.finish', (event) => {
 });
 
 async function resolveCredentials(): Promise<SdkResult> {
-  // `fromHttp` has no option for CAs. Node.js 22.19 and later can set those of one thread.
-  const { setDefaultCACertificates } = tls as { setDefaultCACertificates?: (certificates: string[]) => void };
-  if (ca !== undefined && AWS_CONTAINER_CREDENTIALS_FULL_URI?.startsWith('https:')) setDefaultCACertificates?.([ca]);
+  // `fromHttp` has no option for CAs. This call sets those of one thread.
+  if (ca !== undefined && AWS_CONTAINER_CREDENTIALS_FULL_URI?.startsWith('https:')) tls.setDefaultCACertificates([ca]);
   const client = { requestHandler: requestHandler(new HttpClient({ ca, env: process.env }), timeoutMs) };
   // The store retries.
   const limits = { timeout: timeoutMs, maxRetries: 0, clientConfig: { ...client, maxAttempts: 1 } };
