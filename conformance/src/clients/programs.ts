@@ -40,7 +40,8 @@ export function pythonProgram(file: string, ...args: readonly string[]): ClientP
   return {
     needs: ['python3'],
     build: [
-      { command: 'python3', args: ['-m', 'venv', environment] },
+      // A version manager such as pyenv reads `.python-version` from the working directory.
+      { command: 'python3', args: ['-m', 'venv', environment], cwd: join(sources, 'python') },
       {
         command: join(environment, 'bin', 'pip'),
         args: ['install', '--quiet', '--requirement', join(sources, 'python', 'requirements.txt')],

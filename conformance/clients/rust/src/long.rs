@@ -2,7 +2,7 @@
 
 use etcd_client::{Client, Error, GetOptions, KeyValue, WatchOptions, WatchStream};
 
-use crate::{same, Checked};
+use crate::{Checked, same};
 
 type Dataset = Vec<(String, String)>;
 

@@ -111,7 +111,7 @@ public final class ClientCheck {
     get(kv.put(bytes("k/a"), bytes("1")));
     var put = get(kv.put(bytes("k/a"), bytes("2"), PutOption.builder().withPrevKV().build()));
     same("previous", put.getPrevKv().getValue(), bytes("1"));
-    same("version", get(kv.get(bytes("k/a"))).getKvs().get(0).getVersion(), 2L);
+    same("version", get(kv.get(bytes("k/a"))).getKvs().getFirst().getVersion(), 2L);
     same("deleted", get(kv.delete(bytes("k/a"))).getDeleted(), 1L);
     same("missing", get(kv.get(bytes("k/a"))).getCount(), 0L);
     fails("an empty key", kv.put(bytes(""), bytes("x")), "key is not provided");
@@ -128,7 +128,7 @@ public final class ClientCheck {
             .withSortOrder(GetOption.SortOrder.DESCEND)
             .build();
     var found = get(kv.get(bytes("r/"), options));
-    same("first", found.getKvs().get(0).getKey(), bytes("r/c"));
+    same("first", found.getKvs().getFirst().getKey(), bytes("r/c"));
     same("count", found.getCount(), 3L);
     same("more", found.isMore(), true);
     long revision = found.getHeader().getRevision();
@@ -148,7 +148,7 @@ public final class ClientCheck {
                 .Else(Op.put(bytes("t/a"), bytes("3"), PutOption.DEFAULT))
                 .commit());
     same("succeeded", response.isSucceeded(), true);
-    same("value", response.getGetResponses().get(0).getKvs().get(0).getValue(), bytes("2"));
+    same("value", response.getGetResponses().getFirst().getKvs().getFirst().getValue(), bytes("2"));
     var twice = Op.put(bytes("t/a"), bytes("4"), PutOption.DEFAULT);
     fails("two puts of a key", kv.txn().Then(twice, twice).commit(), "duplicate key");
   }
@@ -165,7 +165,7 @@ public final class ClientCheck {
                 seen.add(event.getEventType() + " " + event.getKeyValue().getValue() + " " + event.getPrevKV().getValue());
               }
             });
-    try (var watcher = client.getWatchClient().watch(bytes("w/"), options, listener)) {
+    try (var _ = client.getWatchClient().watch(bytes("w/"), options, listener)) {
       get(kv.put(bytes("w/a"), bytes("2")));
       get(kv.delete(bytes("w/a")));
       for (String expected : List.of("PUT 1 ", "PUT 2 1", "DELETE  2")) {

@@ -40,7 +40,7 @@ final class Dataset {
   }
 
   void liveWatch() throws Exception {
-    try (var watcher = watch(0)) {
+    try (var _ = watch(0)) {
       get(created);
       store();
       receive();
@@ -48,7 +48,7 @@ final class Dataset {
   }
 
   void resumedWatch() throws Exception {
-    try (var watcher = watch(store())) {
+    try (var _ = watch(store())) {
       receive();
     }
   }
