@@ -73,10 +73,8 @@ stage_interfaces() {
 }
 
 stage_clients() {
-  need_debian protoc:protobuf-compiler mvn:maven javac:default-jdk-headless cc:gcc \
-    /usr/share/doc/python3-venv:python3-venv
-  # The cargo of Debian is too old for the lock file.
-  need cargo rust
+  # Python, Rust, Java and Maven must be on the PATH, in the versions that conformance/README.md names.
+  need_debian protoc:protobuf-compiler cc:gcc
   need_etcd
   online suite etcd3,clients,lock-waiters,client,dashboard
 }

@@ -10,8 +10,8 @@ import { root } from './checkout.mjs';
 const skip = process.platform === 'win32' && 'Windows has no sh';
 
 const installed = `etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock mkfs.ext4 script pgrep ip busybox
-  systemd-analyze lintian go helm actionlint prometheus promtool protoc mvn cargo kube-apiserver kubectl micromamba cp
-  mmdebstrap systemd-nspawn kubelet coredns weed javac cc qemu-s390x apt-get`;
+  systemd-analyze lintian go helm actionlint prometheus promtool protoc kube-apiserver kubectl micromamba cp
+  mmdebstrap systemd-nspawn kubelet coredns weed cc qemu-s390x apt-get`;
 const print = 'echo "$NODE_EXTRA_CA_CERTS:$QUORATE_NO_SKIPS: $*"';
 
 /**
