@@ -25,6 +25,17 @@ jobs:
           # The stage promise and the tests of the chart read earlier commits.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
+      - if: inputs.stage == 'clients'
+        uses: actions/setup-python@v6
+        with: { python-version-file: conformance/clients/python/.python-version }
+      - if: inputs.stage == 'clients'
+        uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 25 }
+      - if: inputs.stage == 'clients'
+        uses: stCarolas/setup-maven@v5
+        with: { maven-version: 3.10.3 }
+      - if: inputs.stage == 'clients'
+        uses: dtolnay/rust-toolchain@stable
       - uses: actions/cache@v4
         with:
           path: conformance/.bin
