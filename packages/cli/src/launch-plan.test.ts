@@ -35,16 +35,16 @@ test('a limit that the member will refuse does not stop the launcher', () => {
     assert.match(heapOf(args) ?? '', /^--max-semi-space-size=\d+$/);
 });
 
-test('a member without a memory limit gets only the sizes of its heap', {
+test('a member without a memory limit gets no options for a guard of its heap', {
   skip: Number.isFinite(containerLimitBytes()) && 'this container has a memory limit',
 }, () => {
-  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112$/;
+  const sizes = /^--max-semi-space-size=16,--max-old-space-size=\d+,--initial-old-space-size=112,--disable-sigusr1$/;
   assert.match(String(optionsOfV8([], {})), sizes);
 });
 
 test('a member with a limit can call the collector, and the options of the user come last', () => {
   const options = optionsOfV8(['--memory-limit=1GiB'], { QUORATE_NODE_OPTIONS: ' --no-opt ' });
-  assert.deepEqual(options.slice(3), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
+  assert.deepEqual(options.slice(4), ['--expose-gc', '--no-concurrent-array-buffer-sweeping', '--no-opt']);
   assert.deepEqual(planLaunch([], {}, { ...versions, bun: '1.3.0' }).nodeOptions, []);
 });
 

@@ -72,10 +72,12 @@ test('a collector that does not respond delays closing only up to the time limit
 async function loadedWith(flags: Record<string, string>): Promise<number> {
   const entry = new URL('../../index.js', import.meta.url).href;
   const program = `
-    import { createRequire } from 'node:module';
-    import { startQuorate } from ${JSON.stringify(entry)};
+    import { registerHooks } from 'node:module';
+    const urls = [];
+    registerHooks({ load: (url, context, next) => (urls.push(url), next(url, context)) });
+    const { startQuorate } = await import(${JSON.stringify(entry)});
     const member = await startQuorate({ inMemory: true, flags: ${JSON.stringify(flags)} });
-    const loaded = Object.keys(createRequire(import.meta.url).cache).filter((path) => path.includes('@opentelemetry'));
+    const loaded = urls.filter((url) => url.includes('@opentelemetry'));
     await member.stop();
     process.stdout.write(String(loaded.length));`;
   const run = promisify(execFile);
