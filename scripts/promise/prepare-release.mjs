@@ -1,6 +1,7 @@
 // Selects the programs of a release, and compiles them against today's packages.
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { codeBlocks } from '../package/code-blocks.mjs';
 import { compile } from './compile.mjs';
 import { PublishedNames } from './published-names.mjs';
@@ -32,6 +33,22 @@ function extractBlocks(files) {
 }
 
 /**
+ * A program keeps its own types of Node.js when it upgrades Quorate, and the releases were written for those of
+ * Node.js 20. Returns the compiler's options for these types.
+ * @param {string} folder
+ */
+function typesOfReleases(folder) {
+  const types = join(folder, '.types');
+  mkdirSync(types);
+  symlinkSync(
+    dirname(fileURLToPath(import.meta.resolve('node20-types/package.json'))),
+    join(types, 'node'),
+    'junction',
+  );
+  return { typeRoots: [types] };
+}
+
+/**
  * @param {string} release the commit
  * @param {string} folder gets the compiled programs, at their paths in the release
  * @returns {{ programs: ReleasedProgram[], failures: import('./verdict.mjs').Failure[] }}
@@ -57,7 +74,10 @@ export function prepareRelease(release, folder) {
     noImplicitAny: false,
     noUncheckedIndexedAccess: false,
   };
-  const scriptErrors = compile(folder, scripts, asJavaScript);
+  // The releases have a declaration of node:sqlite, which the types of Node.js 20 lack.
+  const declarations = [...files.paths].filter((path) => path.endsWith('/node-sqlite.d.ts'));
+  const ownTypes = typesOfReleases(folder);
+  const scriptErrors = compile(folder, [...scripts, ...declarations], { ...asJavaScript, ...ownTypes });
   // A block that uses a name without declaring it is only a part of a program.
   const fragments = new Set(
     scriptErrors
@@ -65,7 +85,10 @@ export function prepareRelease(release, folder) {
       .map(({ path }) => path),
   );
   // The releases have checked the types of their examples, but not those of their blocks of JavaScript.
-  const errors = [...compile(folder, [...typed]), ...scriptErrors.filter(({ path }) => !path.includes('.md.'))];
+  const errors = [
+    ...compile(folder, [...typed], ownTypes),
+    ...scriptErrors.filter(({ path }) => !path.includes('.md.')),
+  ];
   return {
     programs: programs.filter(({ path }) => !fragments.has(path)),
     failures: errors.map((error) => ({ ...error, release })),
