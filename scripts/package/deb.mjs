@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { commandOf, programOnPath, scratchDir } from '@quorate/harness';
 import { buildOrExit, root } from '../checkout.mjs';
+import { tool } from '../platforms/tools.mjs';
 import { buildPackage } from './build.mjs';
 import { packDebian } from './debian-package.mjs';
 
@@ -27,10 +28,11 @@ function stripNode() {
   return copy;
 }
 
-const nodeLicenses = ['LICENSE', 'share/doc/nodejs/copyright']
-  .map((name) => join(node, '../..', name))
-  .filter(existsSync);
-const licenses = [join(dist, 'third-party-licenses.txt'), ...nodeLicenses].map((file) => readFileSync(file, 'utf8'));
+// Some installations of Node.js lack its licence, which the package must contain.
+const nodeLicense =
+  ['LICENSE', 'share/doc/nodejs/copyright'].map((name) => join(node, '../..', name)).find(existsSync) ??
+  (await tool(`node-linux-${process.arch}@${process.versions.node}`, 'LICENSE'));
+const licenses = [join(dist, 'third-party-licenses.txt'), nodeLicense].map((file) => readFileSync(file, 'utf8'));
 mkdirSync(dirname(output), { recursive: true });
 packDebian({ dist, node: stripNode() }, licenses.join('\n'), output);
 console.log(output);
