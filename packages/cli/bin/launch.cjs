@@ -9,6 +9,12 @@ const mainOf = (/** @type {string[]} */ args) => join(bundle, isCtl(args) ? 'ctl
 
 /** @returns {typeof import('../src/launch-plan.ts') & typeof import('../src/relaunch.ts') & typeof import('../src/signal-policy.ts')} */
 function loadPlanner() {
+  const { node, bun, deno } = process.versions;
+  // These versions would fail at an option or a function, with a message that does not name the cause.
+  if (Number.parseInt(node, 10) < 24 && bun === undefined && deno === undefined) {
+    console.error(`quorate: Node.js 26 or newer is required, and this is ${node}`);
+    process.exit(1);
+  }
   const path = join(bundle, 'launch-plan.cjs');
   if (existsSync(path)) return require(path);
   console.error('quorate: not built yet; run `npm run build` first');

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-/** Node.js has this function from version 22.8 on. */
+/** Bun and Deno may lack this function. */
 const newer = nodeModule as { enableCompileCache?(directory: string): unknown };
 
 const writableByOthers = 0o022;

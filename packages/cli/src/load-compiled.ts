@@ -29,7 +29,7 @@ const checksumOf = (path: string, code: Buffer): number => crc32(code, crc32(pat
 
 /**
  * Loads a module with the code that an earlier process has compiled. Where the user may not write, it compiles the
- * module each time. The cache of Node.js itself exists only from version 22.8 on, and lacks the code of functions.
+ * module each time. The cache of Node.js itself lacks the code of functions.
  */
 export function loadCompiled({ path, tag, cacheFolder }: CompiledFile): LoadedModule<unknown> {
   // Only a member with a memory limit has `--expose-gc`. It must not replace the code of other members.

@@ -68,9 +68,7 @@ async function send(
 ): Promise<void> {
   const { QUORATE_NOTIFY_FD: descriptor } = environment;
   if (descriptor !== undefined) {
-    // The launcher reads lines from a pipe.
-    const end = environment.QUORATE_LAUNCHER_PID === undefined ? '' : '\n';
-    writeSync(Number(descriptor), assignments.join('\n') + end);
+    writeSync(Number(descriptor), assignments.join('\n'));
     return;
   }
   const args = [...commandArgs, `--pid=${process.pid}`];

@@ -8,8 +8,7 @@ import { readFileSync } from 'node:fs';
 export function isReadByPerson(stream: { readonly isTTY?: boolean }): boolean {
   if (stream.isTTY !== true) return false;
   try {
-    // A launcher that runs this process as its child stands in its place.
-    return !isSessionLeader(readFileSync(`/proc/${process.env.QUORATE_LAUNCHER_PID ?? 'self'}/stat`, 'latin1'));
+    return !isSessionLeader(readFileSync('/proc/self/stat', 'latin1'));
   } catch {
     return true; // Only Linux tells it.
   }

@@ -58,7 +58,7 @@ class LossFinder {
   private findInObject(value: object, depth: number): Loss | undefined {
     const { visited } = this;
     if (visited !== undefined) {
-      // Node.js 20 cannot decode a reference to an error inside its cause.
+      // A peer with an older Node.js cannot decode a reference to an error inside its cause.
       if (visited.has(value))
         return this.openErrors.includes(value) ? lossOf('is an error inside its own cause') : undefined;
       if (types.isProxy(value)) return lossOf('is a Proxy');

@@ -160,3 +160,12 @@ test('an embedded member over TLS accepts only clients with a certificate', asyn
 test('a member over TLS without a certificate does not start', async () => {
   await assert.rejects(startQuorate({ inMemory: true, clientUrls: ['https://127.0.0.1:0'] }), { code: 'tls/config' });
 });
+
+test('a Node.js that is too old is refused at the start', async () => {
+  const { groupBy } = Map;
+  Object.assign(Map, { groupBy: undefined });
+  // The check runs before the first await, so no other test sees the change.
+  const started = startQuorate({ inMemory: true });
+  Object.assign(Map, { groupBy });
+  await assert.rejects(started, { code: 'embed/runtime' });
+});

@@ -36,6 +36,9 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
  */
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {
+  // Otherwise the member would start, and later end the program from a timer.
+  if (typeof Map.groupBy !== 'function')
+    throw new CodedError('embed/runtime', `Node.js 26 or newer is required, and this is ${process.versions.node}`);
   const checked = checkOptions(options);
   const settings = settingsOf(checked);
   const { disk, inMemory = disk !== undefined, sharesProcess = false } = checked;
