@@ -100,7 +100,7 @@ async function soak(site: InstalledSite, { minutes }: Options, report: Report): 
   const digests = [];
   for (const url of [...site.urls, await restore(site, backup)]) digests.push(await site.as('root', [url], digestOf));
   assert.equal(new Set(digests).size, 1, `the members and the backup differ: ${digests.join('; ')}`);
-  report.note(`each member and the backup have ${digests[0]}. The means of the four quarters are:`);
+  report.note(`each member and the backup have ${digests[0]}. The averages of the four quarters are:`);
   const summary = levels.summarize();
   for (const { line } of summary) report.note(line);
   assert.deepEqual(
