@@ -409,8 +409,9 @@ const names: readonly ShapeRow[] = [
   ['a name that ends with a dot', 'client', direct(alsoFor('localhost.')), byName],
   [
     'an IPv4 address in the form of IPv6',
-    'both',
+    'none',
     direct({ hosts: [der(0x87, Buffer.from('00000000000000000000ffff7f000001', 'hex'))] }),
+    { quorate: 'both' },
   ],
 ];
 
