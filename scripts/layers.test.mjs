@@ -3,9 +3,12 @@
 // code must not import edge files either. It also reports files that import each other in a circle.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, posix, relative, sep } from 'node:path';
+import { createRequire } from 'node:module';
+import { join, posix, relative, resolve, sep } from 'node:path';
 import { test } from 'node:test';
+import { API } from 'typescript/sync';
 import { root } from './checkout.mjs';
+import { sourceOf } from './portable.mjs';
 
 const layers = JSON.parse(readFileSync(join(root, 'layers.json'), 'utf8')).packages;
 const folderOf = (packageName) => layers[packageName].folder ?? join('packages', packageName);
@@ -263,6 +266,46 @@ test('a package declares only workspace dependencies that its layer allows', () 
       packageName,
     );
   }
+});
+
+/** Returns the projects of the build by their paths. Each has its sources, and all projects that are built before it. */
+function readProjects() {
+  const api = new API({ cwd: root });
+  /** @type {Map<string, { files: string[], earlier: Set<string> }>} */
+  const projects = new Map();
+  const read = (/** @type {string} */ reference) => {
+    const path = resolve(reference, reference.endsWith('.json') ? '' : 'tsconfig.json');
+    if (!projects.has(path)) {
+      const { fileNames, projectReferences = [] } = api.parseConfigFile(path);
+      const earlier = new Set(projectReferences.flatMap((other) => read(other.path)));
+      projects.set(path, { files: fileNames.map((file) => resolve(file)), earlier });
+    }
+    return [path, ...projects.get(path).earlier];
+  };
+  try {
+    read(root);
+    return projects;
+  } finally {
+    api.close();
+  }
+}
+
+// The compiler builds several projects at once, and remembers a missing folder until the build ends. So one import
+// without a reference can fail the first build of a checkout, even in projects whose references are complete.
+test('each project of the compiler refers to the projects that it imports', () => {
+  const projects = readProjects();
+  const owners = new Map([...projects].flatMap(([path, { files }]) => files.map((file) => [file, path])));
+  const found = new Set();
+  for (const [path, { files, earlier }] of projects) {
+    const require = createRequire(path);
+    const matches = files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(importPattern)]);
+    const specifiers = new Set(matches.map((match) => match[1] ?? match[2] ?? match[3]).filter(nameOfPackage));
+    for (const specifier of specifiers) {
+      const owner = owners.get(sourceOf(root, require.resolve(specifier)));
+      if (owner !== path && !earlier.has(owner)) found.add(`${relative(root, path)} imports ${specifier}`);
+    }
+  }
+  assert.deepEqual([...found], []);
 });
 
 test('the check reports violations', () => {
