@@ -117,6 +117,22 @@ test('a compaction that computes no hash also avoids damaged pages, and commits 
   assert.deepEqual([heal(), committed], [[2, 5, 6, 7, 8, 9], 2]);
 });
 
+test('a compaction that arrives during another one stores no hash if the other one leaves records', async (t) => {
+  for (const isStuck of [false, true]) {
+    const { store, heal } = await openDamaged(t, [{ main: 2, isStuck }]);
+    const remove = store.backend.deleteRevision.bind(store.backend);
+    t.mock.method(store.backend, 'deleteRevision').mock.mockImplementationOnce((...args) => {
+      heal();
+      store.compact(9);
+      remove(...args);
+    });
+    await store.compact(compacted).physical;
+    await store.whenCompacted();
+    assert.deepEqual(heal(), [6, 7, 9]);
+    assert.equal(store.compactionHashes.find(9) === undefined, isStuck);
+  }
+});
+
 test('a compaction deletes each record once, also if a removed page had it', async (t) => {
   const { store } = await openDamaged(t, [{ main: 2 }, { main: tombstone }]);
   const { mock } = t.mock.method(store.backend, 'deleteRevision');
