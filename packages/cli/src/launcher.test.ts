@@ -11,9 +11,14 @@ const launcher = (name: string) => fileURLToPath(new URL(`../bin/${name}.cjs`, i
 const options = { skip: process.platform === 'win32' && 'this test does not run on Windows', timeout: 60_000 };
 
 /** Starts a member in a process group of its own, and returns the output of all its processes when they have ended. */
-async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process' | 'group'): Promise<string> {
+async function runUntil(
+  t: TestContext,
+  preload: string,
+  signal: NodeJS.Signals,
+  target: 'process' | 'group',
+): Promise<string> {
   const cwd = scratchDir('launcher');
-  writeFileSync(join(cwd, 'options.cjs'), 'console.error(process.execArgv.join(" "));');
+  writeFileSync(join(cwd, 'options.cjs'), `${preload} console.error(process.execArgv.join(" "));`);
   const flags = ['listen-client', 'advertise-client', 'listen-peer'].map((name) => `--${name}-urls=http://127.0.0.1:0`);
   const env = { ...process.env, NODE_OPTIONS: '--require ./options.cjs' };
   const child = spawn(process.execPath, [launcher('quorate'), ...flags], { cwd, env, detached: true });
@@ -32,10 +37,22 @@ async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process
   return output;
 }
 
-test('the installed server has its options of V8, and stops orderly at a signal', options, async (t) => {
-  assert.match(await runUntil(t, 'SIGTERM', 'process'), /--max-semi-space-size=\d+.*closed etcd server/s);
-  assert.match(await runUntil(t, 'SIGINT', 'group'), /closed etcd server/);
-});
+// Without `execve`, the command starts the member as a child process, as it does on Windows.
+for (const [form, preload] of [
+  ['in one process', ''],
+  ['in two processes', 'process.execve = undefined;'],
+] as const) {
+  test(`the installed server ${form} has its options of V8, and stops orderly at a signal`, options, async (t) => {
+    const output = await runUntil(t, preload, 'SIGTERM', 'process');
+    assert.match(output, /--max-semi-space-size=\d+.*closed etcd server/s);
+    assert.equal(output.includes('supervised.cjs'), preload !== '');
+    assert.match(await runUntil(t, preload, 'SIGINT', 'group'), /closed etcd server/);
+  });
+
+  test(`no process of the installed server ${form} survives SIGKILL`, options, async (t) => {
+    assert.doesNotMatch(await runUntil(t, preload, 'SIGKILL', 'process'), /closing etcd server|Warning/);
+  });
+}
 
 test('both launchers give each command the same options of V8', options, () => {
   const preload = join(scratchDir('launcher'), 'options.cjs');
@@ -57,10 +74,6 @@ test('both launchers give each command the same options of V8', options, () => {
       assert.equal(stdout === '1\n', hasOptions, `${command} ${words}`);
     }
   }
-});
-
-test('no process of the installed server survives SIGKILL', options, async (t) => {
-  assert.doesNotMatch(await runUntil(t, 'SIGKILL', 'process'), /closing etcd server|Warning/);
 });
 
 test('each installed command runs its own tool and has its exit code', () => {
