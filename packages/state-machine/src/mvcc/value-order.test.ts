@@ -8,26 +8,26 @@ const values = [0, 255, 256, 257, 4351, 4352, 4353].flatMap((length) =>
   ['', 'a', 'z'].map((end) => 'm'.repeat(length) + end),
 );
 
-function orderOf(sortedBytesMax: number): ValueOrder {
+function createOrder(sortedBytesMax: number, texts = values) {
   const { store, write } = createStore({ sortedBytesMax }, { leases: { has: () => true, attach() {}, detach() {} } });
   // The lease follows the value in the record.
   write(
-    numberedKeys(values.length, (i) => values[i] as string),
+    numberedKeys(texts.length, (i) => texts[i] as string),
     1n,
   );
   const order = new ValueOrder(store);
-  for (const sub of values.keys()) {
+  for (const sub of texts.keys()) {
     const record = store.record(2, sub);
     const { valueStart, valueEnd } = store.fields.read(record);
     order.add(2, sub, record, valueStart, valueEnd);
   }
-  return order;
+  return { order, store };
 }
 
-test('values have their byte order, whether all, some or none of them are in memory', () => {
-  for (const sortedBytesMax of [Number.POSITIVE_INFINITY, 3000, 0]) {
-    const order = orderOf(sortedBytesMax);
-    assert.equal(order.isInMemory, sortedBytesMax > 3000);
+test('values have their byte order, whether they are in memory, partly in memory or only stored', () => {
+  for (const sortedBytesMax of [Number.POSITIVE_INFINITY, ...Array.from({ length: 60 }, (_, i) => 400 * i)]) {
+    const { order } = createOrder(sortedBytesMax);
+    assert.equal(order.isInMemory, sortedBytesMax === Number.POSITIVE_INFINITY);
     for (const [a, first] of values.entries())
       for (const [b, second] of values.entries())
         assert.equal(Math.sign(order.compare(a, b)), first < second ? -1 : Number(first > second), `${a} and ${b}`);
@@ -36,7 +36,7 @@ test('values have their byte order, whether all, some or none of them are in mem
 });
 
 test('a comparison of stored values reads 256 bytes of each, and then parts of a growing size', () => {
-  const order = orderOf(0);
+  const { order } = createOrder(0);
   assert.equal(order.heldBytes, 32 * values.length);
   const bytesFor = (a: number, b: number) => {
     const before = order.readBytes;
@@ -45,6 +45,21 @@ test('a comparison of stored values reads 256 bytes of each, and then parts of a
   };
   // Each search for a record counts as 2048 bytes.
   assert.deepEqual([bytesFor(20, 1), bytesFor(20, 10), bytesFor(20, 19)], [2048 + 256, 4096 + 4352, 6144 + 4354]);
+});
+
+test('values that differ in their first part need no read, as long as the first parts fit', (t) => {
+  const texts = Array.from({ length: 200 }, (_, i) => String(999 - i).padEnd(5000, 'v'));
+  for (const [sortedBytesMax, fits] of [
+    [400_000, true],
+    [200_000, false],
+  ] as const) {
+    const { order, store } = createOrder(sortedBytesMax, texts);
+    const { mock } = t.mock.method(store, 'record');
+    for (let i = 1; i < texts.length; i++) assert.ok(order.compare(i - 1, i) > 0);
+    assert.equal(mock.callCount() === 0, fits);
+    // Each stored value needs 32 bytes beyond the limit.
+    assert.ok(order.heldBytes <= sortedBytesMax + 32 * texts.length);
+  }
 });
 
 test('a value that fills a quarter of its page keeps the page once, and a shorter value is copied', () => {

@@ -12,8 +12,13 @@ const lookupBytes = 2048;
 const numbersPerPlace = 4;
 /** A view keeps its whole page in memory, so a value is copied if it has less than this share of the page. */
 const viewedShareMin = 1 / 4;
+/** Whole values get this share of the memory, and the first parts of further values get the rest. */
+const wholeShare = 3 / 4;
 
-/** Compares the values of a range. It keeps the first values in memory, and reads the others for each comparison. */
+/**
+ * Compares the values of a range. It keeps the first values in memory, and the first part of as many further values as
+ * fit. A comparison reads all other parts from the database.
+ */
 export class ValueOrder {
   heldBytes = 0;
   /** The bytes that all comparisons have read. */
@@ -24,6 +29,8 @@ export class ValueOrder {
   private readonly kept = new ChunkedList<Uint8Array>();
   /** The revision, the start and the length of each further value. */
   private readonly places = new ChunkedList<number>();
+  /** The first parts of the further values, in the same order. */
+  private readonly firstParts = new ChunkedList<Uint8Array>();
 
   constructor(store: StoreState) {
     this.store = store;
@@ -35,20 +42,23 @@ export class ValueOrder {
 
   /** Adds the value `record[start, end)`. */
   add(main: number, sub: number, record: Uint8Array, start: number, end: number): void {
-    if (this.heldBytes < this.store.sortedBytesMax) {
-      this.keep(record.subarray(start, end));
+    const { sortedBytesMax } = this.store;
+    if (this.heldBytes < wholeShare * sortedBytesMax) {
+      this.keep(this.kept, record.subarray(start, end));
       return;
     }
+    if (this.heldBytes < sortedBytesMax)
+      this.keep(this.firstParts, record.subarray(start, Math.min(end, start + partBytes.first)));
     for (const number of [main, sub, start, end - start]) this.places.push(number);
     this.heldBytes += 8 * numbersPerPlace;
   }
 
-  private keep(value: Uint8Array): void {
+  private keep(list: ChunkedList<Uint8Array>, value: Uint8Array): void {
     const { buffer, length } = value;
     const isCopied = length < viewedShareMin * buffer.byteLength;
     const kept = isCopied ? allocate(length) : value;
     if (isCopied) kept.set(value);
-    this.kept.push(kept);
+    list.push(kept);
     this.heldBytes += viewBytes + (isCopied ? length : buffer === this.viewed ? 0 : buffer.byteLength);
     if (!isCopied) this.viewed = buffer;
   }
@@ -66,9 +76,11 @@ export class ValueOrder {
   }
 
   private part(position: number, from: number, to: number): Uint8Array {
-    const { kept, places } = this;
+    const { kept, places, firstParts } = this;
     if (position < kept.length) return kept.at(position).subarray(from, to);
-    const at = numbersPerPlace * (position - kept.length);
+    const further = position - kept.length;
+    if (from === 0 && further < firstParts.length) return firstParts.at(further);
+    const at = numbersPerPlace * further;
     const [start, length] = [places.at(at + 2), places.at(at + 3)];
     return locateRecord(this.store, places.at(at), places.at(at + 1)).subarray(
       start + from,
