@@ -268,7 +268,9 @@ test('a package declares only workspace dependencies that its layer allows', () 
   }
 });
 
-/** Returns the projects of the build by their paths. Each has its sources, and all projects that are built before it. */
+/**
+ * Returns the projects of the build by their paths. Each has its sources, and all projects that are built before it.
+ */
 function readProjects() {
   const api = new API({ cwd: root });
   /** @type {Map<string, { files: string[], earlier: Set<string> }>} */
