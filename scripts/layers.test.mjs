@@ -282,7 +282,7 @@ function readProjects() {
       const earlier = new Set(projectReferences.flatMap((other) => read(other.path)));
       projects.set(path, { files: fileNames.map((file) => resolve(file)), earlier });
     }
-    return [path, ...projects.get(path).earlier];
+    return [path, ...(projects.get(path)?.earlier ?? [])];
   };
   try {
     read(root);
@@ -303,7 +303,7 @@ test('each project of the compiler refers to the projects that it imports', () =
     const matches = files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(importPattern)]);
     const specifiers = new Set(matches.map((match) => match[1] ?? match[2] ?? match[3]).filter(nameOfPackage));
     for (const specifier of specifiers) {
-      const owner = owners.get(sourceOf(root, require.resolve(specifier)));
+      const owner = owners.get(sourceOf(root, require.resolve(specifier))) ?? '';
       if (owner !== path && !earlier.has(owner)) found.add(`${relative(root, path)} imports ${specifier}`);
     }
   }
