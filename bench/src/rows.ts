@@ -14,6 +14,8 @@ export interface Row {
   /** The ratio that Quorate must reach, here or in the figure `substitute`. */
   readonly goal?: number | undefined;
   readonly substitute?: string | undefined;
+  /** The figure of each round, which shows the spread behind the medians. */
+  readonly samples?: Readonly<Record<string, readonly number[]>>;
 }
 
 export const median = (values: readonly number[]): number | undefined =>
@@ -36,7 +38,8 @@ export class Samples {
       const isMoreBetter = unit === 'per second' || unit === 'done';
       const hasBoth = etcd !== undefined && quorate !== undefined && (isMoreBetter ? etcd : quorate) > 0;
       const ratio = hasBoth ? (isMoreBetter ? quorate / etcd : etcd / quorate) : undefined;
-      return { name, unit, etcd, quorate, floor: of('floor'), before: of('before'), ratio, goal, substitute };
+      const samples = Object.fromEntries(byKind);
+      return { name, unit, etcd, quorate, floor: of('floor'), before: of('before'), ratio, goal, substitute, samples };
     });
   }
 }
