@@ -1,6 +1,7 @@
 // Checks the sources against layers.json. It reports imports that the table does not allow, imports of internal files
 // of other packages, and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure
-// code must not import edge files either. It also reports files that import each other in a circle.
+// code must not import edge files either. It also reports files that import each other in a circle, and imports for
+// which a project of the compiler has no reference.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
