@@ -84,8 +84,8 @@ export class Machine extends ClusterMember {
   }
 
   /** Starts a member that should refuse its files and exit. */
-  startToFail(): void {
-    this.start();
+  startToFail(...moreFlags: readonly string[]): void {
+    this.start(...moreFlags);
     void this.server?.child.expectExit();
   }
 }

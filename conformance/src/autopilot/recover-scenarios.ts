@@ -165,7 +165,7 @@ async function startOldImage(site: Site, setup: Setup): Promise<void> {
   await first.stop();
   putAway(first, '.image', { back: true });
   if (setup.isService) {
-    first.start();
+    first.startToFail();
     await first.expectLog(/tocommit/);
   }
   await recoverAndStart(first);
@@ -280,7 +280,7 @@ async function loseFilesOfOnlyMember(site: Site, setup: Setup): Promise<void> {
   for (const lose of [() => damageFiles(only), () => rmSync(walOf(only), { recursive: true })]) {
     await only.stop();
     lose();
-    only.start();
+    only.startToFail();
     await only.expectLog(/quorate recover/);
     await recoverAndStart(only);
     assert.equal(await only.get('key'), 'real');
@@ -415,7 +415,7 @@ async function refuseForceAfterEmptyStart(site: Site): Promise<void> {
   first.start();
   await first.expectLog(/starting a new election/);
   await first.stop();
-  first.start('--force-new-cluster');
+  first.startToFail('--force-new-cluster');
   await first.expectLog(/needs the data of a member/);
 }
 

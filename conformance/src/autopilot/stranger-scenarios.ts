@@ -72,9 +72,9 @@ async function rejoinAfterRemoval(site: Site): Promise<void> {
   await second.put('key', 'value');
   await ctl(second, 'member', 'remove', await idOf(first));
   await first.expectLog(/leaves a removed member out/);
-  await first.stop();
+  assert.equal(await first.child.expectExit(), 0);
   // A supervisor starts it again, and the operator reads the advice of that start.
-  first.start();
+  first.startToFail();
   await followAdvice(first, await first.expectLog(/leaves a removed member out/));
   await whenWhole(machines);
   assert.equal(await first.get('key'), 'value');
@@ -88,7 +88,7 @@ async function rejoinAfterForce(site: Site): Promise<void> {
   await followAdvice(second, await second.expectLog(/waits for a majority/));
   await second.put('key', 'later');
   for (const machine of [first, third]) {
-    machine.start();
+    machine.startToFail();
     await followAdvice(machine, await machine.expectLog(/leaves a removed member out/));
     assert.equal(await machine.get('key'), 'later');
   }
@@ -114,7 +114,7 @@ async function rejoinAfterRefusedForce(site: Site): Promise<void> {
   const [first, second, third] = machines;
   await first.put('key', 'value');
   await third.stop();
-  third.start('--force-new-cluster');
+  third.startToFail('--force-new-cluster');
   await followAdvice(third, await third.expectLog(/the cluster has a majority/));
   assert.equal(await third.get('key'), 'value');
   await whenWhole([first, second, third]);
