@@ -154,6 +154,8 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   await ctl(first, `--endpoints=${others.map(({ endpoint }) => endpoint)}`, 'move-leader', await idOf(machines[1]));
   [first.kind, first.flags] = ['quorate', autopilotFlags];
   await remount(first);
+  // The member stops if the leader sends a commit index after the end of its log.
+  void first.child.expectExit();
   const advice = await first.expectLog(/changes nothing|moves the files/);
   assert.doesNotMatch(advice, /moves the files/);
   assert.match(advice, /give them the right ones/);
@@ -191,6 +193,8 @@ async function outvotedByOldImages(site: Site, elections = 0): Promise<void> {
   newest.start();
   const advice = await newest.expectLog(/changes nothing|moves the files/);
   assert.match(advice, /has writes that the others lack/);
+  // The new cluster does not list the other members, which stop when they learn that.
+  for (const machine of others) void machine.child.expectExit();
   await followChoice(newest, advice, 'continues with that directory');
   assert.equal(await newest.get('key'), 'real');
 }
