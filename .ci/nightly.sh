@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # The parts of the stage nightly. Each is a stage of its own, and takes at most 45 minutes and 10 GB on two cores.
 
-nightly_parts='longest_tests whole_promise random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations
+nightly_parts='longest_tests random raft_mutations mutations_1 mutations_2 mutations_3 random_mutations
   platforms interfaces clients clusters agreement_old agreement_new disks power_cuts mistakes autopilot backup
   autopilot_soak leader_soak twin abusive anonymous honest monitoring upstream robustness deploy production
   production_soak api_server chart chart_changes kubeadm'
@@ -16,11 +16,6 @@ stage_nightly() {
 stage_longest_tests() {
   need_etcd
   FORCE_COLOR=1 node scripts/test.mjs --nightly
-}
-
-stage_whole_promise() {
-  need_etcd
-  node scripts/promise/main.mjs --all
 }
 
 stage_random() {

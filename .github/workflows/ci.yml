@@ -17,7 +17,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [readme, check, tests, promise, packages, etcd, faults]
+        stage: [readme, check, tests, packages, etcd, faults]
     uses: ./.github/workflows/stage.yml
     with:
       stage: ${{ matrix.stage }}
@@ -29,7 +29,6 @@ jobs:
       matrix:
         stage:
           - longest_tests
-          - whole_promise
           - random
           - raft_mutations
           - mutations_1

@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The stage promise and the tests of the chart read earlier commits.
+          # The tests of the chart read earlier commits.
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - if: inputs.stage == 'clients'
