@@ -95,10 +95,10 @@ function servePut(call: UnaryCall, bytes: Uint8Array, context: KeyValueContext):
   if (request === undefined) return;
   const prefixed = { ...request, key: namespace.prefixKey(request.key) };
   const writtenRanges = [{ key: prefixed.key, rangeEnd: emptyEnd }];
-  if (namespace.isEmpty) write(context, call, requestBytes, writtenRanges, (response) => response);
+  if (namespace.isEmpty) forwardWrite(context, call, requestBytes, writtenRanges, (response) => response);
   else {
     const unprefix = (response: Uint8Array) => PutResponse.encode(namespace.unprefixPut(PutResponse.decode(response)));
-    write(context, call, PutRequest.encode(prefixed), writtenRanges, unprefix);
+    forwardWrite(context, call, PutRequest.encode(prefixed), writtenRanges, unprefix);
   }
 }
 
@@ -110,11 +110,11 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, context: KeyValueC
   const request = decodeRequest(call, DeleteRangeRequest, requestBytes);
   if (request === undefined) return;
   const prefixed = namespace.prefixRange(request);
-  if (namespace.isEmpty) write(context, call, requestBytes, [prefixed], (response) => response);
+  if (namespace.isEmpty) forwardWrite(context, call, requestBytes, [prefixed], (response) => response);
   else {
     const unprefix = (response: Uint8Array) =>
       DeleteRangeResponse.encode(namespace.unprefixDeleteRange(DeleteRangeResponse.decode(response)));
-    write(context, call, DeleteRangeRequest.encode(prefixed), [prefixed], unprefix);
+    forwardWrite(context, call, DeleteRangeRequest.encode(prefixed), [prefixed], unprefix);
   }
 }
 
@@ -126,10 +126,10 @@ function serveTxn(call: UnaryCall, bytes: Uint8Array, context: KeyValueContext):
   const prefixed = namespace.isEmpty ? request : namespace.prefixTxn(request);
   const writtenRanges: KeyRange[] = [];
   collectWritten(prefixed, writtenRanges);
-  if (namespace.isEmpty) write(context, call, requestBytes, writtenRanges, (response) => response);
+  if (namespace.isEmpty) forwardWrite(context, call, requestBytes, writtenRanges, (response) => response);
   else {
     const unprefix = (response: Uint8Array) => TxnResponse.encode(namespace.unprefixTxn(TxnResponse.decode(response)));
-    write(context, call, TxnRequest.encode(prefixed), writtenRanges, unprefix);
+    forwardWrite(context, call, TxnRequest.encode(prefixed), writtenRanges, unprefix);
   }
 }
 
@@ -146,7 +146,7 @@ function collectWritten(request: etcdserverpb.TxnRequest, into: KeyRange[]): voi
  * Sends a write. The cache drops the written ranges before the caller gets the response. It also does that after an
  * error, because the servers may have applied the write.
  */
-function write(
+export function forwardWrite(
   context: KeyValueContext,
   call: UnaryCall,
   request: Uint8Array,

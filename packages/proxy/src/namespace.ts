@@ -1,5 +1,5 @@
 import { type etcdserverpb, type KeyRange, type mvccpb, prefixRangeEnd } from '@quorate/api';
-import { concatBytes } from '@quorate/base';
+import { concatBytes, equalBytes } from '@quorate/base';
 
 /**
  * Adds a prefix to the keys in requests and removes it from those in responses. Callers do not see the prefix. An empty
@@ -20,6 +20,11 @@ export class Namespace {
 
   prefixKey(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : concatBytes([this.prefix, key]);
+  }
+
+  /** The name of a lock or an election may be empty. */
+  prefixName(name: Uint8Array): Uint8Array {
+    return concatBytes([this.prefix, name]);
   }
 
   unprefixKey(key: Uint8Array): Uint8Array {
@@ -103,6 +108,8 @@ export class Namespace {
   }
 
   unprefixTimeToLive(response: etcdserverpb.LeaseTimeToLiveResponse): etcdserverpb.LeaseTimeToLiveResponse {
-    return { ...response, keys: response.keys.map((key) => this.unprefixKey(key)) };
+    // A lease may also have keys of other namespaces.
+    const own = response.keys.filter((key) => equalBytes(key.subarray(0, this.prefix.length), this.prefix));
+    return { ...response, keys: own.map((key) => this.unprefixKey(key)) };
   }
 }

@@ -12,6 +12,8 @@ import { RecordedUpstream } from './testing/recorded-upstream.ts';
 const { Range, RangeStream, Put, DeleteRange, Txn, Compact } = services.KV.methods;
 const { LeaseKeepAlive, LeaseRevoke, LeaseTimeToLive } = services.Lease.methods;
 const { MemberList, MemberPromote } = services.Cluster.methods;
+const { Lock, Unlock } = services.Lock.methods;
+const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
 const methods = allMethods.filter(({ path }) => !path.startsWith('/grpc.'));
 const unaryMethods = methods.filter((method) => !method.serverStreaming && method.path !== MemberPromote.path);
 const invalid = Uint8Array.of(0x0a, 0x05);
@@ -20,9 +22,10 @@ type Codec = AnyMethod['request'];
 
 /** Encodes the JSON of a message whose keys are plain text. */
 function encode(codec: Codec, json: object): Uint8Array {
+  const isMemberList = codec === MemberList.response;
   const text = JSON.stringify(json, (name, value) => {
     if (name === 'keys') return value.map(btoa);
-    return name === 'key' || name === 'range_end' ? btoa(value) : value;
+    return name === 'key' || name === 'range_end' || (name === 'name' && !isMemberList) ? btoa(value) : value;
   });
   return codec.encode(fromJsonText(codec, text));
 }
@@ -184,6 +187,7 @@ test('a response is not cached if a write has overtaken it', async () => {
 /** Returns a request and a response of each kind, with keys that have the prefix `p`. */
 function exchangesWith(p: string, openEnd: string) {
   const kv = { key: `${p}k`, version: 2 };
+  const leader = { name: `${p}q`, key: `${p}q/1`, rev: 3 };
   const range = [{ key: `${p}a`, range_end: `${p}b`, limit: 1 }, { kvs: [kv, kv] }] as const;
   const put = [{ key: `${p}a`, prev_kv: true }, { prev_kv: kv }] as const;
   const remove = [{ key: `${p}a`, range_end: openEnd }, { prev_kvs: [kv] }] as const;
@@ -204,7 +208,16 @@ function exchangesWith(p: string, openEnd: string) {
       { responses: [...results, { response_txn: { responses: results } }] },
     ],
     [Txn, { success: [{ request_range: { key: p } }] }, {}],
-    [LeaseTimeToLive, { ID: 1 }, { keys: [`${p}a`, `${p}b`] }],
+    [LeaseTimeToLive, { ID: 1 }, { keys: [`${p}a`, ...(p === '' ? [] : ['other/a']), `${p}b`] }],
+    [Lock, { name: `${p}q` }, { key: `${p}q/1` }],
+    [Lock, { name: p }, { key: `${p}/1` }],
+    [Unlock, { key: `${p}q/1` }, {}],
+    [Unlock, { key: '' }, {}],
+    [Campaign, { name: `${p}q` }, { leader }],
+    [Proclaim, { leader }, {}],
+    [Resign, { leader }, {}],
+    [Resign, {}, {}],
+    [Leader, { name: `${p}q` }, { kv }],
   ] as const;
 }
 
@@ -235,6 +248,34 @@ test('a range stream stays within the namespace', () => {
   broken.client.write(invalid);
   clock.settle();
   assert.deepEqual([broken.codes, sent().state, sent().requests], [[GrpcStatus.internal], 'cancelled', []]);
+});
+
+test('an Observe stays within the namespace', () => {
+  const { clock, open } = setUp('ns/');
+  const { client, received, sent } = open(Observe);
+  client.write(encode(Observe.request, { name: 'q' }));
+  clock.settle();
+  assertMessage(Observe.request, sent().requests[0], { name: 'ns/q' });
+  sent().send(encode(Observe.response, { kv: { key: 'ns/q/1' } }));
+  clock.settle();
+  assertMessage(Observe.response, received[0], { kv: { key: 'q/1' } });
+});
+
+test('a lock and an election remove their cached keys', async () => {
+  const leader = { key: 'q/1' };
+  const requests = [
+    [Lock, { name: 'q' }],
+    [Campaign, { name: 'q' }],
+    [Unlock, leader],
+    [Proclaim, { leader }],
+    [Resign, { leader }],
+  ] as const;
+  for (const [method, request] of requests) {
+    const { begin, isCached } = setUp('ns/');
+    for (const key of ['q/1', 'r']) await isCached(key);
+    await begin(method, encode(method.request, request)).reply();
+    assert.deepEqual([await isCached('q/1'), await isCached('r')], [false, true], method.name);
+  }
 });
 
 test('each stream but a watch forwards its messages and its end', () => {

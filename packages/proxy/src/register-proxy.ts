@@ -4,6 +4,7 @@ import type { GrpcServer } from '@quorate/transport';
 import { registerAuth } from './auth-service.ts';
 import { CallerMetadata } from './caller-metadata.ts';
 import { type ProxyAddress, registerCluster } from './cluster-service.ts';
+import { registerConcurrency } from './concurrency-service.ts';
 import { forwardStream, forwardUnary, type ProxyContext } from './forwarding.ts';
 import { registerKeyValue } from './kv-service.ts';
 import { registerLease } from './lease-service.ts';
@@ -48,12 +49,8 @@ export function registerProxy(server: GrpcServer, deps: ProxyDeps, options: Prox
   registerAuth(server, keyValues);
   registerLease(server, keyValues);
   registerCluster(server, context, options.proxies);
-  const unchanged = [services.Maintenance, services.Lock, services.Election];
-  forwardMethods(
-    server,
-    deps,
-    unchanged.flatMap(({ methods }): AnyMethod[] => Object.values(methods)),
-  );
+  registerConcurrency(server, keyValues);
+  forwardMethods(server, deps, Object.values(services.Maintenance.methods));
   return { watches: () => pool.size, cachedRanges: () => cache.size };
 }
 

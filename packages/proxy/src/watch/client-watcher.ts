@@ -1,6 +1,6 @@
 import { AnyIdWatchResponse, etcdserverpb, type WatchId } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
-import type { StreamStatus } from '@quorate/transport';
+import { GrpcStatus, type StreamStatus } from '@quorate/transport';
 import { type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
 
 /** Describes the part of a session that its watchers use. */
@@ -89,6 +89,11 @@ export class ClientWatcher implements Receiver {
     session.send(emptyBytes, AnyIdWatchResponse.encode({ ...response, watchId: id }));
   }
 
+  /** Only the client can get a new token. It resumes its watches, and then learns of any that remain refused. */
+  onRejected({ cancelReason }: etcdserverpb.WatchResponse): void {
+    this.session.fail(GrpcStatus.unavailable, `the proxy cannot continue a watch: ${cancelReason}`);
+  }
+
   onFailed(status: StreamStatus): void {
     this.session.fail(status.code, status.message);
   }
@@ -107,7 +112,7 @@ export class ClientWatcher implements Receiver {
     watch.whenCreated((created) => {
       // The watcher may have left meanwhile, and this callback has kept the watch open.
       if (this.watch !== watch) watch.endIfUnused();
-      else if ('rejection' in created) this.onCancelled({ ...created.rejection, created: false });
+      else if ('rejection' in created) this.onRejected(created.rejection);
       else this.joinIfCaughtUp();
     });
   }

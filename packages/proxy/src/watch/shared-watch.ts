@@ -28,6 +28,8 @@ export interface Receiver {
   onProgress(header: etcdserverpb.ResponseHeader): void;
   /** The watch has ended. The response has the reason. */
   onCancelled(response: etcdserverpb.WatchResponse): void;
+  /** A server has refused to continue the watch on a new stream. */
+  onRejected(response: etcdserverpb.WatchResponse): void;
   /** The stream has failed with an error that would occur again on a new stream. */
   onFailed(status: StreamStatus): void;
 }
@@ -181,6 +183,7 @@ export class SharedWatch {
     this.end();
     if (this.header === undefined)
       for (const callback of this.creationCallbacks.splice(0)) callback({ rejection: response });
+    else if (response.created) for (const receiver of [...this.receivers]) receiver.onRejected(response);
     else for (const receiver of [...this.receivers]) receiver.onCancelled(response);
   }
 

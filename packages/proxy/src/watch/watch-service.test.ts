@@ -337,7 +337,7 @@ test('a full stream stays on its watch until all full streams together lag by mo
   assert.deepEqual(fallBehind(2 ** 28 - lagBytes + 1).open(), []);
 });
 
-test('a paused watcher resumes after its last event, and learns of a rejection', () => {
+test('a paused watcher resumes after its last event, and a rejection ends its stream', () => {
   const { server, client, open } = fallBehind(2 ** 30);
   client.send({ progressRequest: {} });
   client.watch({ prevKv: true }, 7);
@@ -346,9 +346,19 @@ test('a paused watcher resumes after its last event, and learns of a rejection',
   assert.deepEqual(client.take(), ['0@2 a', '1@7 created']);
   assert.deepEqual([server(2).request?.startRevision, server(3).request?.startRevision], [3, 8]);
   server(2).send(9, { created: true, canceled: true, cancelReason: 'denied' });
-  client.send({ cancelRequest: { watchId: 1 } });
   server(3).create(9);
-  assert.deepEqual([client.take(), open()], [['0@9 canceled denied', '1@7 canceled'], []]);
+  assert.deepEqual([client.take(), open()], [[`ended ${GrpcStatus.unavailable}`], []]);
+});
+
+test('all clients of a shared watch must open it again if a server refuses to continue it', () => {
+  const { clock, server, connect, open } = setUp();
+  const clients = [connect(), connect()];
+  for (const client of clients) client.watch();
+  server(0).fail(GrpcStatus.unavailable);
+  clock.advance(1000);
+  server(2).send(5, { created: true, canceled: true, cancelReason: 'invalid auth token' });
+  for (const client of clients) assert.deepEqual(client.take(), ['0@1 created', `ended ${GrpcStatus.unavailable}`]);
+  assert.deepEqual(open(), []);
 });
 
 test('a client that leaves no longer counts as lagging', () => {
