@@ -222,6 +222,28 @@ test('an image has its commit in chunks of any size, until it is closed or the f
   assert.equal(database.stats().openReads, 0);
 });
 
+test('an image has zeros in place of free pages, and opens with all its content', async () => {
+  for (const options of [{}, { checksums: true }, { storeFreelist: true }, { checksums: true, storeFreelist: true }]) {
+    const disk = new MemoryDisk();
+    const database = await open(disk, options);
+    const secret = latin1ToBytes('secret'.repeat(2000));
+    const first = begin(database, 'kept', 5000);
+    first.createBucketIfMissing(name).put(latin1ToBytes('removed'), secret);
+    await first.commit();
+    const second = database.beginWrite();
+    second.createBucketIfMissing(name).delete(latin1ToBytes('removed'));
+    await second.commit();
+    const image = await buffer(database.image().chunks());
+    assert.deepEqual(
+      [Buffer.from(await disk.readFile('/db')).includes('secret'), image.includes('secret')],
+      [true, false],
+    );
+    await (await disk.open('/copy', { write: true, create: true })).write([image], 0);
+    const copy = await open(disk, options, '/copy');
+    assert.deepEqual([keysIn(copy), (await copy.check()).errors], ['kept', []]);
+  }
+});
+
 test('a compact copy that fails or that the disk changes is removed, and an existing file stays', async () => {
   const disk = await diskWith(samplePages());
   const database = await open(disk);

@@ -14,10 +14,11 @@ import type { CheckedCommits } from './checked-commits.ts';
 import { compactInto } from './compact.ts';
 import type { CommitTimes, DatabaseDeps, DatabaseOptions, DatabaseStats } from './database-options.ts';
 import { bboltError } from './errors.ts';
+import { findUsedSlots } from './find-free-pages.ts';
 import type { FreePages } from './free-pages.ts';
 import { encodeFreelist, freelistBytes } from './freelist.ts';
 import { findHoles, type Hole } from './holes.ts';
-import { DatabaseImage } from './image.ts';
+import { DatabaseImage, type ImageSource } from './image.ts';
 import type { KeepOptions } from './kept-commits.ts';
 import { type CommitMark, encodeMeta, type Meta, noMark } from './meta.ts';
 import { type OpenPages, openPages } from './open-pages.ts';
@@ -267,14 +268,15 @@ export class Database {
    */
   image(): DatabaseImage {
     const { shrinkCount, pager } = this;
-    const hasShrunk = () => this.shrinkCount > shrinkCount;
-    const used = pager.checksums?.used.copy();
-    return new DatabaseImage(
-      pager.file,
-      this.beginRead(),
-      hasShrunk,
-      used && ((id, slots) => mendSlots(pager, id, slots, used)),
-    );
+    const transaction = this.beginRead();
+    const known = pager.checksums?.used.copy();
+    const source: ImageSource = {
+      file: pager.file,
+      usedSlots: () => known ?? findUsedSlots(pager.file, transaction.meta, new Slice(this.clock)),
+      verify: (id, slots, used) => mendSlots(pager, id, slots, used),
+      hasShrunk: () => this.shrinkCount > shrinkCount,
+    };
+    return new DatabaseImage(source, transaction);
   }
 
   /**

@@ -1,7 +1,9 @@
+import type { DiskFile } from '@quorate/base';
 import type { FreePages } from './free-pages.ts';
 import { readFreelist } from './freelist.ts';
 import type { Meta } from './meta.ts';
 import { corruptPage } from './page.ts';
+import type { PageSet } from './page-set.ts';
 import type { Pager } from './pager.ts';
 import { reachablePages } from './reachable.ts';
 import type { Slice } from './slice.ts';
@@ -35,4 +37,14 @@ export async function findFreePages(
     if (slice.spent()) await slice.rest();
   }
   return list?.slots ?? 0;
+}
+
+/** Returns the slots of a commit's tree, and of its stored list of free pages. */
+export async function findUsedSlots(file: DiskFile, meta: Meta, slice: Slice): Promise<PageSet> {
+  const { freelistId, pageSize, highWaterMark } = meta;
+  const used = await reachablePages({ ...meta, file }, slice);
+  if (freelistId === undefined) return used;
+  const { slots } = await readFreelist(file, pageSize, freelistId, highWaterMark);
+  for (let id = freelistId; id < freelistId + slots; id++) used.add(id);
+  return used;
 }

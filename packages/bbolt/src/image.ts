@@ -1,37 +1,35 @@
 import { allocateUnsafe, BufferPool, type DiskFile } from '@quorate/base';
 import { encodeMetaPages } from './compact.ts';
 import { bboltError } from './errors.ts';
+import type { PageSet } from './page-set.ts';
 import type { ReadTransaction } from './read-transaction.ts';
 
 /** A busy member moves one chunk in a turn of its event loop, which takes some milliseconds. */
 const chunkBytesDefault = 2 * 1024 * 1024;
 
+export interface ImageSource {
+  readonly file: DiskFile;
+  /** Returns the slots that the commit uses. */
+  usedSlots(): PageSet | Promise<PageSet>;
+  /** Mends the used slots from `id` on, or throws. */
+  verify(id: number, slots: Uint8Array, used: PageSet): Promise<void>;
+  /** Tells whether a later commit has lowered the high-water mark. */
+  hasShrunk(): boolean;
+}
+
 /**
  * A complete database file at the commit of a read transaction. The transaction stays open until the image is closed.
- * Until then, the pages that this commit uses do not change. Other pages may change while they are read. That is
- * harmless, because they are free pages in the image.
+ * Until then, the pages that this commit uses do not change. All other pages are zeros in the image, because the file
+ * has deleted values and later commits there.
  */
 export class DatabaseImage {
   readonly sizeBytes: number;
   readonly transaction: ReadTransaction;
-  private readonly file: DiskFile;
-  private readonly hasShrunk: () => boolean;
-  private readonly verify: ((id: number, slots: Uint8Array) => Promise<void>) | undefined;
+  private readonly source: ImageSource;
   private isClosed = false;
 
-  /**
-   * @param hasShrunk tells whether a later commit has lowered the high-water mark.
-   * @param verify mends the slots from `id` on that are in use, or throws
-   */
-  constructor(
-    file: DiskFile,
-    transaction: ReadTransaction,
-    hasShrunk = () => false,
-    verify?: (id: number, slots: Uint8Array) => Promise<void>,
-  ) {
-    this.verify = verify;
-    this.file = file;
-    this.hasShrunk = hasShrunk;
+  constructor(source: ImageSource, transaction: ReadTransaction) {
+    this.source = source;
     this.transaction = transaction;
     this.sizeBytes = transaction.meta.highWaterMark * transaction.meta.pageSize;
   }
@@ -61,17 +59,23 @@ export class DatabaseImage {
     const { meta } = this.transaction;
     const { pageSize } = meta;
     yield encodeMetaPages(meta);
+    const { source } = this;
+    this.checkOpen();
+    const used = await source.usedSlots();
     const readBytes = Math.ceil(chunkBytes / pageSize) * pageSize;
     for (let position = 2 * pageSize; position < this.sizeBytes; position += readBytes) {
       this.checkOpen();
       const slots = allocate(Math.min(readBytes, this.sizeBytes - position));
-      const count = await this.file.read(slots, position);
+      const count = await source.file.read(slots, position);
       // The pages of a closed image may have changed.
       this.checkOpen();
       // Shrinking cuts off only pages that no open transaction reaches.
       slots.fill(0, count);
-      await this.verify?.(position / pageSize, slots);
-      if (count < slots.length && !this.hasShrunk())
+      const firstId = position / pageSize;
+      await source.verify(firstId, slots, used);
+      for (let at = 0; at < slots.length; at += pageSize)
+        if (!used.has(firstId + at / pageSize)) slots.fill(0, at, at + pageSize);
+      if (count < slots.length && !source.hasShrunk())
         throw bboltError('bbolt/corrupt', 'the file ends before its last page');
       for (let at = 0; at < slots.length; at += chunkBytes) yield slots.subarray(at, at + chunkBytes);
     }
