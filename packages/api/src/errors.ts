@@ -142,6 +142,11 @@ const otherErrors = {
     GrpcStatus.ResourceExhausted,
     'etcdserver: the request was applied, but the member cannot keep its response for this slow reader',
   ),
+  CredentialsEnded: row(GrpcStatus.Unavailable, 'etcdserver: the credentials of the call are no longer valid'),
+  AppliedResponseDenied: row(
+    GrpcStatus.PermissionDenied,
+    'etcdserver: the request was applied, but its user has lost the access to the response',
+  ),
   DamagedPage: row(
     GrpcStatus.DataLoss,
     'etcdserver: the request needs a damaged page of the database of this member; use another member, or run `quorate ctl doctor` for the way out',

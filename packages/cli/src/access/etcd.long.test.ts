@@ -8,5 +8,6 @@ const skip = skipWithout(serverProgram('etcd37'));
 test('etcd 3.7 serves the callers that the table permits, except for the named differences', { skip }, async (t) => {
   const etcd = await launch(await prepareServer('etcd37', { extraArgs: ['--bcrypt-cost=4', '--unsafe-no-fsync'] }));
   t.after(() => etcd.kill());
-  await checkServer(t, etcd.endpoint, { byGrpc: ofEtcd, byJson: ofEtcdByJson });
+  // etcd checks a stream only at its start.
+  await checkServer(t, etcd.endpoint, { byGrpc: ofEtcd, byJson: ofEtcdByJson, checksOpenCalls: false });
 });

@@ -194,23 +194,6 @@ test('the number of calls that wait for entries is limited', () => {
   assert.equal(identityOrError(access, callWith({ token: 'x.99' })), errors.ErrGRPCInvalidAuthToken.message);
 });
 
-test('a read that continues in later turns fails when users or roles have changed', () => {
-  const { access, enable, authenticate, addUser } = setUp();
-  enable();
-  authenticate('alice', 'a');
-  let recheck: (() => unknown) | undefined;
-  access.admit(
-    callWith({ token: 'a.4' }),
-    () => undefined,
-    (given) => {
-      recheck = given;
-    },
-  );
-  assert.equal(recheck?.(), undefined);
-  addUser('bob');
-  assert.equal(recheck?.(), 'ErrGRPCAuthOldRevision');
-});
-
 test('a promotion forwarded by another member needs the token of an administrator', () => {
   const { access, enable, authenticate } = setUp();
   enable();

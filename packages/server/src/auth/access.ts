@@ -1,9 +1,10 @@
 import type { ErrorSymbol } from '@quorate/api';
-import type { Logger } from '@quorate/base';
+import { finishSteps, type Logger, type Steps } from '@quorate/base';
 import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
 import { failCall, shortRequestBytes } from '../calls/responses.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
+import { type Grant, Grants, type Holder } from './grants.ts';
 import type { TokenProvider } from './token-provider.ts';
 
 export interface AccessDeps {
@@ -23,13 +24,13 @@ export interface AccessOptions {
   readonly clientCertAuth: boolean;
 }
 
-/** Returns an error if users or roles have changed since the call was authorized. */
-export type Recheck = () => ErrorSymbol | undefined;
-
 /** The part of a call that identifies its user. */
-export type Caller = Pick<Call, 'metadata' | 'peer' | 'cancelled' | 'fail'>;
+export type Caller = Pick<Call, 'metadata' | 'peer' | 'parent' | 'cancelled' | 'fail'>;
 
 export type PermissionCheck = (identity: Identity) => ErrorSymbol | undefined;
+
+/** Ends a call with an error, and frees what its handler holds. */
+export type EndCall = (symbol: ErrorSymbol) => void;
 
 interface WaitingCall {
   readonly index: number;
@@ -51,10 +52,19 @@ export class Access {
   private readonly waiting = new Set<WaitingCall>();
   /** These calls have the token of another log, such as the one before a restore or a salvage. */
   private readonly withForeignToken = new WeakSet<Caller>();
+  private readonly grants: Grants;
+  private readonly grantOfCall = new Map<Caller, Grant>();
 
   constructor(deps: AccessDeps, options: AccessOptions) {
     this.deps = deps;
     this.options = options;
+    this.grants = new Grants(deps.auth);
+    deps.auth.onChange = () => this.grants.recheck();
+  }
+
+  /** The number of calls whose access is guarded. */
+  get guardedCount(): number {
+    return this.grants.size;
   }
 
   get isAuthEnabled(): boolean {
@@ -91,9 +101,9 @@ export class Access {
 
   /**
    * Serves the call if `check` returns no error, and fails it otherwise. This happens at once, or after the entry of
-   * the call's token is applied. A handler that continues in later turns must call `recheck` before it responds.
+   * the call's token is applied. A handler that sends keys in later turns needs a {@link guard}.
    */
-  admit(call: Caller, check: PermissionCheck, serve: (recheck?: Recheck) => void): void {
+  admit(call: Caller, check: PermissionCheck, serve: () => void): void {
     if (!this.isAuthEnabled) {
       serve();
       return;
@@ -101,13 +111,51 @@ export class Access {
     this.identify(call, (identity) => {
       const error = check(identity);
       if (error !== undefined) failCall(call, error);
-      else {
-        const { revision } = this.deps.auth;
-        serve(() =>
-          this.isAuthEnabled && this.deps.auth.revision !== revision ? 'ErrGRPCAuthOldRevision' : undefined,
-        );
-      }
+      else serve();
     });
+  }
+
+  /**
+   * Guards a call that has just been admitted. The call ends when its user is deleted or gets a new password, and when
+   * its user loses a permission and no longer passes `check`. The calls that it makes run as the same user.
+   * @returns a function that ends the guard
+   */
+  guard(call: Caller, check: PermissionCheck, end: EndCall): () => void {
+    return this.guardParts(call, end, function* (identity) {
+      const error = check(identity);
+      if (error !== undefined) end(error);
+      yield;
+    });
+  }
+
+  /** Does the same as {@link guard} for a stream whose parts can lose their permission separately. */
+  guardParts(call: Caller, end: EndCall, recheck: (identity: Identity) => Steps<void>): () => void {
+    const grant: Grant = { identify: () => this.holderOf(call), recheck, end };
+    this.grants.add(grant);
+    this.grantOfCall.set(call, grant);
+    return () => {
+      this.grants.delete(grant);
+      this.grantOfCall.delete(call);
+    };
+  }
+
+  private holderOf(call: Caller): Holder | undefined {
+    const identity = this.identityOfCall(call);
+    if (typeof identity === 'string') return undefined;
+    // A JSON Web Token may be from an entry that this member has not applied yet.
+    const revision = Math.max(identity.authRevision, this.deps.auth.revision);
+    const passwordRevision = tokenOf(call) === undefined ? Number.POSITIVE_INFINITY : revision;
+    return { username: identity.username, passwordRevision };
+  }
+
+  /** Returns the user of a guarded call. Its token may have expired. */
+  guardedIdentity(call: Caller | undefined): Identity | undefined {
+    const grant = call && this.grantOfCall.get(call);
+    return grant && this.grants.identityOf(grant);
+  }
+
+  snapshotInstalled(): void {
+    finishSteps(this.grants.recheck());
   }
 
   /** Accepts any authenticated user. */
@@ -146,6 +194,8 @@ export class Access {
   }
 
   private identityOfCall(call: Caller): Identity | ErrorSymbol {
+    const ofParent = this.guardedIdentity(call.parent);
+    if (ofParent !== undefined) return ofParent;
     const token = tokenOf(call);
     if (token === undefined) return this.identityOfCertificate(call);
     return this.identityOf(token);
@@ -154,8 +204,9 @@ export class Access {
   /**
    * Calls `resume` once the entry that created the call's token is applied on this member. Returns false when the call
    * need not wait.
+   * @param end runs instead of `resume` if the member cannot find out whether that entry exists
    */
-  waitForToken(call: Caller, resume: () => void): boolean {
+  waitForToken(call: Caller, resume: () => void, end?: EndCall): boolean {
     const token = this.isAuthEnabled ? tokenOf(call) : undefined;
     if (token === undefined) return false;
     const { tokens, appliedIndex, committedIndex } = this.deps;
@@ -173,9 +224,14 @@ export class Access {
       this.withForeignToken.add(call);
       resume();
     };
+    const failed = (symbol: ErrorSymbol) => {
+      if (!this.waiting.delete(waiting) || call.cancelled) return;
+      if (end === undefined) failCall(call, symbol);
+      else end(symbol);
+    };
     // The caller copies its request after this method has returned.
     if (index > committedIndex())
-      void Promise.resolve().then(() => this.deps.reads?.linearizableRead({ readable, failed() {} }));
+      void Promise.resolve().then(() => this.deps.reads?.linearizableRead({ readable, failed }));
     return true;
   }
 

@@ -55,6 +55,13 @@ export function registerServices(server: GrpcServer, member: MemberContext, part
     moveLeader: (to) => parts.leadership.move(to),
     downgrades: new Downgrades(context),
     clusterVersion: () => cluster.version,
+    snapshot: async () => {
+      const { compactor } = state.store;
+      compactor.hurry();
+      // The compactor reports its failure, and a member in trouble needs its backup most.
+      await compactor.whenIdle().catch(() => {});
+      return state.backend.snapshot();
+    },
     defragment: async () => {
       if (!(await state.store.compactor.whenDeletedOrBlocked()))
         logger.warn('defragmenting without the space of the last compaction, which waits for a slow reader');

@@ -1,4 +1,4 @@
-import { type Method, services, v3electionpb } from '@quorate/api';
+import { type ErrorSymbol, type Method, services, v3electionpb } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import {
   type Call,
@@ -10,7 +10,8 @@ import {
 } from '@quorate/transport';
 import { decodeRequest, failCall, replyMessage, writeMessage } from '../calls/responses.ts';
 import type { AcquireDeps } from './concurrency/acquire.ts';
-import { campaign, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
+import { campaign, type LeaderListener, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
+import { rangeOf } from './concurrency/key-queue.ts';
 import type { KeyRemover } from './concurrency/key-remover.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
@@ -93,20 +94,27 @@ function serveObserve({ member, callsFor }: Context, call: StreamCall, waiters: 
       failCall(call, 'ErrGRPCRequestTooManyRequests', 'waiters');
       return;
     }
-    const calls = callsFor(call);
-    const observing = observe(calls, request, cancellation, (header, kv, flow) => {
+    const send: LeaderListener = (header, kv, flow) => {
       const response = v3electionpb.LeaderResponse.create({ header, kv });
       const canWrite = writeMessage(call, v3electionpb.LeaderResponse, response);
       if (!canWrite) call.onDrain(() => flow.resume());
       return canWrite;
-    });
-    const removeStream = member.streams.add((symbol) => {
+    };
+    const end = (symbol: ErrorSymbol) => {
       failCall(call, symbol);
       cancellation.cancel();
-    }, needsLeader(call));
+    };
+    const { access } = member;
+    const { key, rangeEnd } = rangeOf(request.name);
+    let releaseGuard: (() => void) | undefined;
+    const observing = observe(callsFor(call), request, cancellation, send, () => {
+      releaseGuard ??= access.guard(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd), end);
+    });
+    const removeStream = member.streams.add(end, needsLeader(call));
     observing
       .finally(leave)
       .finally(removeStream)
+      .finally(() => releaseGuard?.())
       .then(
         () => call.end(),
         (error: unknown) => failWith(call, error),

@@ -97,10 +97,11 @@ export class KeepAliveStream {
     if (this.active > 0 && this.active >= this.leases.activePerStreamMax) return false;
     const { access } = this.member;
     if (!access.isAuthEnabled || this.isWaitingForToken) return !this.isWaitingForToken;
-    this.isWaitingForToken = access.waitForToken(this.call, () => {
+    const resume = () => {
       this.isWaitingForToken = false;
       this.continueStream();
-    });
+    };
+    this.isWaitingForToken = access.waitForToken(this.call, resume, (symbol) => this.fail(symbol));
     if (this.isWaitingForToken && this.member.serving.kind === 'stalled') this.fail('MemberStalled');
     return !this.isWaitingForToken;
   }

@@ -1,8 +1,8 @@
-import { canonicalEncoding, type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
+import { canonicalEncoding, etcdserverpb, services } from '@quorate/api';
 import { nextUint64, type Random, type Steps } from '@quorate/base';
 import { type ApplyResult, type Identity, type LeaseExpiry, type Lessor, leaseCost } from '@quorate/state-machine';
 import { type GrpcServer, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
-import type { Recheck } from '../auth/access.ts';
+import type { PermissionCheck } from '../auth/access.ts';
 import { grantAttributes, laterSpan, leaseAttributes } from '../calls/request-spans.ts';
 import { failCall, failUnexpectedly, replyChunks, replyMessage } from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
@@ -56,9 +56,7 @@ export function registerLease(server: GrpcServer, member: MemberContext, source:
   serveMethod(server, member, methods.LeaseTimeToLive, (call, { id, keys: wantsKeys }) => {
     const check = (identity: Identity) =>
       access.checkUser(identity) ?? (wantsKeys ? access.permissions.checkLeaseKeys(identity, id, 'read') : undefined);
-    access.admit(call, check, (recheck) => {
-      replyTimeToLive(call, id, wantsKeys, member, source, wantsKeys ? recheck : undefined);
-    });
+    access.admit(call, check, () => replyTimeToLive(call, id, wantsKeys, member, source, check));
   });
   server.registerUnary(methods.LeaseLeases.path, (call) => {
     if (!refuseUnlessServing(call, member, false)) serveLeases(call, member, source);
@@ -120,20 +118,23 @@ function replyTimeToLive(
   wantsKeys: boolean,
   member: MemberContext,
   source: LeaseSource,
-  recheck?: Recheck,
+  check: PermissionCheck,
 ): void {
-  source.leaderLeases.timeToLive(id, wantsKeys).then((result) => {
-    const error = result.kind === 'failed' ? result.symbol : recheck?.();
-    if (result.kind === 'failed' || error !== undefined) {
-      failCall(call, error as ErrorSymbol);
-      return;
-    }
-    const response = etcdserverpb.LeaseTimeToLiveResponse.create({ header: makeHeader(member), id, ttl: -1 });
-    if (result.kind === 'found') {
-      response.ttl = result.lease.ttlSeconds;
-      response.grantedTtl = result.lease.grantedTtlSeconds;
-      response.keys = [...result.lease.keys];
-    }
-    replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
-  }, failUnexpectedly(call));
+  const release = wantsKeys ? member.access.guard(call, check, (symbol) => failCall(call, symbol)) : undefined;
+  source.leaderLeases
+    .timeToLive(id, wantsKeys)
+    .finally(release)
+    .then((result) => {
+      if (result.kind === 'failed') {
+        failCall(call, result.symbol);
+        return;
+      }
+      const response = etcdserverpb.LeaseTimeToLiveResponse.create({ header: makeHeader(member), id, ttl: -1 });
+      if (result.kind === 'found') {
+        response.ttl = result.lease.ttlSeconds;
+        response.grantedTtl = result.lease.grantedTtlSeconds;
+        response.keys = [...result.lease.keys];
+      }
+      replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
+    }, failUnexpectedly(call));
 }

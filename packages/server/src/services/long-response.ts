@@ -26,6 +26,7 @@ import {
   type StreamCall,
   type UnaryCall,
 } from '@quorate/transport';
+import type { PermissionCheck } from '../auth/access.ts';
 import { addressOf } from '../calls/call-address.ts';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { damageErrorOf } from '../calls/damaged-pages.ts';
@@ -64,6 +65,7 @@ export class LongResponse<C extends Call> {
   private readMs = Number.POSITIVE_INFINITY;
   private isMoving = false;
   private isClosed = false;
+  private releaseGuard: (() => void) | undefined;
 
   /** @param applied the response to a write */
   constructor(deps: LongResponseDeps, call: C, applied?: ResponseDraft) {
@@ -72,6 +74,14 @@ export class LongResponse<C extends Call> {
     this.isApplied = applied !== undefined;
     this.draft = applied ?? newDraft(deps.member.memory.responseBytes);
     this.draft.pin.onBroken = () => this.failWith(brokenPinError());
+  }
+
+  /** Ends the call if its user loses the access to the response. Call it before the response waits. */
+  guard(check: PermissionCheck): void {
+    if (this.isClosed) return;
+    this.releaseGuard ??= this.deps.member.access.guard(this.call, check, (symbol) =>
+      this.fail(this.isApplied ? 'AppliedResponseDenied' : symbol),
+    );
   }
 
   /**
@@ -258,6 +268,7 @@ export class LongResponse<C extends Call> {
 
   close(): void {
     this.isClosed = true;
+    this.releaseGuard?.();
     this.draft.pin.release();
     this.account?.close();
     this.wake();
@@ -271,6 +282,12 @@ export function replyApplied(
   draft: ResponseDraft,
   parts: readonly Encoded[],
 ): void {
-  if (draft.size.inlineBytesLeft < 0) new LongResponse(deps, call, draft).reply(parts);
-  else replyChunks(call, partsOf(parts) as Uint8Array[]);
+  if (draft.size.inlineBytesLeft >= 0) {
+    replyChunks(call, partsOf(parts) as Uint8Array[]);
+    return;
+  }
+  const response = new LongResponse(deps, call, draft);
+  // The member does not keep the request, so the loss of any permission to read ends the response.
+  response.guard(deps.member.access.checkAdmin);
+  response.reply(parts);
 }

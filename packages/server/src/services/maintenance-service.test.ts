@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { concatBytes, utf8ToBytes } from '@quorate/base';
+import { concatBytes, latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import { MessageType } from '@quorate/raft';
 import { peerUrlOf, startTimed } from '../member/testing/timed-cluster.ts';
 import { etcdVersion } from '../version.ts';
@@ -207,4 +207,19 @@ test('a learner serves only serializable reads, its status and snapshots, until 
     [id, leader.id].map((one) => leader.member.peerRequestHandler.isRemoved(one)),
     [true, false],
   );
+});
+
+test('a snapshot has no value that was deleted and compacted before it, even if the compaction still runs', async (t) => {
+  const { leader } = await startTimed(t, { flags: ['--compaction-batch-limit=5'] });
+  const valuesInSnapshot = async () => {
+    const { responses } = await leader.finish(Snapshot, {});
+    const text = latin1FromBytes(concatBytes(responses.map(({ blob }) => blob)));
+    return new Set(text.match(/secret-\d+;/g)).size;
+  };
+  for (let i = 0; i < 40; i++) await leader.put(`k${i}`, `secret-${i};`.padEnd(i * 300));
+  assert.equal(await valuesInSnapshot(), 40);
+  const all = { key: utf8ToBytes('k'), rangeEnd: utf8ToBytes('l') };
+  const { header } = await leader.call(services.KV.methods.DeleteRange, all);
+  await leader.call(services.KV.methods.Compact, { revision: header?.revision ?? 0 });
+  assert.equal(await valuesInSnapshot(), 0);
 });

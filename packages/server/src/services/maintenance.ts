@@ -9,7 +9,7 @@ import {
 } from '@quorate/api';
 import { concatBytes, copyBytes, equalBytes, messageOf } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
-import type { Backend } from '@quorate/storage';
+import type { Backend, BackendSnapshot } from '@quorate/storage';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
 import { failAtDamage } from '../calls/damaged-pages.ts';
 import { decodeRequest, failCall, replyMessage } from '../calls/responses.ts';
@@ -46,6 +46,8 @@ export interface MaintenanceSource extends DowngradeSource {
   isVoter(id: bigint): boolean;
   /** Transfers the leadership. Resolves with whether that succeeded in time. */
   moveLeader(to: bigint): Promise<boolean>;
+  /** Opens a copy of the database that has no compacted revisions. */
+  snapshot(): Promise<BackendSnapshot>;
   /** Rewrites the database without its free pages. */
   defragment(): Promise<void>;
   sha256(): Digest;
@@ -69,7 +71,8 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
   };
   const snapshots = new SnapshotStreams({
     clock: member.clock,
-    openSnapshot: () => source.backend.snapshot(),
+    openSnapshot: () => source.snapshot(),
+    guard: (call, end) => member.access.guard(call, member.access.checkAdmin, end),
     storageVersion: () => source.storageVersion(),
     sha256: () => source.sha256(),
   });

@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@quorate/api';
 import { Fifo, type Steps } from '@quorate/base';
 import { encodeField, KeyValueList, type MvccStore, type RangeReader } from '@quorate/state-machine';
 import type { StreamCall } from '@quorate/transport';
-import type { Recheck } from '../auth/access.ts';
+import type { PermissionCheck } from '../auth/access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { LongResponse, type LongResponseDeps } from './long-response.ts';
 import { rangeParts } from './range-response.ts';
@@ -27,7 +27,7 @@ export async function streamRange(
   call: StreamCall,
   request: etcdserverpb.RangeRequest,
   requestBytes: number,
-  recheck: Recheck | undefined,
+  check: PermissionCheck,
 ): Promise<void> {
   const { store, header, requestBytesMax } = deps;
   const response = new LongResponse(deps.responses, call);
@@ -44,6 +44,7 @@ export async function streamRange(
   const revision = request.revision > 0 ? request.revision : store.currentRevision;
   // One pin serves the reader and all chunks, so that the progress of the client counts for all of them.
   reader.pinWith(pin.hold(store.pins, revision));
+  response.guard(check);
   const messages = new StreamMessages(response);
   for (let chunkKeys = firstChunkKeys; ;) {
     [size.bytes, size.heldBytes] = [0, requestBytes];
@@ -52,7 +53,7 @@ export async function streamRange(
     const addFound = (id: number) => (store.index.findAt(id, revision) ? list.add(id) : 0);
     if ((await response.prepare(fillChunk({ reader, found, isFull, addFound }))) === undefined) return;
     const isLast = found.length === 0;
-    const error = reader.error ?? (isLast ? recheck?.() : undefined);
+    const { error } = reader;
     if (error !== undefined) return (await messages.whenSent()) ? response.fail(error) : response.close();
     const parts = isLast ? rangeParts(header, reader.result, list.finish()) : [list.finish()];
     const isOpen = await messages.send(pin.source([encodeField(1, parts)]), isLast);

@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
+import { etcdserverpb, services } from '@quorate/api';
 import { copyBytes, latin1FromBytes } from '@quorate/base';
 import {
   checkRangeRequest,
@@ -10,7 +10,7 @@ import {
   type MvccStore,
 } from '@quorate/state-machine';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
-import type { Recheck } from '../auth/access.ts';
+import type { PermissionCheck } from '../auth/access.ts';
 import { failOrThrow } from '../calls/damaged-pages.ts';
 import { rangeAttributes, streamedRangeAttributes } from '../calls/request-spans.ts';
 import { decodeRequest, failCall } from '../calls/responses.ts';
@@ -80,7 +80,7 @@ function serveRange(call: UnaryCall, bytes: Uint8Array, member: MemberContext, s
   // A read that continues in later turns needs its own copy, because the bytes are a view on the socket's buffer.
   const owned = etcdserverpb.RangeRequest.decode(copyBytes(bytes));
   const readAndReply = () => {
-    admitRange(call, owned, member, (recheck) => readRange(call, owned, member, source, recheck));
+    admitRange(call, owned, member, (check) => readRange(call, owned, member, source, check));
   };
   if (mayReadNow) readAndReply();
   else serveLinearizableRead(source.reads, call, readAndReply);
@@ -90,9 +90,10 @@ function admitRange(
   call: Call,
   { key, rangeEnd }: etcdserverpb.RangeRequest,
   { access }: MemberContext,
-  serve: (recheck?: Recheck) => void,
+  serve: (check: PermissionCheck) => void,
 ): void {
-  access.admit(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd), serve);
+  const check: PermissionCheck = (identity) => access.permissions.checkRange(identity, key, rangeEnd);
+  access.admit(call, check, () => serve(check));
 }
 
 /** @returns false if the value is long, and the call has no response yet */
@@ -112,7 +113,7 @@ function readRange(
   request: etcdserverpb.RangeRequest,
   member: MemberContext,
   source: RangeSource,
-  recheck: Recheck | undefined,
+  check: PermissionCheck,
 ): void {
   const { store, header } = source;
   if (isPlainGet(request) && readKey(call, request.key, member, source)) return;
@@ -125,11 +126,13 @@ function readRange(
     failCall(call, reader);
     return;
   }
-  const reply = (denial?: ErrorSymbol) => {
-    const error = denial ?? reader.error ?? (size.isDiscarded ? 'ResponseTooLarge' : undefined);
+  const reply = () => {
+    const error = reader.error ?? (size.isDiscarded ? 'ResponseTooLarge' : undefined);
     if (error !== undefined) response.fail(error);
-    else if (list.inline === undefined) response.reply(rangeParts(header, reader.result, list.finish()));
-    else {
+    else if (list.inline === undefined) {
+      response.guard(check);
+      response.reply(rangeParts(header, reader.result, list.finish()));
+    } else {
       replyShortRange(call, header, reader.result, list.inline);
       response.close();
     }
@@ -147,9 +150,10 @@ function readRange(
   const share = request.sortTarget === etcdserverpb.SortTarget.KEY ? 'other' : 'sort';
   const revision = request.revision > 0 ? request.revision : store.currentRevision;
   const isInWay = () => share === 'sort' && store.compactRevision > revision;
+  response.guard(check);
   void response.prepare(finishRange(reader, size), share, isInWay).then((prepared) => {
     reader.close();
-    if (prepared !== undefined) reply(recheck?.());
+    if (prepared !== undefined) reply();
   });
 }
 
@@ -163,7 +167,7 @@ function serveRangeStream(call: StreamCall, bytes: Uint8Array, member: MemberCon
   }
   member.spans?.begin(call, 'range_streaming', request, streamedRangeAttributes);
   const stream = () => {
-    admitRange(call, request, member, (recheck) => void streamRange(source, call, request, bytes.length, recheck));
+    admitRange(call, request, member, (check) => void streamRange(source, call, request, bytes.length, check));
   };
   if (request.serializable) stream();
   else serveLinearizableRead(source.reads, call, stream);

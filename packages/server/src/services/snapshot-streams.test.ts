@@ -82,6 +82,7 @@ function start(chunks: number, streamsMax = 8, chunk = 256 * kibibyte) {
           },
         };
       },
+      guard: () => () => {},
       storageVersion: () => '3.7.0',
       sha256: () => ({ update() {}, finish: () => new Uint8Array(32).fill(7) }),
     },

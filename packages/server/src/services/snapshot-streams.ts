@@ -2,6 +2,7 @@ import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
 import { allocateUnsafe, type Clock, copyBytes, Deferred } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
+import type { EndCall } from '../auth/access.ts';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { failCall } from '../calls/responses.ts';
 import type { Digest } from '../contracts/member-deps.ts';
@@ -10,6 +11,8 @@ import { fieldLength } from './header-bytes.ts';
 export interface SnapshotStreamsDeps {
   readonly clock: Clock;
   readonly openSnapshot: () => Promise<BackendSnapshot>;
+  /** Calls `end` if the caller loses its access. Returns a function that ends the guard. */
+  readonly guard: (call: StreamCall, end: EndCall) => () => void;
   readonly storageVersion: () => string;
   readonly sha256: () => Digest;
 }
@@ -28,6 +31,14 @@ export const defaultSnapshotLimits: SnapshotLimits = { streamsMax: 32, stallMs: 
 
 /** The number of bytes in one message. The value is the same as in etcd. */
 const chunkBytes = 32 * 1024;
+
+interface Reader {
+  readonly call: StreamCall;
+  /** The client has cancelled the call, or has lost its access. */
+  hasEnded: boolean;
+  /** Ends the current wait for the client. */
+  wake: () => void;
+}
 
 /**
  * Streams a consistent copy of the database to clients. It reads the database only as fast as the client reads the
@@ -50,19 +61,31 @@ export class SnapshotStreams {
       return;
     }
     this.open++;
+    const reader: Reader = { call, hasEnded: false, wake() {} };
+    const end = () => {
+      reader.hasEnded = true;
+      reader.wake();
+    };
+    call.onCancel(end);
+    const releaseGuard = this.deps.guard(call, (symbol) => {
+      failCall(call, symbol);
+      end();
+    });
     try {
       const snapshot = await this.deps.openSnapshot();
       try {
-        await this.sendAll(call, snapshot);
+        if (!reader.hasEnded) await this.sendAll(reader, snapshot);
       } finally {
         snapshot.close();
       }
     } finally {
+      releaseGuard();
       this.open--;
     }
   }
 
-  private async sendAll(call: StreamCall, snapshot: BackendSnapshot): Promise<void> {
+  private async sendAll(reader: Reader, snapshot: BackendSnapshot): Promise<void> {
+    const { call } = reader;
     const versionField = encodePart({ version: this.deps.storageVersion() });
     const digest = this.deps.sha256();
     let remaining = snapshot.sizeBytes;
@@ -73,7 +96,7 @@ export class SnapshotStreams {
       tag[0] = 0x1a;
       writeVarint(blob.length, tag, 1);
       const canWrite = call.writeChunks([remainingField, tag, blob, versionField], onSent);
-      return canWrite ? !call.cancelled : this.waitForReader(call, (resume) => call.onDrain(resume));
+      return canWrite ? !reader.hasEnded : this.waitForReader(reader, (resume) => call.onDrain(resume));
     };
     for await (const chunk of snapshot.chunks()) {
       digest.update(chunk);
@@ -85,16 +108,17 @@ export class SnapshotStreams {
         if (!(await send(blob, start + chunkBytes >= chunk.length ? sent.resolve : undefined))) return;
       }
       // The next chunk overwrites this one.
-      if (!(await this.waitForReader(call, (resume) => void sent.promise.then(resume)))) return;
+      if (!(await this.waitForReader(reader, (resume) => void sent.promise.then(resume)))) return;
     }
     if (await send(copyBytes(digest.finish()))) call.end();
   }
 
   /**
-   * Resolves with true when the event of `subscribe` happens, and with false when the call was cancelled. Fails the
+   * Resolves with true when the event of `subscribe` happens, and with false when the call has ended. Fails the
    * call when its client stalls.
    */
-  private waitForReader(call: StreamCall, subscribe: (resume: () => void) => void): Promise<boolean> {
+  private waitForReader(reader: Reader, subscribe: (resume: () => void) => void): Promise<boolean> {
+    const { call } = reader;
     const { clock } = this.deps;
     return new Promise((resolve) => {
       const timer = clock.setTimer(this.limits.stallMs, () => {
@@ -102,13 +126,12 @@ export class SnapshotStreams {
         call.fail(GrpcStatus.DeadlineExceeded, 'the reader of the snapshot has stalled');
         resolve(false);
       });
-      const resume = () => {
+      reader.wake = () => {
         timer.cancel();
-        resolve(!call.cancelled);
+        resolve(!reader.hasEnded);
       };
-      subscribe(resume);
-
-      call.onCancel(resume);
+      if (reader.hasEnded) reader.wake();
+      else subscribe(reader.wake);
     });
   }
 }

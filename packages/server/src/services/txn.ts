@@ -14,6 +14,7 @@ import {
   txnCost,
 } from '@quorate/state-machine';
 import type { UnaryCall } from '@quorate/transport';
+import type { PermissionCheck } from '../auth/access.ts';
 import { laterSpan, txnAttributes } from '../calls/request-spans.ts';
 import { decodeRequest, replyBuffer, responseBuffer, shortRequestBytes } from '../calls/responses.ts';
 import { RequestField } from '../replica/proposals.ts';
@@ -104,13 +105,8 @@ function serveRead(
     response.close();
   }
   const owned = TxnRequest.decode(copyBytes(bytes));
-  const readAndReply = () => {
-    access.admit(
-      call,
-      (identity) => access.permissions.checkTxn(identity, owned),
-      () => read(call, owned, bytes.length, source),
-    );
-  };
+  const check: PermissionCheck = (identity) => access.permissions.checkTxn(identity, owned);
+  const readAndReply = () => access.admit(call, check, () => read(call, owned, bytes.length, source, check));
   if (mayReadNow) readAndReply();
   else serveLinearizableRead(source.reads, call, readAndReply);
 }
@@ -142,6 +138,7 @@ function read(
   request: etcdserverpb.TxnRequest,
   requestBytes: number,
   { store, header, responses }: KeyValueSource,
+  check: PermissionCheck,
 ): void {
   const revision = store.currentRevision;
   const response = new LongResponse(responses, call);
@@ -151,6 +148,7 @@ function read(
     if (last !== undefined) replyRead(call, response, header, revision, last.value);
   };
   const first = firstStep(response, steps);
+  if (first?.done === false || response.draft.size.inlineBytesLeft < 0) response.guard(check);
   if (first === undefined || first.done) reply(first);
   else void response.prepare(steps).then(reply);
 }

@@ -45,6 +45,7 @@ function serveWatches(server: GrpcServer) {
       return !isApplied;
     },
     permissions: { checkRange: (_identity: unknown, key: Uint8Array) => errors[utf8FromBytes(key)] },
+    guardParts: () => () => {},
     authorize: (_call: unknown, check: (identity: unknown) => unknown) => check({}),
   };
   const streams = new OpenStreams();

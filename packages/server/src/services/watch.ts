@@ -1,6 +1,6 @@
 import { AnyIdWatchRequest, type ErrorSymbol, errors, grpcStatusName, services, type WatchId } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
-import type { WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
+import type { Identity, WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
 import { reportRefusal } from '../calls/call-refusals.ts';
 import { type RequestSpan, type RequestSpans, watchAttributes } from '../calls/request-spans.ts';
@@ -42,13 +42,8 @@ const knownErrors: ReadonlySet<ErrorSymbol> = new Set([
   'ErrGRPCUserEmpty',
 ]);
 
-/**
- * Returns the error text if the caller may not watch these keys. The check uses the range end as the client sent it
- * (GHSA-xg4h-6gfc-h4m8).
- */
-function refuseWatch(call: StreamCall, member: MemberContext, key: Uint8Array, rangeEnd: Uint8Array) {
-  const { access } = member;
-  const error = access.authorize(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd));
+/** Returns the `cancel_reason` for the error of a permission check. */
+function cancelReasonOf(error: ErrorSymbol | undefined): string | undefined {
   if (error === undefined) return undefined;
   const { sentCode, message } = errors[knownErrors.has(error) ? error : 'ErrGRPCPermissionDenied'];
   return `rpc error: code = ${grpcStatusName(sentCode)} desc = ${message}`;
@@ -62,21 +57,35 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, serv
   const resumeReading = () => {
     if (queued === undefined && !stream.isBacklogged) call.resume();
   };
-  const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => refuseWatch(call, member, key, rangeEnd);
+  const { access } = member;
+  let releaseGuard: (() => void) | undefined;
+  const recheck = (identity: Identity) =>
+    stream.cancelUnauthorized((key, rangeEnd) =>
+      cancelReasonOf(access.permissions.checkRange(identity, key, rangeEnd)),
+    );
+  // The check uses the range end as the client sent it (GHSA-xg4h-6gfc-h4m8).
+  const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => {
+    const error = access.authorize(call, (identity) => access.permissions.checkRange(identity, key, rangeEnd));
+    if (error === undefined) releaseGuard ??= access.guardParts(call, fail, recheck);
+    return cancelReasonOf(error);
+  };
   const spans = member.spans === undefined ? undefined : new WatchSpans(member.spans, call);
   // If a repair may follow, the client can continue from its last event afterwards, or at another member.
   const endsAtDamage = () => {
     if (member.serving.keepsDamage) return false;
-    member.clock.defer(() => {
-      end();
-      failCall(call, 'MemberStalled');
-    });
+    member.clock.defer(() => fail('MemberStalled'));
     return true;
   };
   const response = () => new LongResponse({ member, memory: server.responseMemory }, call);
   const end = () => {
-    close();
+    queued = undefined;
+    stream.close();
     removeStream();
+    releaseGuard?.();
+  };
+  const fail = (symbol: ErrorSymbol) => {
+    end();
+    failCall(call, symbol);
   };
   const long: WatchOutput['long'] = {
     lacksMemory: () => server.lacksStreamMemory,
@@ -111,22 +120,11 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, serv
       ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }),
     },
   );
-  const close = () => {
-    queued = undefined;
-    stream.close();
-  };
-  const removeStream = member.streams.add((symbol) => {
-    close();
-    failCall(call, symbol);
-  }, needsLeader(call));
+  const removeStream = member.streams.add(fail, needsLeader(call));
   const handleRequest = (bytes: Uint8Array) => {
     const request = decodeRequest(call, AnyIdWatchRequest, bytes);
-    if (request === undefined) {
-      stream.close();
-      removeStream();
-      return;
-    }
-    if (!serveRequest(stream, request, spans)) call.pause();
+    if (request === undefined) end();
+    else if (!serveRequest(stream, request, spans)) call.pause();
   };
   const handleQueued = () => {
     queued?.forEach(handleRequest);
@@ -134,7 +132,7 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub, serv
     resumeReading();
   };
   call.onMessage((bytes) => {
-    if (queued === undefined && member.access.waitForToken(call, handleQueued)) {
+    if (queued === undefined && access.waitForToken(call, handleQueued, fail)) {
       queued = [];
       call.pause();
     }

@@ -184,23 +184,12 @@ test('only a token beyond the commit index costs a read, after which its call go
   assert.deepEqual(resumed, ['al.99']);
 });
 
-test('a call has the user of its token, and a read that has begun survives the end of authentication', () => {
+test('a call has the user of its token, and waits for no token while authentication is off', () => {
   const { access, auth, callOf } = setUp();
   assert.deepEqual(
     [callOf(), callOf('x.1'), new ScriptedCall(Put)].map((call) => access.userOf(call)),
     ['al', '', ''],
   );
-  let recheck: (() => unknown) | undefined;
-  access.admit(
-    callOf(),
-    () => undefined,
-    (given) => {
-      recheck = given;
-    },
-  );
   Object.assign(auth, { isEnabled: false, revision: 6 });
-  assert.deepEqual(
-    [recheck === undefined, recheck?.(), access.waitForToken(callOf('al.99'), assert.fail)],
-    [false, undefined, false],
-  );
+  assert.equal(access.waitForToken(callOf('al.99'), assert.fail), false);
 });

@@ -33,6 +33,8 @@ const noTokens: TokenObserver = { granted() {}, userInvalidated() {}, allInvalid
 export class AuthStore {
   readonly records: AuthRecords;
   readonly permissions: Permissions;
+  /** Runs as the last part of each entry that changes users or roles, or that enables or disables auth. */
+  onChange: (() => Steps<void>) | undefined;
   private readonly deps: AuthStoreDeps;
 
   constructor(deps: AuthStoreDeps) {
@@ -80,7 +82,7 @@ export class AuthStore {
     return authDifferenceOf(this.records, request);
   }
 
-  /** Does the same as {@link apply}, but first hashes a plain password in steps. */
+  /** Does the same as {@link apply}, but first hashes a plain password in steps, and then runs {@link onChange}. */
   *applyInSteps(
     request: etcdserverpb.InternalRaftRequest,
     identity: Identity,
@@ -89,7 +91,11 @@ export class AuthStore {
     const user = request.authUserAdd ?? request.authUserChangePassword;
     const steps =
       user?.hashedPassword === '' && user.password !== '' ? this.deps.hashInSteps?.(user.password) : undefined;
-    return this.apply(request, identity, index, steps && (yield* steps));
+    const passwordHash = steps && (yield* steps);
+    const { revision, isEnabled } = this;
+    const result = this.apply(request, identity, index, passwordHash);
+    if (this.onChange && (this.revision !== revision || this.isEnabled !== isEnabled)) yield* this.onChange();
+    return result;
   }
 
   /** Applies an auth request of the log. Returns undefined when the request is of another type. */

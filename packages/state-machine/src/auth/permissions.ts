@@ -1,7 +1,7 @@
 import { authpb, type ErrorSymbol, type etcdserverpb, followsDifference } from '@quorate/api';
 import { emptyBytes, latin1ToBytes } from '@quorate/base';
 import { withNestedTxns } from '../mvcc/nested-txns.ts';
-import type { AuthRecords } from './auth-records.ts';
+import type { AuthRecords, CurrentPassword } from './auth-records.ts';
 import { type Identity, rootName } from './identity.ts';
 import type { Interval } from './interval.ts';
 import { IntervalUnion } from './interval-union.ts';
@@ -19,6 +19,17 @@ export interface PutAccess {
   readonly lease: bigint;
   readonly prevKv: boolean;
 }
+
+/** The records that decide what a user may do. A change replaces a record, so equal objects mean no change. */
+export interface UserRights {
+  readonly username: string;
+  readonly user: authpb.User;
+  readonly password: CurrentPassword | undefined;
+  readonly roles: readonly (authpb.Role | undefined)[];
+  readonly readable: readonly Interval[];
+}
+
+const openRangeEnd = Uint8Array.of(0);
 
 type Access = 'read' | 'write';
 type UserPermissions = Readonly<Record<Access, IntervalUnion>>;
@@ -142,6 +153,29 @@ export class Permissions {
     if (user === undefined) return [];
     if (user.roles.includes(rootName)) return [{ start: emptyBytes, end: undefined }];
     return this.permissionsOf(username, user).write.intervals;
+  }
+
+  /** Returns the current rights of a user, or undefined if the user does not exist. */
+  rightsOf(username: string): UserRights | undefined {
+    const { records } = this;
+    const user = records.user(username);
+    if (user === undefined) return undefined;
+    const roles = user.roles.map((name) => records.role(name));
+    const readable = this.permissionsOf(username, user).read.intervals;
+    return { username, user, password: records.password(username), roles, readable };
+  }
+
+  /** Tells whether the user and its roles are unchanged. */
+  isCurrent({ username, user, roles }: UserRights): boolean {
+    const { records } = this;
+    return records.user(username) === user && user.roles.every((name, i) => records.role(name) === roles[i]);
+  }
+
+  /** Tells whether the user has lost the role root, or can no longer read a key that these rights permit. */
+  hasLostRead({ username, user, readable }: UserRights): boolean {
+    const identity = { username, authRevision: this.records.revision };
+    if (user.roles.includes(rootName)) return this.checkAdmin(identity) !== undefined;
+    return readable.some(({ start, end }) => this.checkRange(identity, start, end ?? openRangeEnd) !== undefined);
   }
 
   private check(identity: Identity, access: Access, key: Uint8Array, rangeEnd: Uint8Array): ErrorSymbol | undefined {

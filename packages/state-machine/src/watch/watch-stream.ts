@@ -3,9 +3,11 @@ import {
   assert,
   type Clock,
   latin1FromBytes,
+  latin1ToBytes,
   openEnd,
   type Random,
   type SliceScheduler,
+  type Steps,
   type Timer,
 } from '@quorate/base';
 import { isDamagedPage } from '@quorate/storage';
@@ -218,6 +220,16 @@ export class WatchStream {
     this.hub.unregister(watcher);
     this.control(this.hub.history.currentRevision, watchId, { canceled: true, cancelReason, compactRevision });
     return !this.isBacklogged;
+  }
+
+  /** Cancels each watcher for whose keys `authorize` returns a reason. */
+  *cancelUnauthorized(authorize: NonNullable<StreamOptions['authorize']>): Steps<void> {
+    for (const { id, key, end, state } of this.watchers.values()) {
+      const rangeEnd = latin1ToBytes(end === openEnd ? '\0' : end);
+      const reason = state === 'compacted' ? undefined : authorize(latin1ToBytes(key), rangeEnd);
+      if (reason !== undefined) this.cancel(id, reason);
+      yield;
+    }
   }
 
   /**

@@ -4,14 +4,15 @@ import { silentLogger } from '@quorate/base';
 import { waitUntil } from '@quorate/testing/network';
 import { readProxyFlags } from '../../grpc-proxy/proxy-flags.ts';
 import { startProxy } from '../../grpc-proxy/start-proxy.ts';
-import { type Connection, connectGrpc, connectJson, readPage } from './connections.ts';
+import { type Connection, connectGrpc, connectJson, connectWebSocket, readPage } from './connections.ts';
 import { ofProxy } from './differences.ts';
+import { runOpenCalls } from './open-calls.ts';
 import { type Difference, runTable } from './run-table.ts';
 import { Users } from './users.ts';
 
 /**
- * Runs the table against a new cluster with one member: by gRPC, by JSON, and through Quorate's proxy. The proxy of
- * etcd is no reference, because it returns cached ranges to any caller and loses the codes of errors.
+ * Runs the tables against a new cluster with one member: by gRPC, by JSON, by WebSocket, and through Quorate's proxy.
+ * The proxy of etcd is no reference, because it returns cached ranges to any caller and loses the codes of errors.
  */
 export async function checkServer(
   t: TestContext,
@@ -19,7 +20,12 @@ export async function checkServer(
   {
     byGrpc = [],
     byJson = [],
-  }: { readonly byGrpc?: readonly Difference[]; readonly byJson?: readonly Difference[] } = {},
+    checksOpenCalls = true,
+  }: {
+    readonly byGrpc?: readonly Difference[];
+    readonly byJson?: readonly Difference[];
+    readonly checksOpenCalls?: boolean;
+  } = {},
 ): Promise<void> {
   // The member stores the cluster version by itself, which would look like the effect of a refused call.
   const hasVersion = async (): Promise<boolean> => !(await readPage(address, '/version')).includes('not_decided');
@@ -33,6 +39,7 @@ export async function checkServer(
   const runs: [string, Connection, readonly Difference[]][] = [
     ['by gRPC', connectGrpc(address), byGrpc],
     ['by JSON', connectJson(address), byJson],
+    ['by WebSocket', connectWebSocket(address), byJson],
     ['through the proxy, with the metadata token', connectGrpc(proxy.address), proxied],
     ['through the proxy, with the metadata authorization', connectGrpc(proxy.address, 'authorization'), proxied],
   ];
@@ -46,6 +53,11 @@ export async function checkServer(
     await users.create();
     for (const [name, connection, differences] of runs)
       await t.test(name, async () => assert.deepEqual(await runTable(connection, users, differences), []));
+    if (!checksOpenCalls) return;
+    const connections = new Map(runs.map(([name, connection]) => [name, connection]));
+    await t.test('with streams that were opened before their callers lost the right', async () =>
+      assert.deepEqual(await runOpenCalls(connections, users), []),
+    );
   } finally {
     process.off('uncaughtExceptionMonitor', disconnect);
     disconnect();

@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { EventEmitter, on, once } from 'node:events';
 import { Agent, get, request as httpRequest } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
@@ -20,8 +20,8 @@ export interface Call {
 export interface Connection {
   /** Returns the paths at which the protocol offers a method. */
   pathsOf(method: AnyMethod): readonly string[];
-  /** Leaves a stream open after its first response. */
-  send(path: string, call: Call): Promise<Reply>;
+  /** Starts a call, and returns a function that waits for its next reply. */
+  open(path: string, call: Call): () => Promise<Reply>;
   cancelStreams(): void;
   close(): void;
 }
@@ -34,6 +34,21 @@ function runAll(callbacks: (() => void)[]): void {
   for (const callback of callbacks.splice(0)) callback();
 }
 
+/** Queues the replies that `start` reports. */
+function queueReplies(
+  start: (add: (reply: Reply) => void, fail: (error: Error) => void) => void,
+): () => Promise<Reply> {
+  const events = new EventEmitter();
+  const replies = on(events, 'reply');
+  // A stream that is cancelled has an error that nobody waits for.
+  events.on('error', () => {});
+  start(
+    (reply) => events.emit('reply', reply),
+    (error) => events.emit('error', error),
+  );
+  return async () => (await replies.next()).value?.[0];
+}
+
 /** @param tokenName is the name of the metadata that carries the token */
 export function connectGrpc(address: string, tokenName: 'token' | 'authorization' = 'token'): Connection {
   const client = createGrpcClient(
@@ -43,11 +58,11 @@ export function connectGrpc(address: string, tokenName: 'token' | 'authorization
   const cancels: (() => void)[] = [];
   return {
     pathsOf: ({ path }) => [path],
-    send: (path, { method, request, token }) =>
-      new Promise((resolve) => {
+    open: (path, { method, request, token }) =>
+      queueReplies((add) => {
         const stream = client.stream(path, { metadata: token === undefined ? [] : [[tokenName, token]] });
-        stream.onMessage((bytes) => resolve({ response: method.response.decode(copyBytes(bytes)) }));
-        stream.onEnd(({ code, message }) => resolve(statusOf(code, message)));
+        stream.onMessage((bytes) => add({ response: method.response.decode(copyBytes(bytes)) }));
+        stream.onEnd(({ code, message }) => add(statusOf(code, message)));
         stream.write(method.request.encode(method.request.create(request)));
         if (!method.clientStreaming) stream.end();
         if (method.serverStreaming) cancels.push(() => stream.cancel());
@@ -62,19 +77,37 @@ export function connectJson(address: string): Connection {
   const cancels: (() => void)[] = [];
   return {
     pathsOf: ({ http }) => http.map(({ path }) => path),
-    send: (path, { method, request, token }) =>
-      new Promise((resolve, reject) => {
+    open: (path, { method, request, token }) =>
+      queueReplies((add, fail) => {
         const headers = token === undefined ? {} : { authorization: token };
         const sent = httpRequest(`http://${address}${path}`, { method: 'POST', agent, headers }, (response) => {
-          const lines = createInterface(response).on('error', reject);
-          lines.once('line', (line) => resolve(replyOf(method, response.statusCode, line)));
-          lines.on('close', () => resolve(statusOf(GrpcStatus.OK, '')));
+          const lines = createInterface(response).on('error', fail);
+          lines.on('line', (line) => add(replyOf(method, response.statusCode, line)));
+          lines.on('close', () => add(statusOf(GrpcStatus.OK, '')));
         });
-        sent.on('error', reject).end(jsonOf(method, request));
+        sent.on('error', fail).end(jsonOf(method, request));
         if (method.serverStreaming) cancels.push(() => sent.destroy());
       }),
     cancelStreams: () => runAll(cancels),
     close: () => agent.destroy(),
+  };
+}
+
+/** Offers only the methods that stream their requests. The others wait for the end of the body, also in etcd. */
+export function connectWebSocket(address: string): Connection {
+  const cancels: (() => void)[] = [];
+  return {
+    pathsOf: ({ http, clientStreaming }) => (clientStreaming ? http.map(({ path }) => path) : []),
+    open: (path, { method, request, token }) =>
+      queueReplies((add) => {
+        const socket = new WebSocket(`ws://${address}${path}`, token === undefined ? [] : ['Bearer', token]);
+        socket.onopen = () => socket.send(jsonOf(method, request));
+        socket.onmessage = ({ data }) => add(replyOf(method, 200, data));
+        socket.onclose = () => add(statusOf(GrpcStatus.OK, ''));
+        cancels.push(() => socket.close());
+      }),
+    cancelStreams: () => runAll(cancels),
+    close: () => runAll(cancels),
   };
 }
 

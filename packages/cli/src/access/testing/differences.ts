@@ -7,7 +7,7 @@ const unknownLoad: Difference = { rows: /^Load\./, result: 'Unimplemented: unkno
 /** etcd ends a refused Observe without an error, while Quorate tells the caller why it gets no leader. */
 const silentObserve: Difference = {
   rows: /^Election\.Observe/,
-  callers: ['nobody', 'forger', 'writer', 'other'],
+  callers: ['nobody', 'forger', 'writer', 'other', 'former'],
   result: 'no response',
 };
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { AnyMethod, Init, Method } from '@quorate/api';
-import { type Caller, callers, type Users } from './users.ts';
+import { type Caller, callers, columnOf, columns, type Users } from './users.ts';
 
 /** A request can depend on these facts. */
 export interface Context {
@@ -31,7 +31,7 @@ export interface Row extends RowOptions {
   readonly request: (context: Context) => object;
 }
 
-/** @param cells has `yes` or `-` for each of the {@link callers} */
+/** @param cells has `yes` or `-` for each of the {@link columns} */
 export function row<Request, Response>(
   cells: string,
   method: Method<Request, Response>,
@@ -40,12 +40,12 @@ export function row<Request, Response>(
   options: RowOptions = {},
 ): Row {
   const words = cells.trim().split(/ +/);
-  assert.ok(words.length === callers.length && words.every((word) => word === 'yes' || word === '-'), cells);
+  assert.ok(words.length === columns.length && words.every((word) => word === 'yes' || word === '-'), cells);
   return {
     ...options,
     name: `${method.service.split('.').at(-1)}.${method.name} ${subject}`.trim(),
     method: method as AnyMethod,
-    permitted: callers.filter((_, column) => words[column] === 'yes'),
+    permitted: callers.filter((caller) => words[columns.indexOf(columnOf(caller))] === 'yes'),
     request: typeof request === 'function' ? request : () => request,
   };
 }

@@ -2,7 +2,7 @@ import { type etcdserverpb, services } from '@quorate/api';
 import type { Connection, Reply } from './connections.ts';
 import type { Context, Row } from './row.ts';
 import { table } from './table.ts';
-import { type Caller, callers, type Users } from './users.ts';
+import { type Caller, callers, columnOf, type Users } from './users.ts';
 
 const { Hash, Status } = services.Maintenance.methods;
 
@@ -36,9 +36,11 @@ export async function runTable(
     const logIndex = async (): Promise<number> =>
       row.unlogged?.includes(caller) ? (await users.asRoot(Status, {})).raftIndex : 0;
     const indexBefore = await logIndex();
-    const result = resultOf(await connection.send(path, call));
+    const result = resultOf(await connection.open(path, call)());
     const isLogged = (await logIndex()) > indexBefore;
-    const difference = differences.find((one) => one.rows.test(row.name) && (one.callers ?? callers).includes(caller));
+    const difference = differences.find(
+      (one) => one.rows.test(row.name) && (one.callers ?? callers).includes(columnOf(caller)),
+    );
     const expected = difference?.result ?? expectedResult(row, caller);
     if (result !== expected) problems.push(`${row.name}, as ${caller}: "${result}" instead of "${expected}"`);
     if (isLogged && !difference?.isLogged) problems.push(`${row.name}, as ${caller}: the log has the request`);
@@ -73,6 +75,6 @@ function expectedResult({ method, permitted, fails = 'ok' }: Row, caller: Caller
   const hasCode = ![services.Lock.name, services.Election.name].includes(method.service);
   const refusal = (code: string, text: string) => `${hasCode ? code : 'Unknown'}: etcdserver: ${text}`;
   if (caller === 'nobody') return refusal('InvalidArgument', 'user name is empty');
-  if (caller === 'forger') return refusal('Unauthenticated', 'invalid auth token');
+  if (columnOf(caller) === 'forger') return refusal('Unauthenticated', 'invalid auth token');
   return refusal('PermissionDenied', 'permission denied');
 }

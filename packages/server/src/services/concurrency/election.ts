@@ -69,7 +69,8 @@ export type LeaderListener = (header: Header, kv: mvccpb.KeyValue, flow: Flow) =
 
 /**
  * Reports the current leader, each new value of it, and each later leader. Resolves only when the member cancels one of
- * its watches, for example after a compaction.
+ * its watches after a compaction.
+ * @param onAdmitted runs after each read that the caller was permitted to make
  * @throws concurrency/cancelled (as a rejection) when the caller cancels
  */
 export async function observe(
@@ -77,11 +78,13 @@ export async function observe(
   { name }: v3electionpb.LeaderRequest,
   cancellation: Cancellation,
   listener: LeaderListener,
+  onAdmitted: () => void,
 ): Promise<void> {
   const range = rangeOf(name);
   const unpaused: Flow = { pause() {}, resume() {} };
   for (;;) {
     const response = await calls.read(oldestKeyRequest(range), cancellation);
+    onAdmitted();
     const revision = response.header?.revision ?? 0;
     const [current] = response.kvs;
     const first =

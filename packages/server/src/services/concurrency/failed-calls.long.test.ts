@@ -108,7 +108,7 @@ for (const [method, request] of Object.entries(requests)) {
     assert.deepEqual(await client.keys(), ['q/2', 'q/3']);
   });
 
-  test(`a ${method} whose token becomes invalid while it waits leaves no key`, async (t) => {
+  test(`a ${method} whose user is deleted while it waits leaves no key`, async (t) => {
     const { client, member, waits, release } = await startHeld(t);
     const { UserAdd, UserGrantRole, AuthEnable, Authenticate, UserDelete } = services.Auth.methods;
     const waiter = new Client(member);
@@ -125,7 +125,7 @@ for (const [method, request] of Object.entries(requests)) {
     await waits();
     await client.call(UserDelete, { name: 'waiter' });
     await release();
-    assert.match(await waiting, /invalid auth token/);
+    assert.equal(await waiting, 'Unavailable: etcdserver: the credentials of the call are no longer valid');
     assert.deepEqual(await client.keys(), []);
   });
 

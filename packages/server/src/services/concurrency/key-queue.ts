@@ -95,10 +95,7 @@ export async function waitForTurn(
     const [newest] = kvs;
     if (newest === undefined) return;
     const watched = { key: newest.key, startRevision: header?.revision ?? 0, filters: [FilterType.NOPUT] };
-    await calls.watch(watched, cancellation, ({ events, canceled, compactRevision, cancelReason }) => {
-      // After a compaction the loop must read whether the key still exists.
-      if (canceled && compactRevision === 0) throw new Error(cancelReason);
-      return !canceled && events.length === 0;
-    });
+    // After a compaction the loop must read whether the key still exists.
+    await calls.watch(watched, cancellation, ({ events, canceled }) => !canceled && events.length === 0);
   }
 }

@@ -72,7 +72,9 @@ export class LocalCalls {
     return this.call(services.KV.methods.Range, request, cancellation);
   }
 
-  /** Watches until the callback returns false, the watch ends, or the caller cancels. */
+  /**
+   * Watches until the callback returns false. Rejects if the caller cancels, or the watch fails without a compaction.
+   */
   watch(
     request: Init<etcdserverpb.WatchCreateRequest>,
     cancellation: Cancellation,
@@ -94,6 +96,7 @@ export class LocalCalls {
         if (isFinished) return;
         try {
           const response = etcdserverpb.WatchResponse.decode(bytes.slice());
+          if (response.canceled && response.compactRevision === 0) throw new Error(response.cancelReason);
           if (!onResponse(response, stream)) finish(resolve);
         } catch (error) {
           finish(() => reject(error));
