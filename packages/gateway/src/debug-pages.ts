@@ -12,12 +12,17 @@ import { activeList, type RecentCalls } from './recent-calls.ts';
 export interface DebugSource {
   /** Returns variables by name, each with its value as JSON. */
   variables(): Readonly<Record<string, string>>;
-  commandLine(): readonly string[];
   /** Records a CPU profile with V8 for `seconds`. Returns the content of a `.cpuprofile` file. */
   profileCpu(seconds: number): Promise<string>;
   /** Samples memory allocations with V8 for `seconds`. Returns the content of a `.heapprofile` file. */
   profileHeap(seconds: number): Promise<string>;
 }
+
+/**
+ * The pages need no user, and any argument may be a secret, also an argument of a program that embeds a member. So they
+ * show no argument.
+ */
+export const shownCommandLine: readonly string[] = ['quorate'];
 
 const htmlType = ['Content-Type', 'text/html; charset=utf-8'] as const;
 const textType = ['Content-Type', 'text/plain; charset=utf-8'] as const;
@@ -91,7 +96,7 @@ export class DebugPages {
         response.send(200, [textType], 'cmdline\nheap?seconds=30\nprofile?seconds=30\n');
         return true;
       case 'cmdline':
-        response.send(200, [textType], this.source.commandLine().join('\0'));
+        response.send(200, [textType], shownCommandLine.join('\0'));
         return true;
       case 'profile':
         failOnError(this.record(params, response, 'profile.cpuprofile', 'profileCpu'), response);

@@ -24,7 +24,6 @@ const healthy: HealthSource = {
 const profiles = { heap: 0, cpu: 0 };
 const debugSource = {
   variables: () => ({ b: '[1]', a: '{}' }),
-  commandLine: () => ['quorate', '--name', 'x'],
   profileCpu: async () => `{"cpu":${++profiles.cpu}}`,
   profileHeap: async () => `{"heap":${++profiles.heap}}`,
 };
@@ -208,7 +207,7 @@ test('profiles are served only if they are enabled', async () => {
   assert.equal((await get('/debug/pprof/')).status, 404);
   const setup = { profiles: true };
   assert.equal((await get('/debug/pprof', setup)).headers.Location, '/debug/pprof/');
-  assert.equal((await get('/debug/pprof/cmdline', setup)).body, 'quorate\0--name\0x');
+  assert.equal((await get('/debug/pprof/cmdline', setup)).body, 'quorate');
   assert.match((await get('/debug/pprof/profile?seconds=1', setup)).body, /^\{"cpu":1\}$/);
   assert.match((await get('/debug/pprof/heap', setup)).body, /^\{"heap":1\}$/);
   assert.equal((await get('/debug/pprof/profile?seconds=1000', setup)).status, 400);

@@ -1,6 +1,6 @@
 export { hostWithoutPort } from './access.ts';
 export { type Dashboard, dashboardRedirect, dashboardRoot, isDashboardPath } from './dashboard.ts';
-export { DebugPages } from './debug-pages.ts';
+export { DebugPages, shownCommandLine } from './debug-pages.ts';
 export { Health, type HealthSource } from './health.ts';
 export { HttpRouter, makeMetricsHandler, type VersionSource } from './http-router.ts';
 export {

@@ -35,9 +35,9 @@ export async function checkProcessName(command: Pick<LaunchOptions, 'command' | 
     assert.deepEqual(await find('pidof', basename(dataDir)), []);
     const { stdout } = await run('ps', ['-ww', '-o', 'args=', '-p', String(found[0])]);
     assert.ok(stdout.startsWith('etcd ') && stdout.includes(last), stdout);
-    const variables = await fetch(`http://127.0.0.1:${options.clientPort}/debug/vars`);
-    const { cmdline } = (await variables.json()) as { readonly cmdline: readonly string[] };
-    assert.deepEqual([cmdline[2], cmdline.at(-1)], [last, last]);
+    const [running = ''] = await member.child.waitForLog(/^.*"Running: ".*$/m);
+    const { args } = JSON.parse(running) as { readonly args: readonly string[] };
+    assert.deepEqual([args[1], args.at(-1)], [last, last]);
     process.kill(Number(found[0]), 'SIGTERM');
     await member.child.exited;
     assert.match(member.child.log, /closed etcd server/);

@@ -17,7 +17,7 @@ import { requestFieldsMax } from '../calls/responses.ts';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { loadDashboard } from './dashboard-files.ts';
-import { commandLine, processVariables, profileCpu, profileHeap } from './process-debug.ts';
+import { processVariables, profileCpu, profileHeap } from './process-debug.ts';
 
 export interface HttpServicesDeps {
   readonly member: Member;
@@ -57,7 +57,6 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
   const debug = new DebugPages(
     {
       variables: () => ({ ...processVariables(), 'raft.status': member.raftStatus() }),
-      commandLine,
       profileCpu,
       profileHeap,
     },

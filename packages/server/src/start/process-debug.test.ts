@@ -2,14 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startQuorate } from './start-quorate.ts';
 
-test('the debug pages show the command line without the password for discovery', async (t) => {
-  process.argv.push('--discovery-password=open-sesame');
+test('the debug pages show no token, and no argument of the program that embeds the member', async (t) => {
+  process.argv.push('--database=open-sesame');
   t.after(() => process.argv.pop());
-  const member = await startQuorate({ inMemory: true, flags: { 'enable-pprof': true } });
-  t.after(() => member.stop());
-  for (const path of ['/debug/vars', '/debug/pprof/cmdline']) {
-    const text = await (await fetch(new URL(path, member.clientUrls[0]))).text();
-    assert.match(text, /--discovery-password=\*\*\*/, path);
-    assert.doesNotMatch(text, /open-sesame/, path);
-  }
+  const flags = { 'enable-pprof': true, 'initial-cluster-token': 'open-sesame' };
+  await using member = await startQuorate({ inMemory: true, flags });
+  const read = async (path: string) => (await fetch(new URL(path, member.clientUrls[0]))).text();
+  const variables = await read('/debug/vars');
+  assert.doesNotMatch(variables, /open-sesame/);
+  assert.deepEqual([JSON.parse(variables).cmdline, await read('/debug/pprof/cmdline')], [['quorate'], 'quorate']);
 });

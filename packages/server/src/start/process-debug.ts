@@ -1,14 +1,9 @@
 import { sleep } from '@quorate/base/node';
-import { shownArguments } from '../config/secrets.ts';
+import { shownCommandLine } from '@quorate/gateway';
 import { openFilesMax } from './process-metrics.ts';
 
 const samplingIntervalBytes = 64 * 1024;
 const pausedShareMax = 0.1;
-
-/** Returns the command line without secrets, because the debug pages need no user. */
-export function commandLine(): string[] {
-  return shownArguments(process.argv);
-}
 
 /**
  * Returns the variables of the process for `/debug/vars`, as JSON. `memstats` has only those fields of Go that Node.js
@@ -17,7 +12,7 @@ export function commandLine(): string[] {
 export function processVariables(): Record<string, string> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   return {
-    cmdline: JSON.stringify(commandLine()),
+    cmdline: JSON.stringify(shownCommandLine),
     file_descriptor_limit: String(openFilesMax()),
     memstats: JSON.stringify({
       Alloc: heapUsed + external,

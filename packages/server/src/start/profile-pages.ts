@@ -8,10 +8,7 @@ export type ProfilePages = (message: IncomingMessage, response: ServerResponse) 
 
 /** Creates the profile pages for HTTP/1.1 servers that do not belong to a member. */
 export function makeProfilePages(): ProfilePages {
-  const debug = new DebugPages(
-    { variables: processVariables, commandLine: () => process.argv, profileCpu, profileHeap },
-    { profiles: true },
-  );
+  const debug = new DebugPages({ variables: processVariables, profileCpu, profileHeap }, { profiles: true });
   return (message, response) => {
     if (!splitTarget(message.url ?? '/').path.startsWith('/debug/pprof/')) return false;
     return debug.serve(requestOf(message), responseOf(message, response));
