@@ -9,14 +9,35 @@ import { HttpPair } from './http-pair.ts';
 const rejectedHost = (body: string): string =>
   [/evil\.example|Host header/.test(body), /--host-whitelist/.test(body), /CVE-2018-5702/.test(body)].join();
 
-/** Checks allowed and other origins and hosts. */
-export async function runAccess(http: HttpPair): Promise<void> {
-  for (const origin of ['http://a:1', 'https://b:2', 'http://a:2', '*', '']) {
+async function compareOrigins(http: HttpPair, origins: readonly string[]): Promise<void> {
+  for (const origin of origins) {
     const headers: Record<string, string> = origin === '' ? {} : { Origin: origin };
     for (const method of ['GET', 'OPTIONS']) {
-      await http.compare(`${method} from ${origin}`, { method, path: '/health', headers }, { status: 200 });
+      const options = { status: 200, showsCors: true };
+      await http.compare(`${method} from ${origin}`, { method, path: '/health', headers }, options);
     }
   }
+}
+
+/** This difference is intended: etcd executes the request of a page that `--cors` does not list. */
+async function expectRefusal({ pair }: HttpPair, origin: string): Promise<void> {
+  const request = { path: '/v3/kv/put', body: '{"key":"Zm9v"}', headers: { Origin: origin } };
+  await pair.both(async (_, role) => {
+    const { kind, endpoint } = pair.server(role);
+    const { status, body } = await sendHttpRequest(endpoint, request);
+    const isExpected = kind === 'quorate' ? status === 403 && body.includes('--cors') : status === 200;
+    pair.require(`intended difference: a put from ${origin} on ${kind}`, isExpected, `${status} ${body}`);
+  });
+}
+
+export const runDefaultOrigins = (http: HttpPair): Promise<void> => expectRefusal(http, 'http://a:1');
+
+export const runAllOrigins = (http: HttpPair): Promise<void> => compareOrigins(http, ['http://a:1', 'null', '']);
+
+/** Checks allowed and other origins and hosts. */
+export async function runAccess(http: HttpPair): Promise<void> {
+  await compareOrigins(http, ['http://a:1', 'https://b:2', '']);
+  for (const origin of ['http://a:2', '*']) await expectRefusal(http, origin);
   for (const [host, status] of [
     ['example.com', 200],
     ['example.com:99', 200],

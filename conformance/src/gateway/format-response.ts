@@ -25,6 +25,8 @@ export interface ShowOptions {
   readonly masked?: readonly string[];
   /** Ignores the text of an error, which comes from a library; its code is compared. */
   readonly anyMessage?: boolean;
+  /** Compares the CORS headers too. Without `--cors`, only etcd sends them, because only etcd allows all origins. */
+  readonly showsCors?: boolean;
   /** Converts a body that is not JSON to the text that must be equal. */
   readonly showBody?: (body: string) => string;
 }
@@ -39,6 +41,7 @@ export function formatResponse(response: HttpResponse, options: ShowOptions = {}
   const headers = Object.entries(response.headers)
     .map(([name, value]) => [name.toLowerCase(), value] as const)
     .filter(([name]) => !connectionHeaders.has(name))
+    .filter(([name]) => options.showsCors === true || !name.startsWith('access-control-'))
     .map(([name, value]) => `${name}: ${value}`)
     .sort();
   return [String(response.status), ...headers, '', showBody(response.body, options), ''].join('\n');

@@ -100,8 +100,6 @@ export async function runPaths(http: HttpPair): Promise<void> {
     const headers = { 'Grpc-Timeout': timeout };
     await http.compare(`Grpc-Timeout ${timeout}`, { ...range('{"key":"Zm9v"}'), headers }, { status });
   }
-  const origin = { Origin: 'http://somewhere:1' };
-  await http.compare('an origin', get('/health', origin), { status: 200 });
 }
 
 function statusOf(method: string, path: string): number {

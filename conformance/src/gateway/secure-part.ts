@@ -93,7 +93,7 @@ async function collectResponses(kind: ServerKind, directory: string): Promise<Na
   try {
     await request('GET', '/health');
     await request('HEAD', '/version');
-    await request('OPTIONS', '/anything', undefined, { origin: 'http://a:1' });
+    await request('OPTIONS', '/anything', undefined, { origin: `https://${server.endpoint}` });
     await request('GET', '//health');
     await request('POST', '/v3/kv/put', '{"key":"YQ=="}');
     await request('POST', '/v3/kv/range', '{"key":5');

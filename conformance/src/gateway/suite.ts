@@ -3,7 +3,7 @@ import { scratchDir } from '@quorate/harness';
 import { runPart } from '../grpc/pair.ts';
 import { type Options, referencesOf } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { runAccess, runListeners, runWithoutGateway } from './flags-part.ts';
+import { runAccess, runAllOrigins, runDefaultOrigins, runListeners, runWithoutGateway } from './flags-part.ts';
 import { runHttpListener } from './http-listener-part.ts';
 import { HttpPair } from './http-pair.ts';
 import { runHealth, runJsonForms, runPages, runPaths, runRequestsPage } from './http-part.ts';
@@ -26,6 +26,8 @@ const parts: readonly (readonly [name: string, body: Body, extraArgs?: readonly 
   ['streams', runStreams],
   ['WebSockets', runWebSockets],
   ['access', runAccess, ['--cors=http://a:1,https://b:2', '--host-whitelist=example.com,127.0.0.1']],
+  ['default origins', runDefaultOrigins],
+  ['all origins', runAllOrigins, ['--cors=*']],
   ['no gateway', runWithoutGateway, ['--enable-grpc-gateway=false']],
 ];
 

@@ -1,24 +1,4 @@
-import type { HeaderList, HttpRequest } from './http-types.ts';
-
-const allowedMethods = 'POST, GET, OPTIONS, PUT, DELETE';
-const allowedHeaders = 'accept, content-type, authorization';
-
-/** Tells whether a list allows every name, because it is empty or has `*`. */
-const allowsAll = (names: readonly string[]): boolean => names.length === 0 || names.includes('*');
-
-/**
- * Returns the CORS headers, which let scripts of other origins read a response.
- * @param origins the origins as browsers send them; `*` or an empty list allows all
- */
-export function corsHeaders(request: HttpRequest, origins: readonly string[]): HeaderList {
-  const requestOrigin = request.headers.get('origin') ?? '';
-  if (!allowsAll(origins) && !origins.includes(requestOrigin)) return [];
-  return [
-    ['Access-Control-Allow-Headers', allowedHeaders],
-    ['Access-Control-Allow-Methods', allowedMethods],
-    ['Access-Control-Allow-Origin', allowsAll(origins) ? '*' : requestOrigin],
-  ];
-}
+import type { HttpRequest } from './http-types.ts';
 
 /** Removes the port from `example.com:2379` and `[::1]:2379`, and the brackets too. */
 export function hostWithoutPort(host: string): string {
@@ -33,7 +13,7 @@ export function hostWithoutPort(host: string): string {
  * @param hosts names without a port; `*` or an empty list allows all
  */
 export function rejectedHost(request: HttpRequest, hosts: readonly string[]): string | undefined {
-  if (request.secure || allowsAll(hosts)) return undefined;
+  if (request.secure || hosts.length === 0 || hosts.includes('*')) return undefined;
   const host = hostWithoutPort(request.headers.get('host') ?? '');
   return hosts.includes(host) ? undefined : host;
 }

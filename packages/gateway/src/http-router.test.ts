@@ -179,7 +179,7 @@ test('CORS headers allow any origin or the listed ones', async () => {
     const other = await serveExchange(from(origin), { corsOrigins });
     assert.deepEqual([other.status, other.headers], [200, {}], origin);
   }
-  assert.equal((await serveExchange(from('x'), { corsOrigins: [] })).headers['Access-Control-Allow-Origin'], '*');
+  assert.deepEqual((await serveExchange(from('x'), { corsOrigins: [] })).headers, {});
 });
 
 test('a request without TLS needs an allowed host name', async () => {

@@ -1,7 +1,7 @@
 import { certificateUserHeader, etcdVersion } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import type { Peer } from '@quorate/transport';
-import { corsHeaders, rejectedHost, rejectedHostText } from './access.ts';
+import { corsHeaders, type Peer } from '@quorate/transport';
+import { rejectedHost, rejectedHostText } from './access.ts';
 import { certificateCallerOf } from './certificate-caller.ts';
 import { cleanPath } from './clean-path.ts';
 import { type Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';
@@ -42,7 +42,7 @@ export interface HttpRouterDeps {
 }
 
 export interface HttpRouterOptions {
-  /** Scripts of these origins may read responses. */
+  /** Scripts of these origins may read responses. The listener has already refused other web pages. */
   readonly corsOrigins: readonly string[];
   /** Requests without TLS may use these host names. */
   readonly hosts: readonly string[];
@@ -80,7 +80,7 @@ export class HttpRouter {
     }
     const headers: HeaderList =
       caller === undefined
-        ? corsHeaders(request, this.options.corsOrigins)
+        ? corsHeaders(request.headers.get('origin'), this.options.corsOrigins)
         : [[certificateUserHeader, encodeURIComponent(request.commonName)]];
     const response = withHeaders(originalResponse, headers);
     if (request.method === 'OPTIONS') response.send(200, [], '');

@@ -9,6 +9,7 @@ export {
   type HttpRequest,
   type HttpResponse,
   type RequestHeaders,
+  sendError,
   splitTarget,
 } from './http-types.ts';
 export { JsonGateway } from './json/json-gateway.ts';

@@ -60,3 +60,5 @@ export {
   type UnaryStats,
 } from './server/server-options.ts';
 export type { MemoryAccount, SharedMemory, SharedMemoryLimits } from './server/shared-memory.ts';
+export { corsHeaders, corsOriginsOf, isCorsItem } from './web/origins.ts';
+export { type PageRequest, type PageRules, pageRefusal } from './web/page-refusal.ts';

@@ -1,11 +1,11 @@
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
 import { humanBytes, type Logger, type LogLevel, messageOf, repeat, type Timer } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
-import { bindServer } from '@quorate/transport/node';
+import { bindServer, refusingPages } from '@quorate/transport/node';
 import { badArguments } from '../command-line/arguments.ts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
@@ -133,7 +133,7 @@ async function listen(address: string, backupOf: () => Backup | undefined): Prom
   const [, host = '', port] = /^(?:http:\/\/)?\[?([^/]*?)\]?:(\d{1,5})\/?$/.exec(address) ?? [];
   if (port === undefined || Number(port) > 65_535)
     throw badArguments('--listen-metrics must be HOST:PORT, such as 127.0.0.1:9379');
-  const server = createServer(({ url = '' }, response) => {
+  const serve: RequestListener = ({ url = '' }, response) => {
     const [path] = url.split('?');
     const backup = backupOf();
     if (backup === undefined) response.writeHead(503).end();
@@ -145,7 +145,8 @@ async function listen(address: string, backupOf: () => Backup | undefined): Prom
         .writeHead(status.healthy ? 200 : 503, { 'content-type': 'application/json' })
         .end(JSON.stringify(status));
     }
-  });
+  };
+  const server = createServer(refusingPages({}, serve));
   await bindServer(server, { host, port: Number(port) });
   return server;
 }

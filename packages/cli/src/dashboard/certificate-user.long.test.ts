@@ -47,7 +47,7 @@ test('a member serves its page as the user of the certificate of the browser, an
   assert.equal(await post('ann', asks), '403 ann');
   assert.equal(await post('', asks), '400');
   assert.equal(await post('root', {}), '400');
-  assert.equal(await post('root', { ...asks, origin: 'https://other.example' }), '400');
+  assert.equal(await post('root', { ...asks, origin: 'https://other.example' }), '403');
   assert.equal(await post('root', { ...asks, 'x-forwarded-for': '10.0.0.1' }), '400');
 });
 

@@ -107,8 +107,10 @@ export class Forwarder {
   /** Rejects if the endpoint does not respond. */
   private send(endpoint: URL, source: IncomingMessage, body: Buffer, response: ServerResponse): Promise<void> {
     return new Promise((resolve, reject) => {
+      // The command has checked the page. A member must not take the request for that of a foreign or rebound page.
+      const pageHeaders = source.method === 'POST' ? ['origin'] : ['origin', 'user-agent'];
       // A visitor must not ask the member for the user of the command's certificate.
-      const dropped = [...connectionHeaders, certificateHeader];
+      const dropped = [...connectionHeaders, ...pageHeaders, certificateHeader];
       const headers = Object.entries(source.headers).filter(([name]) => !dropped.includes(name));
       const url = new URL(source.url ?? '/', endpoint);
       const options = { ...this.tls, method: source.method, headers: Object.fromEntries(headers) };

@@ -1,7 +1,8 @@
 import { request as httpRequest, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { sharedResolver } from '@quorate/base/node';
-import { createHttpServer } from '@quorate/transport/node';
+import type { PageRules } from '@quorate/transport';
+import { createHttpServer, refusingPages } from '@quorate/transport/node';
 import type { ProfilePages } from 'quorate';
 
 export interface PagesDeps {
@@ -22,7 +23,7 @@ const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
  * Serves metrics and health over HTTP/1.1. `/metrics` and `/health` come from a server, and the same paths below
  * `/proxy` are those of the proxy. It may also serve profiles of this process.
  */
-export function makePages(deps: PagesDeps): Server {
+export function makePages(deps: PagesDeps, rules: PageRules): Server {
   const serve = (request: IncomingMessage, response: ServerResponse) => {
     request.resume();
     if (deps.profiles?.(request, response) === true) return;
@@ -32,7 +33,7 @@ export function makePages(deps: PagesDeps): Server {
     else if (path === '/proxy/health') sendText(response, 200, 'application/json', '{"health":"true","reason":""}');
     else sendText(response, 404, 'text/plain; charset=utf-8', '404 page not found\n');
   };
-  return createHttpServer({ headersTimeoutMs, onRequest: serve }).server;
+  return createHttpServer({ headersTimeoutMs, onRequest: refusingPages(rules, serve) }).server;
 }
 
 function sendText(response: ServerResponse, status: number, type: string, body: string): void {

@@ -3,6 +3,7 @@ import { CodedError } from '@quorate/base';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
+import { pageRulesOf } from '../command-line/cors-flag.ts';
 import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
 
 interface ProxyFlag extends Flag {
@@ -22,6 +23,7 @@ const flags: readonly ProxyFlag[] = [
   flag('discovery-srv-name', 'string', 'Suffix of the service names in the SRV records'),
   flag('insecure-discovery', 'bool', 'Accepts SRV records of servers without TLS'),
   flag('metrics-addr', 'strings', 'Additional URLs that serve metrics and health checks'),
+  flag('cors', 'strings', 'Origins whose web pages may read the metrics and health checks; * allows every web page'),
   flag('advertise-client-url', 'string', 'Address at which clients reach the proxy, host:port', {
     default: '127.0.0.1:23790',
   }),
@@ -118,6 +120,7 @@ function configOf(values: FlagValues) {
     /** 0 means never. */
     syncIntervalMs: values.durationMs('endpoints-auto-sync-interval'),
     metricsUrls: itemsOf(values, 'metrics-addr'),
+    pageRules: pageRulesOf(values),
     hostname: hostname(),
     advertiseAddress: values.text('advertise-client-url'),
     resolverPrefix: values.text('resolver-prefix'),

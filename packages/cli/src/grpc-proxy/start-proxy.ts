@@ -63,7 +63,10 @@ export async function startProxy(config: ProxyConfig, logger: Logger): Promise<R
     },
   );
   const pagesOf = (profiles?: ProfilePages) =>
-    makePages({ endpoints: () => upstream.endpoints, tls: dialTls, ownMetrics: () => metrics.expose(), profiles });
+    makePages(
+      { endpoints: () => upstream.endpoints, tls: dialTls, ownMetrics: () => metrics.expose(), profiles },
+      config.pageRules,
+    );
   const pages = pagesOf(config.servesProfiles ? makeProfilePages() : undefined);
   const listener = await open(config.listenAddress, grpc, pages, clientTls, logger);
   logger.info('listening for gRPC proxy client requests', { address: listener.address });

@@ -21,8 +21,8 @@ export function findChromium(): string | undefined {
   return chromiumNames.map(onPath).find((path) => path !== undefined);
 }
 
-export function launchChromium(executablePath: string): Promise<Browser> {
-  return chromium.launch({ executablePath, args: quietFlags });
+export function launchChromium(executablePath: string, flags: readonly string[] = []): Promise<Browser> {
+  return chromium.launch({ executablePath, args: [...quietFlags, ...flags] });
 }
 
 /**

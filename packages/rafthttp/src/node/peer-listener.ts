@@ -4,7 +4,7 @@ import type { Server as SecureServer } from 'node:https';
 import { addressText, CodedError, type Logger, reasonOf } from '@quorate/base';
 import { NameResolver, nodeClock } from '@quorate/base/node';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
-import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
+import { bindServer, createHttpServer, type HttpServerSettings, refusingPages } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { withoutWaiting } from '../protocol/headers.ts';
 import { noMemberYet } from '../protocol/responses.ts';
@@ -49,11 +49,13 @@ type RequestListener = HttpServerSettings['onRequest'];
  */
 export async function listenPeers(urls: readonly string[], options: PeerListenOptions): Promise<PeerListener> {
   const requests = new WaitingRequests(options.isNewMember === true);
+  // A GET request opens a stream of Raft messages. No web page has a use for this port, so `--cors` does not apply.
+  const onRequest = refusingPages({ hasPrivateReads: true }, requests.handle);
   const resolver = new NameResolver();
   const bound: BoundUrl[] = [];
   const closeAll = () => Promise.all(bound.map(({ server }) => closeServer(server)));
   try {
-    for (const url of new Set(urls)) bound.push(await bind(url, urls, requests.handle, { resolver, ...options }));
+    for (const url of new Set(urls)) bound.push(await bind(url, urls, onRequest, { resolver, ...options }));
   } catch (error) {
     await closeAll();
     throw error;

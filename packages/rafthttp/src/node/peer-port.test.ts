@@ -113,6 +113,19 @@ function message(init: { to?: bigint; from?: bigint; type?: MessageType } = {}) 
   return createMessage({ type: MessageType.MsgVote, from: peerId, to: localId, term: 2, ...init });
 }
 
+test('a web page gets no stream and delivers no message, even with the headers of a member', async () => {
+  const post = { method: 'POST', path: '/raft', body: encodeMessage(message()) };
+  const foreign = await sendRequest({ ...post, headers: { ...validHeaders, Origin: 'http://evil.example' } });
+  assert.equal(foreign.status, 403);
+  const named = { ...validHeaders, Host: 'any.example' };
+  const headers = { ...named, 'X-Raft-To': 'b', 'Accept-Language': '' };
+  const stream = await responseTo(
+    httpRequest({ port, host: '127.0.0.1', path: '/raft/stream/message/a', headers }).end(),
+  );
+  assert.equal(stream.destroy().statusCode, 403);
+  assert.equal((await sendRequest({ ...post, headers: named })).status, 204);
+});
+
 describe('methods and paths', () => {
   for (const [path, allow] of [
     ['/raft', 'POST'],

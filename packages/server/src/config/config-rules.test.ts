@@ -126,5 +126,5 @@ test('the address of the machine replaces only a single default URL of a member 
 test('an empty value in a file keeps the default of a list and of the cluster state, but not of a text', () => {
   const file = { 'initial-cluster-state': '', cors: '', 'host-whitelist': '', 'initial-cluster-token': '' };
   const { initialClusterState, corsOrigins, hostWhitelist, initialClusterToken } = makeConfig(settingsFromFile(file));
-  assert.deepEqual([initialClusterState, corsOrigins, hostWhitelist, initialClusterToken], ['new', ['*'], ['*'], '']);
+  assert.deepEqual([initialClusterState, corsOrigins, hostWhitelist, initialClusterToken], ['new', [], ['*'], '']);
 });

@@ -158,14 +158,17 @@ test('log levels have the names that zap accepts', () => {
   assert.equal(usageErrorOf(() => level('trace')).message, 'panic: unrecognized level: "trace"');
 });
 
-test('CORS origins are URLs, or * for all', () => {
-  assert.deepEqual(makeConfig(parseArguments(['--cors=*'])).corsOrigins, ['*']);
-  const listed = makeConfig(parseArguments(['--cors=http://b:1,https://a:2']));
-  assert.deepEqual(listed.corsOrigins, ['http://b:1', 'https://a:2']);
-  assert.match(
-    usageErrorOf(() => parseArguments(['--cors=http://a'])).message,
-    /for flag -cors: .*"host:port": http:\/\/a/,
+test('--cors lists no origin by default, and reads origins from the flag, the variable and the file', () => {
+  assert.deepEqual(
+    [config(), config('--cors='), config('--cors=*')].map(({ corsOrigins }) => corsOrigins),
+    [[], [], ['*']],
   );
+  const cors = 'https://A.example:443, http://b.example/,http://c:1';
+  const fromVariable = parseArguments([]);
+  addEnvironment(fromVariable, { ETCD_CORS: cors });
+  for (const settings of [parseArguments([`--cors=${cors}`]), fromVariable, settingsFromFile({ cors })])
+    assert.deepEqual(makeConfig(settings).corsOrigins, ['https://a.example', 'http://b.example', 'http://c:1']);
+  for (const value of ['null', 'http://a:1/b']) assert.match(refusal(`--cors=${value}`), /for flag -cors: /, value);
 });
 
 test('the retention of automatic compaction is a duration, a number of hours or a number of revisions', () => {

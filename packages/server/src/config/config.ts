@@ -1,6 +1,7 @@
 import { memberWarnings, type Reason } from '@quorate/base';
 import { formatDuration, isBindable, type MemberUrl, parseMemberUrl } from '@quorate/text-formats';
 import { problemWithVersions, type TlsSettings } from '@quorate/tls';
+import { corsOriginsOf } from '@quorate/transport';
 import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './autopilot-config.ts';
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
@@ -32,7 +33,7 @@ export interface HttpSettings {
   readonly countsLoad: boolean;
   /** Serves the web dashboard at `/dashboard/`. The dashboard needs `grpcGateway`. */
   readonly dashboard: boolean;
-  /** Scripts of these origins may read responses. `*` or an empty list allows all origins. */
+  /** Web pages of these origins may use the member, besides its own page. `*` allows all origins. */
   readonly corsOrigins: readonly string[];
   /**
    * The host names that HTTP requests without TLS may use in their `Host` header. `*` or an empty list allows all host
@@ -281,7 +282,7 @@ function readHttp(read: SettingReader): HttpSettings {
     countsLoad: read.bool('count-load'),
     grpcGateway: read.bool('enable-grpc-gateway'),
     dashboard: read.bool('enable-dashboard'),
-    corsOrigins: read.list('cors'),
+    corsOrigins: corsOriginsOf(read.list('cors')),
     hostWhitelist: read.list('host-whitelist'),
     extensiveMetrics: read.text('metrics') === 'extensive',
     profiles: read.bool('enable-pprof') || read.text('log-level') === 'debug',

@@ -6,6 +6,7 @@ import {
   parseMemberUrls,
   readGoInteger,
 } from '@quorate/text-formats';
+import { isCorsItem } from '@quorate/transport';
 import { readFeatureGates } from './feature-gates.ts';
 import type { Flag } from './flag-table.ts';
 import { isSize, toEtcdSyntax } from './value-spellings.ts';
@@ -51,7 +52,8 @@ export function checkEtcdValue(flag: Flag, value: string): CheckedValue {
       }
       return { value };
     case 'origins':
-      return checkUrls(value.split(',').filter(isNotWildcard), value);
+      // An item that is no origin gets etcd's check and message.
+      return checkUrls(value.split(',').filter(isNoOrigin), value);
     default:
       return { value };
   }
@@ -72,8 +74,9 @@ export function expectedValue(flag: Flag): string {
       return 'a duration with a unit, such as 500ms, 5s or 1h';
     case 'enum':
       return listed(values, 'or');
-    case 'urls':
     case 'origins':
+      return 'an origin without a path, such as https://app.example.com';
+    case 'urls':
       return `a URL with a scheme and a port and without a path, such as ${standard || 'http://10.0.0.1:2380'}`;
     default:
       if (name === 'feature-gates') return 'NAME=true or NAME=false, with a name from "quorate help feature-gates"';
@@ -81,8 +84,8 @@ export function expectedValue(flag: Flag): string {
   }
 }
 
-function isNotWildcard(origin: string): boolean {
-  return origin !== '*' && origin !== '';
+function isNoOrigin(item: string): boolean {
+  return item !== '' && !isCorsItem(item.trim());
 }
 
 function checkInteger(kind: IntegerKind, value: string): CheckedValue {

@@ -18,6 +18,7 @@ import type { MemberConfig } from '../config/config.ts';
 import type { MemoryBudget } from '../config/memory-budget.ts';
 import { createHttp1Server, type Http1Server } from './http/http1-server.ts';
 import { http2Handler } from './http/http2-handler.ts';
+import { PageGuard } from './http/page-guard.ts';
 import type { MessageLimits } from './http/web-socket.ts';
 import { PendingListener } from './pending-listener.ts';
 
@@ -54,6 +55,7 @@ interface HttpEndpoint {
 /** Listens for clients. The addresses are bound before the member can serve, and early connections wait, as in etcd. */
 export class ClientListeners {
   private readonly deps: ClientListenerDeps;
+  private readonly guard: PageGuard;
   private readonly tlsWriteMemory: ListenOptions['tlsWriteMemory'];
   private readonly bound: BoundAddress[] = [];
   private readonly http: Http1Server[] = [];
@@ -63,8 +65,9 @@ export class ClientListeners {
   /** Clients can use these URLs. The URLs contain the ports that were actually bound. */
   readonly urls: string[] = [];
 
-  private constructor(deps: ClientListenerDeps) {
+  private constructor(deps: ClientListenerDeps, config: MemberConfig) {
     this.deps = deps;
+    this.guard = new PageGuard(deps, config);
     this.tlsWriteMemory = { freeBytes: deps.memory.tlsWriteBytes };
     this.silent = silentConnections(deps.refusals);
     const headBytes = deps.memory.headerBytes;
@@ -84,7 +87,7 @@ export class ClientListeners {
       const text = 'cannot bind both --listen-client-urls and --listen-client-http-urls on the same url';
       throw new CodedError('config/start', `${text} ${shared.href}`);
     }
-    const listeners = new ClientListeners(deps);
+    const listeners = new ClientListeners(deps, config);
     const traffic: Traffic = listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http';
     const siblings = [...listenClientUrls, ...listenClientHttpUrls];
     try {
@@ -166,7 +169,7 @@ export class ClientListeners {
     const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.connectionsMax(this.deps.tls !== undefined) / 2));
     const { refusals } = this.deps;
     const limits = { idleConnectionsMax: idleMax, headBytesMax: this.deps.memory.headerBytes, messages, refusals };
-    const http = createHttp1Server(handler, limits);
+    const http = createHttp1Server(handler, this.guard, limits);
     this.http.push(http);
     return http;
   }
@@ -188,7 +191,7 @@ export class ClientListeners {
       ...(httpEndpoint === undefined ? {} : { httpServer: httpEndpoint.http.server }),
       ...(httpEndpoint === undefined || material === undefined
         ? {}
-        : { onHttpRequest: http2Handler(httpEndpoint.handler) }),
+        : { onHttpRequest: http2Handler(this.guard.before(httpEndpoint.handler)) }),
     };
     const server = feedingServer(grpc, options);
     if (material !== undefined) guardServer(server as TlsServer, material, { logger, refusals, endpoint: 'client' });

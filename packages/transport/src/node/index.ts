@@ -6,6 +6,7 @@ export { gzip } from './gzip.ts';
 export { IdleConnections, silentConnections } from './idle-connections.ts';
 export { feedingServer, type ListenOptions, listen } from './listen.ts';
 export { NetByteStream, peerOfSocket } from './net-byte-stream.ts';
+export { refusingPages } from './refuse-pages.ts';
 export { sniffProtocol } from './sniff.ts';
 export { splitTls } from './split-tls.ts';
 export { tcpKeepAlive } from './tcp-keep-alive.ts';

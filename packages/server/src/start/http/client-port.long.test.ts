@@ -191,7 +191,7 @@ test('HTTP/2 over TLS serves the gateway and gRPC on one port', limited, async (
   const putting = post('/v3/kv/put');
   putting.end('{"key":"Zm9v","value":"YQ=="}');
   const [headers] = await once(putting, 'response');
-  assert.deepEqual([headers[':status'], headers['access-control-allow-origin']], [200, '*']);
+  assert.deepEqual([headers[':status'], headers['access-control-allow-origin']], [200, undefined]);
   assert.equal(firstValue(await next()), 'a');
   watch.write('{"cancel_request":{}}');
   assert.equal((await next()).canceled, true);

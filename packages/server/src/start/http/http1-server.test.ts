@@ -3,11 +3,12 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import type { HttpResponse } from '@quorate/gateway';
+import { guardFor } from '../testing/page-guard.ts';
 import { createHttp1Server } from './http1-server.ts';
 
 /** Runs a server during the current suite. */
 function serve(handler: Parameters<typeof createHttp1Server>[0]) {
-  const http = createHttp1Server(handler);
+  const http = createHttp1Server(handler, guardFor());
   const net = createServer({ noDelay: true }, (socket) => void http.server.emit('connection', socket));
   before(() => once(net.listen(0, '127.0.0.1'), 'listening'));
   after(() => {

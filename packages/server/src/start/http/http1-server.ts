@@ -4,6 +4,7 @@ import type { Refusals } from '@quorate/base';
 import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
 import { withLongChunks } from './long-chunks.ts';
+import type { PageGuard } from './page-guard.ts';
 import { Pipeline } from './pipeline.ts';
 import { SocketBudget } from './socket-budget.ts';
 import { isWebSocketRequest, type MessageLimits, webSocketUpgrade } from './web-socket.ts';
@@ -29,7 +30,12 @@ export interface Http1Limits {
   readonly messages?: MessageLimits | undefined;
 }
 
-export function createHttp1Server(handler: HttpHandler, { messages, ...limits }: Http1Limits = {}): Http1Server {
+export function createHttp1Server(
+  handler: HttpHandler,
+  guard: PageGuard,
+  { messages, ...limits }: Http1Limits = {},
+): Http1Server {
+  const guarded = guard.before(handler);
   const pipeline = new Pipeline(limits.refusals);
   const connections = new Set<Socket>();
   let isFinishing = false;
@@ -46,10 +52,13 @@ export function createHttp1Server(handler: HttpHandler, { messages, ...limits }:
       response.once('close', () => budget?.close());
       pipeline.enqueue(socket, response, () => {
         const plain = { ...responseOf(message, response), budget };
-        handler(requestOf(message), message.httpVersion === '1.1' ? withLongChunks(plain, response, socket) : plain);
+        guarded(requestOf(message), message.httpVersion === '1.1' ? withLongChunks(plain, response, socket) : plain);
       });
     },
-    shouldUpgrade: isWebSocketRequest,
+    // A refused upgrade becomes an ordinary request, and gets the response of the guard.
+    shouldUpgrade: (message) =>
+      isWebSocketRequest(message) &&
+      guard.admits({ method: 'GET', headers: headersOf(message), secure: peerOfSocket(message.socket).secure }),
     onUpgrade: (message, socket, head) => upgrade(message, socket, head),
   });
   const upgrade = webSocketUpgrade(server, handler, messages, limits.refusals);

@@ -5,6 +5,7 @@ import type { HttpRequest, HttpResponse } from '@quorate/gateway';
 import type { SharedMemory } from '@quorate/transport';
 import { until } from '../../testing/local-cluster.ts';
 import { createHttp1Server, type Http1Limits } from '../http/http1-server.ts';
+import { guardFor } from './page-guard.ts';
 
 type MemoryHolder = Parameters<SharedMemory['open']>[0];
 
@@ -12,14 +13,15 @@ type MemoryHolder = Parameters<SharedMemory['open']>[0];
 export async function serveHttp1(t: TestContext, limits: Http1Limits = {}) {
   const exchanges: { request: HttpRequest; response: HttpResponse; seen: typeof nothingSeen }[] = [];
   const nothingSeen = { body: '', hasEnded: false, closes: 0, drains: 0 };
-  const http = createHttp1Server((request, response) => {
+  const handler = (request: HttpRequest, response: HttpResponse) => {
     const seen = { ...nothingSeen };
     request.body.onData((chunk) => Object.assign(seen, { body: seen.body + Buffer.from(chunk).toString() }));
     request.body.onEnd(() => Object.assign(seen, { hasEnded: true }));
     response.onClose(() => seen.closes++);
     response.onDrain(() => seen.drains++);
     exchanges.push({ request, response, seen });
-  }, limits);
+  };
+  const http = createHttp1Server(handler, guardFor('http://page'), limits);
   const accepted: Socket[] = [];
   const net = createServer({ noDelay: true }, (socket) => {
     accepted.push(socket);
