@@ -32,6 +32,13 @@ async function useDashboard({ browser }: Setting, url: string, options: BrowserC
   }
 }
 
+/** A visitor without the secret link gets only the advice to open that link. */
+async function expectNoAccess({ browser }: Setting, url: string): Promise<void> {
+  await using visitor = await browser.newPage();
+  await visitor.goto(`${url}dashboard/`);
+  await visitor.getByRole('heading', { name: 'Open the secret link' }).waitFor();
+}
+
 async function startServer(kind: ServerKind, { folder, authority }: Setting) {
   const server = await authority.issue(`server-${kind}`);
   const flags = [...certificateArgs(server), '--client-cert-auth', `--trusted-ca-file=${authority.file}`];
@@ -68,7 +75,8 @@ async function checkCommand(kind: ServerKind, setting: Setting): Promise<void> {
     [`--cacert=${setting.authority.file}`, `--cert=${cert}`, `--key=${key}`],
   );
   try {
-    await useDashboard(setting, `${command.url}dashboard/`, {});
+    await useDashboard(setting, await command.secretLink(), {});
+    await expectNoAccess(setting, command.url);
   } finally {
     await command.stop();
     await server.stop();
@@ -106,9 +114,7 @@ async function checkUser(kind: ServerKind, setting: Setting, cleanup: CleanupSta
     await page.getByRole('link', { name: 'Cluster' }).click();
     await page.getByRole('heading', { name: 'Findings of the doctor' }).waitFor();
   }
-  const visitor = await cleanup.add(await browser.newContext()).newPage();
-  await visitor.goto(`${command.url}dashboard/`);
-  await visitor.getByText('Open the secret link').first().waitFor();
+  await expectNoAccess(setting, command.url);
 }
 
 export async function runCertificatesPart(report: Report): Promise<void> {

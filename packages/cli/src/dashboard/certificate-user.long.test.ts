@@ -7,8 +7,7 @@ import { connect } from '@quorate/client';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { startQuorate } from 'quorate';
 import { listenOnLoopback } from '../testing/servers.ts';
-import { CertificateUser } from './certificate-user.ts';
-import { Forwarder } from './forwarder.ts';
+import { Site } from './site.ts';
 
 const authority = new Authority();
 const identity = (commonName: string) => ({ ca: authority.certificate, ...authority.issue({ commonName }) });
@@ -52,18 +51,16 @@ test('a member serves its page as the user of the certificate of the browser, an
 });
 
 test('the command makes calls as the user of its certificate only for a page that knows the secret', async (t) => {
-  const tls = identity('root');
-  const user = new CertificateUser('root', tls);
-  t.after(() => user.close());
-  const forwarder = new Forwarder([await startMember(t)], tls, () => {});
-  const server = createServer((request, response) => {
-    void forwarder.forward(request, response, user.accepts(request) ? user : undefined);
-  });
+  const options = { endpoints: [await startMember(t)], tls: identity('root'), pageRules: {} };
+  const site = new Site({ dashboard: { respond: () => assert.fail() }, log: assert.fail }, options);
+  t.after(() => site.close());
+  const secret = site.link?.secret ?? '';
+  const server = createServer(site.listener);
   const url = `http://127.0.0.1:${await listenOnLoopback(t, server)}${range.path}`;
-  const post = async (secret: string) => {
-    const response = await fetch(url, { method: 'POST', body: range.body, headers: { 'quorate-certificate': secret } });
+  const post = async (given: string) => {
+    const response = await fetch(url, { method: 'POST', body: range.body, headers: { 'quorate-certificate': given } });
     return `${response.status} ${await response.text()}`;
   };
-  assert.match(await post(user.secret), /^200 .*"value":"dg=="/);
-  for (const wrong of ['use', '', 'x'.repeat(user.secret.length)]) assert.match(await post(wrong), /^400 CommonName/);
+  assert.match(await post(secret), /^200 .*"value":"dg=="/);
+  for (const wrong of ['use', '', 'x'.repeat(secret.length)]) assert.match(await post(wrong), /^403 .*secret link/);
 });

@@ -1,7 +1,6 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
-import { allMethods, certificateHeader, certificateUserHeader, loadMethods } from '@quorate/api';
+import { allMethods, certificateUserHeader, loadMethods } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom, sharedResolver } from '@quorate/base/node';
 import { EndpointPool, forwardMethods, type Upstream, type UpstreamOptions } from '@quorate/proxy';
@@ -9,7 +8,6 @@ import { createGrpcServer } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
 import { makeJsonHandler } from 'quorate/parts';
 
-const secretBytes = 24;
 const requestBytesMax = 64 * 1024 * 1024;
 const responseBytesMax = 2 ** 31 - 1;
 /** The forwarder has just reached the member, so the connection must not wait long after an outage. */
@@ -19,11 +17,10 @@ const passedMetadata: readonly string[] = ['authorization', 'hasleader'];
 
 /**
  * Makes the calls of the page as the user of the command's certificate. It calls the members by gRPC, because the JSON
- * gateway of etcd rejects such a certificate. Other people may reach the command too, so the page must know a secret.
+ * gateway of etcd rejects such a certificate.
  */
 export class CertificateUser {
   readonly name: string;
-  readonly secret: string = randomBytes(secretBytes).toString('base64url');
   private readonly tls: ConnectionOptions;
   private readonly handlers = new Map<URL, RequestListener>();
   private readonly pools: EndpointPool[] = [];
@@ -31,12 +28,6 @@ export class CertificateUser {
   constructor(name: string, tls: ConnectionOptions) {
     this.name = name;
     this.tls = tls;
-  }
-
-  /** Tells whether a request is a call of a page that knows the secret. */
-  accepts({ url = '', headers }: IncomingMessage): boolean {
-    const [given, secret] = [Buffer.from(String(headers[certificateHeader])), Buffer.from(this.secret)];
-    return url.startsWith('/v3/') && given.length === secret.length && timingSafeEqual(given, secret);
   }
 
   serve(endpoint: URL, request: IncomingMessage, response: ServerResponse): void {

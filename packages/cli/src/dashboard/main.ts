@@ -1,11 +1,8 @@
-import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { ConnectionOptions } from 'node:tls';
-import { attempt } from '@quorate/base';
+import { createServer } from 'node:http';
 import { endpointAddress, endpointProblem, printable } from '@quorate/text-formats';
-import { commonNameOf, keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
-import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
+import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
+import { loadDashboard } from 'quorate/parts';
 import {
   type CommandTree,
   ExitError,
@@ -14,22 +11,12 @@ import {
   type Invocation,
   type Program,
 } from '../command-line/command.ts';
+import { pageRulesOf } from '../command-line/cors-flag.ts';
 import { type FlagValues, flag } from '../command-line/flag.ts';
 import { listen } from '../command-line/listen.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { variableOf } from '../ctl/environment.ts';
-import { refusal } from './access.ts';
-import { CertificateUser } from './certificate-user.ts';
-import { Forwarder, isForwarded, respond } from './forwarder.ts';
-import { pageRequestOf } from './page-request.ts';
-
-type Tls = Omit<ConnectionOptions, 'cert'> & { readonly cert?: Buffer };
-
-interface Parts {
-  readonly dashboard: Dashboard;
-  readonly forwarder: Forwarder;
-  readonly user: CertificateUser | undefined;
-}
+import { Site, type Tls } from './site.ts';
 
 export const tree: CommandTree = {
   program: 'quorate dashboard',
@@ -45,6 +32,7 @@ export const tree: CommandTree = {
         default: '127.0.0.1:2390',
         suggestFor: ['port', 'p', 'host'],
       }),
+      flag('cors', 'strings', 'further origins at which browsers may open the page, such as http://etcd.example.com'),
       flag('cert', 'string', 'the file with the client certificate for connections to the members'),
       flag('key', 'string', 'the file with the key of that client certificate'),
       flag('cacert', 'string', 'the file with the CA certificates that verify the members'),
@@ -66,15 +54,14 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   addConnectionVariables(program, flags);
   const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
-  const tls = tlsOf(flags);
-  const user = userOf(tls);
-  const forwarder = new Forwarder(endpoints, tls, (line) => program.stderr.write(`${printable(line)}\n`));
-  const server = createServer((request, response) => handle({ dashboard, forwarder, user }, request, response));
-  server.once('close', () => user?.close());
-  const url = await listen(server, flags.text('listen-addr'));
-  const link = (one: CertificateUser) =>
-    `Keep this link secret. It signs in as "${printable(one.name)}": ${url}/dashboard/?secret=${one.secret}\n`;
-  program.stdout.write(`The dashboard is ready on ${url}/dashboard/. Stop: Ctrl-C.\n${user ? link(user) : ''}`);
+  const log = (line: string) => program.stderr.write(`${printable(line)}\n`);
+  const site = new Site({ dashboard, log }, { endpoints, tls: tlsOf(flags), pageRules: pageRulesOf(flags) });
+  const server = createServer(site.listener).once('close', () => site.close());
+  const { link, user } = site;
+  const url = `${await listen(server, flags.text('listen-addr'))}/dashboard/`;
+  const use = user === undefined ? 'uses your certificate' : `signs in as "${printable(user.name)}"`;
+  const linkLine = link === undefined ? '' : `Keep this link secret. It ${use}: ${url}?secret=${link.secret}\n`;
+  program.stdout.write(`The dashboard is ready on ${url}. Stop: Ctrl-C.\n${linkLine}`);
 }
 
 /** The variables may describe another cluster than the flags, so the two are never mixed. */
@@ -84,29 +71,6 @@ function addConnectionVariables({ env }: Program, flags: FlagValues): void {
   for (const name of names) {
     const text = env[variableOf({ name })] ?? '';
     if (text !== '') flags.set(name, text);
-  }
-}
-
-function userOf(tls: Tls): CertificateUser | undefined {
-  // The first request reports a file that is no certificate.
-  const name = attempt(() => commonNameOf(new X509Certificate(tls.cert ?? '')));
-  return name === undefined || name === '' ? undefined : new CertificateUser(name, tls);
-}
-
-function handle({ dashboard, forwarder, user }: Parts, request: IncomingMessage, response: ServerResponse): void {
-  const caller = user?.accepts(request) === true ? user : undefined;
-  const own = pageRequestOf(request);
-  const { path, method } = own;
-  const problem = refusal(request);
-  const location = dashboardRedirect(path, own);
-  if (problem !== undefined) respond(response, 403, problem);
-  else if (isForwarded(request.url ?? '/'))
-    void forwarder.forward(request, response, caller).catch(() => response.destroy());
-  else if (location !== undefined) response.writeHead(302, { Location: location }).end();
-  else if (method !== 'GET' || !isDashboardPath(path)) respond(response, 404, 'not found');
-  else {
-    const { status, headers, body } = dashboard.respond(path, own);
-    response.writeHead(status, Object.fromEntries(headers)).end(body);
   }
 }
 

@@ -6,6 +6,7 @@ import { KeysView } from './keys/keys-view.tsx';
 import { LeasesView } from './leases/leases-view.tsx';
 import { LiveView } from './live/live-view.tsx';
 import { LoadView } from './load/load-view.tsx';
+import { LinkNeeded } from './login/link-needed.tsx';
 import { LoginDialog } from './login/login-dialog.tsx';
 import { useDashboard } from './shell/context.ts';
 import { NoticeArea } from './shell/notice-area.tsx';
@@ -58,12 +59,13 @@ function Header() {
 }
 
 export function App() {
-  const { router, session } = useDashboard();
+  const { gateway, router, session } = useDashboard();
   const { view } = router.route.value;
   const { Content } = pages[view];
   useEffect(() => {
     document.title = `${pages[view].title} – Quorate`;
   }, [view]);
+  if (gateway.needsLink.value) return <LinkNeeded />;
   return (
     <>
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>

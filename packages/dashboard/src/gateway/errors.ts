@@ -8,6 +8,7 @@ export type FailureKind =
   | 'wrongPassword'
   | 'permission'
   | 'certificateName'
+  | 'link'
   | 'compacted'
   | 'noSpace'
   | 'notLeader'
@@ -69,7 +70,7 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
   wrongPassword: 'The user name or the password is wrong.',
   permission: 'Your user has no permission for this. Ask an administrator for a role that includes it.',
   certificateName:
-    'The certificate names a user, but does not count as yours. Open the secret link that “quorate dashboard” has printed, or the page of a member without an HTTP proxy.',
+    'The certificate names a user, but does not count as yours. Open the page of a member without an HTTP proxy, or use “quorate dashboard”.',
   compacted: 'This revision has been compacted, so its data is no longer available.',
   noSpace:
     'The database has reached its quota and accepts no writes. Run “quorate ctl free-space”, or use the page “Cluster”.',

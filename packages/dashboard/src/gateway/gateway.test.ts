@@ -35,3 +35,11 @@ test('a read that fails for another reason returns no local data', async () => {
   await assert.rejects(gateway.call('kv/range', { key: '' }), /server stopped/);
   assert.equal(gateway.service.value, 'full');
 });
+
+test('the page asks for the secret link only if the command demands the link', async () => {
+  for (const needsLink of [true, false]) {
+    const gateway = gatewayWith(async () => Response.json({ code: 7, message: 'no', needsLink }, { status: 403 }));
+    await assert.rejects(gateway.call('kv/txn', {}));
+    assert.equal(gateway.needsLink.value, needsLink);
+  }
+});

@@ -47,6 +47,7 @@ const localPaths: readonly CallPath[] = ['maintenance/defragment', 'quorate/size
 interface ErrorBody {
   readonly code?: number;
   readonly message?: string;
+  readonly needsLink?: boolean;
   readonly outage?: GatewayError['outage'];
   readonly error?: string | { readonly code?: number; readonly grpc_code?: number; readonly message?: string };
 }
@@ -69,6 +70,7 @@ function errorOf(status: number, body: string): GatewayError {
   // etcd 3.4 names the code of a stream's error `grpc_code`.
   const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? GrpcStatus.Unknown;
   const message = detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`);
+  if (parsed.needsLink === true) return new GatewayError(message, code, 'link');
   return Object.assign(new GatewayError(message, code), { httpStatus: status, outage: parsed.outage });
 }
 
@@ -87,6 +89,8 @@ export class Gateway {
   tokenUser = '';
   /** The user of the calls without a token, known after the first response; empty if there is none. */
   readonly certificateUser: Signal<string> = signal('');
+  /** It is true if `quorate dashboard` demands the secret of its link, and the page does not know that secret. */
+  readonly needsLink: Signal<boolean> = signal(false);
 
   constructor(deps: GatewayDeps) {
     this.deps = deps;
@@ -155,7 +159,7 @@ export class Gateway {
 
   /** Returns the text of `/metrics`. */
   async metrics({ endpoint, signal }: CallOptions): Promise<string> {
-    return (await this.fetch('../metrics', { endpoint, signal }, {})).text();
+    return (await this.fetch('../metrics', { endpoint, signal }, { headers: this.certificateHeaders })).text();
   }
 
   /** Makes a call whose response is a stream. */
@@ -184,10 +188,14 @@ export class Gateway {
     }
   }
 
+  private get certificateHeaders(): Record<string, string> {
+    return { [certificateHeader]: this.deps.linkSecret ?? 'use' };
+  }
+
   private send(path: string, request: object, token: string, options: SendOptions): Promise<Response> {
     const headers = {
       'Content-Type': 'application/json',
-      [certificateHeader]: this.deps.linkSecret ?? 'use',
+      ...this.certificateHeaders,
       ...(token === '' ? {} : { Authorization: token }),
       ...(options.requiresLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
     };
@@ -207,6 +215,8 @@ export class Gateway {
     const user = response.headers.get(certificateUserHeader);
     if (user !== null) this.certificateUser.value = decodeURIComponent(user);
     if (response.ok) return response;
-    throw errorOf(response.status, await response.text());
+    const error = errorOf(response.status, await response.text());
+    if (error.kind === 'link') this.needsLink.value = true;
+    throw error;
   }
 }
