@@ -11,7 +11,7 @@ export interface TlsSettings {
   readonly clientKeyFile: string;
   /**
    * The trusted authorities, in PEM. If this path is set, clients must send a certificate. If the path is empty, the
-   * system's authorities are trusted.
+   * system's authorities verify servers, and no other setting may restrict the clients.
    */
   readonly trustedCaFile: string;
   readonly clientCertAuth: boolean;

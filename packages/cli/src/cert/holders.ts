@@ -83,8 +83,8 @@ export function revoke(invocation: Invocation): Promise<void> {
     const advice =
       holder.kind === 'member'
         ? 'Also run "quorate ctl member remove" with its ID from "member list". If its keys are stolen, replace the CAs too.'
-        : 'Open connections keep working until you restart the members, or take away the roles of the user.';
-    const lines = [`Members reject new connections of ${name} once they have their folders.`, advice];
+        : 'Members that run etcd keep open connections until you restart them.';
+    const lines = [`Members disconnect and reject ${name} once they have their folders.`, advice];
     return { record, lines };
   });
 }

@@ -7,6 +7,7 @@ import {
 } from 'node:http';
 import { request as httpsRequest, Agent as SecureAgent } from 'node:https';
 import { clearImmediate, setImmediate } from 'node:timers';
+import type { TLSSocket } from 'node:tls';
 import { concatBytes, emptyBytes } from '@quorate/base';
 import { NameResolver } from '@quorate/base/node';
 import type { PeerDialer, PeerExchange, PeerRequest, PeerResponse, PeerStreamEvents } from '../peer-http.ts';
@@ -104,6 +105,7 @@ export class NodePeerDialer implements PeerDialer {
     // Go's clients do not send this header either, so that the connection can be used again.
     sent.removeHeader('Connection');
     sent.once('socket', (socket) => {
+      if (isSecure) tls?.watchServer(socket as TLSSocket);
       if (socket.connecting)
         prepareSocket(socket, isSecure, this.options.dialTimeoutMs, (error) => sent.destroy(error));
     });

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { type ConnectionOptions, connect as connectSecurely, type TLSSocket } from 'node:tls';
 import { NameResolver, nodeClock } from '@quorate/base/node';
 import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
@@ -73,6 +73,7 @@ export function connectPeer(
   if (target.isSecure) void options.tls?.refresh();
   const socket = openSocket(target, onread, options);
   prepareSocket(socket, target.isSecure, options.dialTimeoutMs, fail);
+  if (target.isSecure) options.tls?.watchServer(socket as TLSSocket);
   return socket;
 }
 

@@ -2,7 +2,9 @@ import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { canonicalAddress } from '@quorate/text-formats';
+import type { CertificateOwner } from '../certificate-owner.ts';
 import type { TlsSettings } from '../tls-settings.ts';
+import { ParsedCertificate } from './parsed-certificate.ts';
 
 /** Resolves names and addresses. In production this is a `NameResolver`. */
 export interface Resolver {
@@ -49,6 +51,16 @@ export function commonNameOf(certificate: X509Certificate): string {
   // The text form of the subject escapes special characters.
   const { subject } = certificate.toLegacyObject();
   return [subject?.CN].flat().at(-1) ?? '';
+}
+
+export function ownerOf(certificate: X509Certificate): CertificateOwner {
+  const { addresses, names } = alternativeNames(certificate);
+  return {
+    commonName: commonNameOf(certificate),
+    hosts: [...names, ...addresses],
+    mayServe: new ParsedCertificate(certificate).allows('server'),
+    isValidFor: (host) => isValidFor(certificate, host),
+  };
 }
 
 /** Returns the certificate of the client, and then the other certificates that the client has sent. */

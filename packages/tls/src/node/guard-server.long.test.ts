@@ -131,21 +131,6 @@ describe('a TLS server', () => {
     ]);
   });
 
-  test('trusts the authorities of the system if client certificates are required and no authority is set', async () => {
-    const before = process.env.SSL_CERT_FILE;
-    try {
-      process.env.SSL_CERT_FILE = files.write(new Authority('of the system').certificate);
-      const others = await serve({ clientCertAuth: true });
-      assert.equal(await isServed(others, client), false);
-      assert.equal(others.logger.rejections.length, 1);
-      process.env.SSL_CERT_FILE = ca;
-      assert.equal(await isServed(await serve({ clientCertAuth: true }), client), true);
-    } finally {
-      if (before === undefined) delete process.env.SSL_CERT_FILE;
-      else process.env.SSL_CERT_FILE = before;
-    }
-  });
-
   test('accepts only allowed common names or allowed host names', async () => {
     const byName = await serve({ trustedCaFile: ca, allowedCommonNames: ['client'] });
     assert.equal(await isServed(byName, client), true);

@@ -96,7 +96,7 @@ test('a server serves only the clients that pass all checks, and logs who is rej
 
 test('a server without a CA serves all clients, and only a peer that ends a handshake causes a warning', async (t) => {
   for (const endpoint of ['client', 'peer'] as const) {
-    const { visit } = await serve(t, { trustedCaFile: '' }, endpoint);
+    const { visit } = await serve(t, { trustedCaFile: '', crlFile: '' }, endpoint);
     assert.equal(await visit(), 'served');
     const rejection = { checkServerIdentity: () => new Error('not allowed') };
     assert.match(await visit(rejection), endpoint === 'peer' ? /^warn: the peer has closed/ : /^debug: EOF$/);

@@ -77,7 +77,11 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
     const ignore = () => {};
     // Until the socket has a handler, its errors would have no listener.
     socket.on('error', ignore);
-    problemOfClient(material, chains, socket, resolver).then((problem) => {
+    const chain = chainOfClient(chains, socket);
+    // The watch begins before the lookup of the address, during which the revocation list can change.
+    const early = problemOfChain(material, chains, chain);
+    if (early === undefined && !socket.destroyed) material.watchClient(socket, chain);
+    Promise.resolve(early ?? problemOfAddress(material, chain, socket, resolver)).then((problem) => {
       if (problem !== undefined) {
         rejected(socket, new Error(problem));
         socket.destroy();
@@ -87,7 +91,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
       // The client may have disconnected during the lookup of its address.
       if (socket.destroyed) return;
       // Each peer reports its own authority, and its connections outlast the certificate that they began with.
-      if (endpoint === 'client' && material.demandsCertificate) recordClient(material, chains, socket);
+      if (endpoint === 'client' && material.demandsCertificate) recordClient(material, chain, socket);
       serve(socket);
     });
   });
@@ -144,37 +148,41 @@ function detachListeners<S extends Socket>(server: Server, event: string): (sock
   };
 }
 
-/** Returns the reason to reject a client whose handshake has succeeded. */
-async function problemOfClient(
+/** A resumed session has only the client's own certificate. */
+function chainOfClient(chains: VerifiedChains, socket: TLSSocket): readonly X509Certificate[] {
+  const sent = peerCertificateChain(socket);
+  return sent[0] !== undefined && socket.isSessionReused() ? chains.chainOf(sent[0]) : sent;
+}
+
+/** Returns the reason to reject the certificates of a client whose handshake has succeeded. */
+function problemOfChain(
   material: TlsMaterial,
   chains: VerifiedChains,
-  socket: TLSSocket,
-  resolver: Resolver,
-): Promise<string | undefined> {
+  chain: readonly X509Certificate[],
+): string | undefined {
   if (!material.demandsCertificate) return undefined;
-  const { settings } = material;
-  const sent = peerCertificateChain(socket);
-  const [certificate] = sent;
+  const [certificate] = chain;
   if (certificate === undefined) return "tls: client didn't provide a certificate";
   // A certificate of a resumed session was checked when the session started, but it may have expired since.
   if (Date.parse(certificate.validTo) < Date.now()) return problemText({ code: 'CERT_HAS_EXPIRED' });
-  const chain = socket.isSessionReused() ? chains.chainOf(certificate) : sent;
   const chainProblem = material.chainProblem(chain);
   if (chainProblem !== undefined) return `tls: failed to verify certificate: ${chainProblem}`;
   chains.add(chain);
-  if (!isAllowed(settings, certificate)) return notAllowedText;
-  const { remoteAddress } = socket;
-  if (!settings.skipClientSanVerification && remoteAddress !== undefined) {
-    const problem = await addressProblem(certificate, remoteAddress, resolver);
-    if (problem !== undefined) return problem;
-  }
-  return material.revocationProblem(chain);
+  return isAllowed(material.settings, certificate) ? material.revocationProblem(chain) : notAllowedText;
 }
 
-function recordClient(material: TlsMaterial, chains: VerifiedChains, socket: TLSSocket): void {
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return;
-  const onClose = material.addClient(chains.chainOf(certificate));
+function problemOfAddress(
+  { settings }: TlsMaterial,
+  [certificate]: readonly X509Certificate[],
+  { remoteAddress }: TLSSocket,
+  resolver: Resolver,
+): Promise<string | undefined> | undefined {
+  if (settings.skipClientSanVerification || certificate === undefined || remoteAddress === undefined) return undefined;
+  return addressProblem(certificate, remoteAddress, resolver);
+}
+
+function recordClient(material: TlsMaterial, chain: readonly X509Certificate[], socket: TLSSocket): void {
+  const onClose = material.addClient(chain);
   socket.once('close', () => onClose(Date.now()));
 }
 

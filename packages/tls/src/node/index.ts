@@ -6,7 +6,7 @@ export {
   writeCertificate,
   writeRevocationList,
 } from './certificate-writer.ts';
-export { commonNameOf, type Resolver } from './client-certificate.ts';
+export { commonNameOf, ownerOf, type Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
 export { extensionIds, ParsedCertificate } from './parsed-certificate.ts';
 export { isCertificate, keyPairOptions, normalizeCertificates, normalizeKey, readPem } from './pem.ts';

@@ -1,7 +1,6 @@
-import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { CodedError, type Logger } from '@quorate/base';
-import { ParsedCertificate } from './parsed-certificate.ts';
+import type { ParsedCertificate } from './parsed-certificate.ts';
 import { problemText } from './problems.ts';
 import { RevocationLists } from './revocation-list.ts';
 import { versionOfFiles } from './tls-files.ts';
@@ -9,8 +8,8 @@ import { versionOfFiles } from './tls-files.ts';
 type State = { readonly lists: RevocationLists } | { readonly problem: string; readonly mayBeTemporary: boolean };
 
 /**
- * A file with revocation lists, which is read again when it changes. While the file is unreadable, all clients are
- * rejected, as in etcd. The previous lists would admit the clients that the new file was meant to revoke.
+ * A file with revocation lists, which is read again when it changes. While the file is unreadable, all new connections
+ * are rejected, as in etcd. The previous lists would admit the clients that the new file was meant to revoke.
  */
 export class RevocationFile {
   private readonly logger: Logger;
@@ -23,16 +22,16 @@ export class RevocationFile {
     this.path = path;
   }
 
-  problemOfSent(chain: readonly X509Certificate[]): string | undefined {
-    if ('problem' in this.state) return this.state.problem;
-    return this.state.lists.problemOfSent(chain.map((certificate) => new ParsedCertificate(certificate)));
+  problemOfSent(chain: readonly ParsedCertificate[]): string | undefined {
+    return 'problem' in this.state ? this.state.problem : this.state.lists.problemOfSent(chain);
   }
 
   problemOfAnchor(anchor: ParsedCertificate): string | undefined {
     return 'lists' in this.state ? this.state.lists.problemOfAnchor(anchor) : undefined;
   }
 
-  async refresh(): Promise<void> {
+  /** @param onRead is called as soon as new lists apply */
+  async refresh(onRead: () => void): Promise<void> {
     const fileVersion = await versionOfFiles([this.path]);
     const hasChanged = fileVersion !== this.fileVersion;
     if (!hasChanged && !('problem' in this.state && this.state.mayBeTemporary)) return;
@@ -44,6 +43,8 @@ export class RevocationFile {
       // An error of the file system, such as too many open files, can end although the file stays the same.
       this.state = { problem, mayBeTemporary: !(error instanceof CodedError) };
       if (hasChanged) this.logger.warn('failed to read the revocation list', { 'crl-file': this.path, error: problem });
+      return;
     }
+    onRead();
   }
 }

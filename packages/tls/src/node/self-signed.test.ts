@@ -51,10 +51,10 @@ test('a validity of 0 years is rejected', () =>
     message: 'selfSignedCertValidity is invalid,it should be greater than 0',
   }));
 
-test('an automatic certificate turns off all checks of certificates, and keeps the versions and cipher suites', async () => {
-  const kept = { minVersion: 'TLS1.3', maxVersion: 'TLS1.3', cipherSuites: ['a'] } as const;
+test('an automatic certificate keeps the CA of the clients, the versions and the cipher suites', async () => {
+  const kept = { minVersion: 'TLS1.3', maxVersion: 'TLS1.3', cipherSuites: ['a'], trustedCaFile: 'ca' } as const;
   const options = { folder: join(files.path, 'automatic'), hosts: [], validityYears: 1 };
-  const settings = await withSelfSigned(silentLogger, tlsSettings({ ...kept, trustedCaFile: 'ca' }), options);
+  const settings = await withSelfSigned(silentLogger, tlsSettings(kept), options);
   const pair = await selfSignedFiles(silentLogger, options);
-  assert.deepEqual(settings, tlsSettings({ ...kept, ...pair, autoTls: true, skipClientSanVerification: true }));
+  assert.deepEqual(settings, tlsSettings({ ...kept, ...pair, autoTls: true }));
 });

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Logger } from '@quorate/base';
-import { noTls, type TlsSettings } from '../tls-settings.ts';
+import type { TlsSettings } from '../tls-settings.ts';
 import { writeCertificate } from './certificate-writer.ts';
 import { tlsConfigError } from './problems.ts';
 
@@ -58,15 +58,14 @@ export async function selfSignedFiles(logger: Logger, options: SelfSignedOptions
 }
 
 /**
- * Returns settings with a self-signed certificate, which no client verifies. As in etcd, the other settings are
- * ignored, except for cipher suites and versions.
+ * Returns the settings with a self-signed certificate, which no client verifies.
  * @throws CodedError tls/config, or the file system's errors
  */
 export async function withSelfSigned(
   logger: Logger,
-  { cipherSuites, minVersion, maxVersion }: TlsSettings,
+  settings: TlsSettings,
   options: SelfSignedOptions,
 ): Promise<TlsSettings> {
   const files = await selfSignedFiles(logger, options);
-  return { ...noTls, ...files, skipClientSanVerification: true, autoTls: true, cipherSuites, minVersion, maxVersion };
+  return { ...settings, ...files, clientCertFile: '', clientKeyFile: '', autoTls: true };
 }

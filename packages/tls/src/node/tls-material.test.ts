@@ -109,6 +109,28 @@ test('a server has the configured versions and cipher suites, and demands certif
   assert.deepEqual([warnings, (await open({ certFile: '', keyFile: '' })).serverContext], [[], undefined]);
 });
 
+test('a server never trusts the CAs of the system with its clients', async (t) => {
+  await assert.rejects(setUp(t).open({ clientCertAuth: true }), { code: 'tls/config', message: /needs a CA/ });
+});
+
+test('a CA file shares an authority with another one that has the same CA, or a CA below it', async (t) => {
+  const { files, open } = setUp(t);
+  const root = authority(undefined, { name: 'root' });
+  const [first, second, namesake] = [authority(root), authority(root), authority(undefined, { name: 'root' })];
+  const trusting = (...all: { pem: string }[]) =>
+    open({ trustedCaFile: all.length === 0 ? '' : files.write(all.map(({ pem }) => pem).join('')) });
+  for (const [name, peers, clients, isShared] of [
+    ['the same root', [root], [namesake, root], true],
+    ['the same intermediate', [first], [first], true],
+    ['a CA below', [root], [first], true],
+    ['a CA above', [first], [root], false],
+    ['two intermediates of one root', [first], [second], false],
+    ['another key with the same name', [root], [namesake], false],
+    ['no CA for clients', [root], [], false],
+  ] as const)
+    assert.equal((await trusting(...peers)).sharesAuthorityWith(await trusting(...clients)), isShared, name);
+});
+
 test('a member uses an own certificate that is weak or outside its validity, and warns of the latter', async (t) => {
   const { files, open, warnings } = setUp(t);
   await assert.doesNotReject(open(issuer.issueFiles(files, { digest: 'sha1' })));
@@ -137,9 +159,9 @@ test('a member accepts a peer only by its alternative names, its usage and the a
 });
 
 test('changed files are read once, and the previous files stay in use while the new ones do not match', async (t) => {
-  const { files, open, warnings } = setUp(t);
+  const { files, open, warnings, trustedCaFile } = setUp(t);
   // With a revocation list, a refresh has no timeout.
-  const material = await open({ crlFile: files.write(issuer.revoke()) });
+  const material = await open({ trustedCaFile, crlFile: files.write(issuer.revoke()) });
   let changes = 0;
   const stop = material.onChange(() => changes++);
   const refreshed = async () => {

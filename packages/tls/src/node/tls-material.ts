@@ -1,23 +1,31 @@
 import { X509Certificate } from 'node:crypto';
 import type {
   ConnectionOptions,
+  DetailedPeerCertificate,
   PeerCertificate,
   SecureContext,
   SecureContextOptions,
   SecureVersion,
+  TLSSocket,
   TlsOptions,
 } from 'node:tls';
-import { type Logger, withTimeout } from '@quorate/base';
+import { addressText, type Logger, withTimeout } from '@quorate/base';
 import { nodeClock } from '@quorate/base/node';
+import type { CertificateOwner } from '../certificate-owner.ts';
+import { missingAuthority } from '../restrictions.ts';
 import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
 import { CertificateInventory, type InventoryEntry } from './certificate-inventory.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
-import { isAllowed, isValidFor, notAllowedText } from './client-certificate.ts';
+import { isAllowed, isValidFor, notAllowedText, ownerOf } from './client-certificate.ts';
+import { OpenConnections, type RemoteChain } from './open-connections.ts';
+import { ParsedCertificate } from './parsed-certificate.ts';
+import { normalizeCertificates } from './pem.ts';
 import { expiryProblem } from './pem-problems.ts';
 import { halfPairError, problemText, tlsConfigError } from './problems.ts';
 import { RevocationFile } from './revocation-file.ts';
 import { securityLevelOptions } from './security-level.ts';
 import { readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
+import { linkedCertificates } from './trust.ts';
 
 /** etcd's time limit for handshakes. */
 export const handshakeTimeoutMs = 10_000;
@@ -39,6 +47,7 @@ export class TlsMaterial {
   private activeRefresh: Promise<void> | undefined;
   private readonly listeners = new Set<() => void>();
   private readonly crl: RevocationFile | undefined;
+  private readonly connections = new OpenConnections(() => this.refresh());
 
   private constructor(logger: Logger, settings: TlsSettings, common: SecureContextOptions, initial: InitialState) {
     this.logger = logger;
@@ -70,7 +79,10 @@ export class TlsMaterial {
     const verifies = demandsCertificate(settings) || (use.dials && !settings.autoTls);
     const contents = await readTlsContents(settings, common, verifies);
     warnOfProblems(logger, contents);
-    return new TlsMaterial(logger, settings, common, { paths, verifies, filesVersion, contents });
+    const material = new TlsMaterial(logger, settings, common, { paths, verifies, filesVersion, contents });
+    // Outgoing connections do not wait for a refresh.
+    await material.refreshRevocations();
+    return material;
   }
 
   /** True if clients must send a certificate. */
@@ -109,7 +121,7 @@ export class TlsMaterial {
    * reject them, or they depend on a revoked intermediate of the CA file.
    */
   chainProblem(chain: readonly X509Certificate[]): string | undefined {
-    return this.contents.trust.problemOfClient(chain, (anchor) => this.crl?.problemOfAnchor(anchor));
+    return this.contents.trust.problemOfClient(chain, this.anchorProblem);
   }
 
   /**
@@ -117,7 +129,34 @@ export class TlsMaterial {
    * revocation list is unreadable.
    */
   revocationProblem(chain: readonly X509Certificate[]): string | undefined {
-    return this.crl?.problemOfSent(chain);
+    return this.crl?.problemOfSent(chain.map((certificate) => new ParsedCertificate(certificate)));
+  }
+
+  /** Closes the connection of an accepted client when a later revocation list has a certificate of its chain. */
+  watchClient(socket: TLSSocket, chain: readonly X509Certificate[]): void {
+    if (this.crl !== undefined) this.connections.add(socket, 'client', chain);
+  }
+
+  /** Does the same for a new connection that uses `clientOptions`. */
+  watchServer(socket: TLSSocket): void {
+    if (this.crl === undefined) return;
+    socket.once('secureConnect', () => {
+      if (!socket.destroyed)
+        this.connections.add(socket, 'server', this.chainOfServer(socket.getPeerCertificate(true)));
+    });
+  }
+
+  /** Tells whether the CA file also admits the certificates of a CA that `other` trusts. */
+  sharesAuthorityWith(other: TlsMaterial | undefined): boolean {
+    return (
+      this.demandsCertificate && other?.demandsCertificate === true && this.contents.trust.covers(other.contents.trust)
+    );
+  }
+
+  /** The owner of the certificate for outgoing connections; undefined without a certificate. */
+  get dialingOwner(): CertificateOwner | undefined {
+    const file = this.contents.certificates.at(-1);
+    return file && ownerOf(new X509Certificate(normalizeCertificates(file.content)));
   }
 
   /** Returns the certificates and authorities that were read last. */
@@ -156,8 +195,32 @@ export class TlsMaterial {
     return this.activeRefresh;
   }
 
+  /** No handshake sees a new list before the connections that the list revokes are closed. */
+  private async refreshRevocations(): Promise<void> {
+    await this.crl?.refresh(() =>
+      this.connections.close(
+        (chain) => this.revocationOf(chain),
+        ({ remoteAddress = '', remotePort }, error) => {
+          const fields = { 'remote-addr': addressText(remoteAddress, remotePort), error };
+          this.logger.warn('closed a connection with a revoked certificate', fields);
+        },
+      ),
+    );
+  }
+
+  /** Only a revocation counts. An open connection outlasts its CA, so that a replacement of the CA fails no request. */
+  private revocationOf({ role, certificates }: RemoteChain): string | undefined {
+    const { trust } = this.contents;
+    const ofSent = this.crl?.problemOfSent(certificates);
+    if (ofSent !== undefined || !trust.anchors?.some(this.anchorProblem)) return ofSent;
+    const sent = certificates.map(({ raw }) => raw);
+    return trust.problemOf(role, sent) === undefined ? trust.problemOf(role, sent, this.anchorProblem) : undefined;
+  }
+
+  private readonly anchorProblem = (anchor: ParsedCertificate) => this.crl?.problemOfAnchor(anchor);
+
   private async reloadIfChanged(): Promise<void> {
-    await this.crl?.refresh();
+    await this.refreshRevocations();
     const filesVersion = await versionOfFiles(this.paths);
     if (filesVersion === this.filesVersion) return;
     this.filesVersion = filesVersion;
@@ -177,15 +240,25 @@ export class TlsMaterial {
   }
 
   /**
-   * Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names apply,
-   * too.
+   * Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names and
+   * the revocation list apply, too.
    */
   private problemOfServer(host: string, sent: PeerCertificate): Error | undefined {
-    const problem = this.contents.trust.problemOfServer(sent);
+    const problem = this.contents.trust.problemOfServer(sent, this.anchorProblem);
     if (problem !== undefined) return problem;
     const certificate = new X509Certificate(sent.raw);
     if (!isValidFor(certificate, host)) return new Error(`x509: certificate is not valid for ${host}`);
-    return isAllowed(this.settings, certificate) ? undefined : new Error(notAllowedText);
+    if (!isAllowed(this.settings, certificate)) return new Error(notAllowedText);
+    const revocation = this.crl && this.revocationProblem(this.chainOfServer(sent));
+    return revocation === undefined ? undefined : new Error(revocation);
+  }
+
+  /** Node.js appends the issuers from the CA file, to which only `anchorProblem` applies. */
+  private chainOfServer(sent: PeerCertificate): X509Certificate[] {
+    const { anchors = [] } = this.contents.trust;
+    return linkedCertificates(sent as DetailedPeerCertificate)
+      .filter((raw, i) => i === 0 || !anchors.some((anchor) => anchor.raw.equals(raw)))
+      .map((raw) => new X509Certificate(raw));
   }
 }
 
@@ -205,8 +278,8 @@ interface InitialState {
   readonly filesVersion: string;
 }
 
-function demandsCertificate({ clientCertAuth, trustedCaFile }: TlsSettings): boolean {
-  return clientCertAuth || trustedCaFile !== '';
+function demandsCertificate({ trustedCaFile }: TlsSettings): boolean {
+  return trustedCaFile !== '';
 }
 
 function pathsOf({ certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile }: TlsPaths): string[] {
@@ -233,6 +306,8 @@ function checkConflicts(settings: TlsSettings): void {
       `AllowedCNs and AllowedHostnames are mutually exclusive (cns=${list(allowedCommonNames)}, hostnames=${list(allowedHostnames)})`,
     );
   }
+  const withoutAuthority = missingAuthority(settings, (key) => key);
+  if (withoutAuthority !== undefined) throw tlsConfigError(withoutAuthority);
 }
 
 /** @throws CodedError tls/config for a suite that etcd does not know */

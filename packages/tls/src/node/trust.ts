@@ -24,7 +24,8 @@ type Authorities = string | Buffer | readonly (string | Buffer)[];
  */
 export class Trust {
   private readonly blocks: readonly Block[] | undefined;
-  private readonly anchors: readonly ParsedCertificate[] | undefined;
+  /** The trusted certificates; undefined for those of Node.js. */
+  readonly anchors: readonly ParsedCertificate[] | undefined;
 
   /** @param authorities the trusted certificates in PEM. The default is the authorities of Node.js. */
   constructor(authorities?: Authorities) {
@@ -44,18 +45,27 @@ export class Trust {
     return { ca, allowPartialTrustChain: true };
   }
 
+  /** Tells whether an authority of `other` is one of these authorities, or is signed by one of them. */
+  covers(other: Trust): boolean {
+    const isBelow = (inner: ParsedCertificate, own: ParsedCertificate) =>
+      (inner.subject.equals(own.subject) && inner.x509.publicKey.equals(own.x509.publicKey)) ||
+      (inner.issuer.equals(own.subject) && inner.x509.verify(own.x509.publicKey));
+    return (other.anchors ?? []).some((inner) => this.anchors?.some((own) => isBelow(inner, own)));
+  }
+
   /** Returns the reason to reject a client whose handshake has succeeded. `sent` begins with its own certificate. */
   problemOfClient(sent: readonly X509Certificate[], anchorProblem?: AnchorProblem): string | undefined {
     return this.problemOf('client', sent, anchorProblem);
   }
 
   /** Returns the reason to reject the chain of a server, which Node.js has passed to `checkServerIdentity`. */
-  problemOfServer(certificate: PeerCertificate): Error | undefined {
-    const problem = this.problemOf('server', linkedCertificates(certificate as DetailedPeerCertificate));
+  problemOfServer(certificate: PeerCertificate, anchorProblem?: AnchorProblem): Error | undefined {
+    const problem = this.problemOf('server', linkedCertificates(certificate as DetailedPeerCertificate), anchorProblem);
     return problem === undefined ? undefined : Object.assign(new Error(problem), { code: 'CERT_REJECTED' });
   }
 
-  private problemOf(
+  /** Returns the reason to reject the certificates that the owner of the first one has sent. */
+  problemOf(
     role: Role,
     certificates: readonly (Buffer | X509Certificate)[],
     anchorProblem?: AnchorProblem,
