@@ -281,8 +281,25 @@ const legacyCases: readonly FlagCase[] = [
   { env: { ETCD_DISCOVERY: '1', ETCD_HEARTBEAT_INTERVAL: '0' }, difference: refused },
 ];
 
+const restricting = {
+  pattern: /(?:cannot|would not) restrict access|needs a CA/,
+  reason: 'Quorate does not start if it would ignore a setting that restricts access',
+};
+const secureMember = [...member, '--listen-client-urls=https://127.0.0.1:%CLIENT', '--auto-tls'];
+const memberFile = [...fileLines, 'name: a'].join('\n');
+
+const restrictionCases: readonly FlagCase[] = [
+  { args: [...member, '--client-cert-auth'] },
+  { args: [...member, '--peer-cert-allowed-cn=a'] },
+  { args: [...secureMember, '--client-cert-auth'] },
+  { args: member, env: { ETCD_PEER_CERT_AUTH: 'true' } },
+  { args: ['--client-cert-auth'], file: memberFile },
+  { file: `${memberFile}\nclient-cert-auth: true` },
+].map((flagCase) => ({ ...flagCase, serves: true, difference: restricting }));
+
 export const flagCases: readonly FlagCase[] = [
   ...legacyCases,
+  ...restrictionCases,
   ...invalidArgs.map((text) => ({ args: words(text) })),
   ...invalidEnvironments.map((env) => ({ env })),
   ...invalidFiles.map((file) => ({ file })),

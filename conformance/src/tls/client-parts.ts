@@ -35,8 +35,6 @@ export interface ClientPart {
   readonly name: string;
   /** Skips the part with etcd 3.4, which does not support the flags. */
   readonly needs37?: true;
-  /** A file with the CAs that the servers use as the system's CAs. */
-  readonly systemAuthorities?: string;
   /** Skips the comparison of the logs, because etcd does not log these rejections. */
   readonly logsNothing?: true;
   readonly args: readonly string[];
@@ -59,7 +57,6 @@ export async function makeClientParts(fixture: TlsFixture): Promise<ClientPart[]
     serverCertificateOnly(fixture),
     await serverOfAnotherHost(fixture),
     await caFileOnly(fixture),
-    await systemCasOnly(fixture),
     await revoked(fixture),
     await allowedHostname(fixture),
     ...versionsAndSuites(fixture),
@@ -114,20 +111,6 @@ async function caFileOnly(fixture: TlsFixture): Promise<ClientPart> {
       { name: 'client with a certificate of another CA', works: false, flags: withCertificate(fixture, foreign) },
       { name: 'client with an expired certificate', works: false, flags: withCertificate(fixture, expired) },
       { name: 'client with a server certificate', works: false, flags: withCertificate(fixture, serverUse) },
-    ],
-  };
-}
-
-async function systemCasOnly(fixture: TlsFixture): Promise<ClientPart> {
-  const foreign = await fixture.other.issue('system-unknown');
-  return {
-    name: 'client certificates of the CAs of the system',
-    systemAuthorities: fixture.authority.file,
-    args: [...serverArgs(fixture), '--client-cert-auth'],
-    cases: [
-      { name: 'client with a certificate', works: true, flags: withCertificate(fixture) },
-      { name: 'client without a certificate', works: false, flags: [caFlag(fixture)] },
-      { name: 'client with a certificate of another CA', works: false, flags: withCertificate(fixture, foreign) },
     ],
   };
 }

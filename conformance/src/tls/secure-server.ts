@@ -17,18 +17,12 @@ const COMMAND_TIMEOUT = '2s';
 export const READY_LINE = /serving client traffic securely/;
 
 /** Starts a server with a TLS client port and waits until it serves. */
-export async function launchSecure(
-  kind: ServerKind,
-  folder: string,
-  args: readonly string[],
-  systemAuthorities?: string,
-): Promise<RunningServer> {
+export async function launchSecure(kind: ServerKind, folder: string, args: readonly string[]): Promise<RunningServer> {
   const server = spawnServer(
     await prepareServer(kind, {
       dataDir: mkdtempSync(join(folder, `${kind}-`)),
       clientScheme: 'https',
       extraArgs: [...(kind === 'etcd34' ? ['--logger=zap'] : []), ...args],
-      env: systemAuthorities === undefined ? {} : { SSL_CERT_FILE: systemAuthorities },
     }),
   );
   await server.child.waitForLog(READY_LINE);

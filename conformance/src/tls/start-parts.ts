@@ -53,6 +53,7 @@ async function rejectedStarts(fixture: TlsFixture): Promise<Start[]> {
     '--initial-cluster=node1=https://127.0.0.1:{peer}',
   ];
   const pair = [`--peer-cert-file=${server.cert}`, `--peer-key-file=${server.key}`];
+  const peerCa = `--peer-trusted-ca-file=${authority.file}`;
   return [
     { name: 'https clients without a certificate', args: clients },
     { name: 'https peers without a certificate', args: peers },
@@ -70,7 +71,7 @@ async function rejectedStarts(fixture: TlsFixture): Promise<Start[]> {
     { name: 'a missing peer CA file', args: [...peers, ...pair, `--peer-trusted-ca-file=${folder}/none`] },
     {
       name: 'both lists of allowed names',
-      args: [...peers, ...pair, '--peer-cert-allowed-cn=a,b', '--peer-cert-allowed-hostname=c,d'],
+      args: [...peers, ...pair, peerCa, '--peer-cert-allowed-cn=a,b', '--peer-cert-allowed-hostname=c,d'],
     },
     { name: 'an unknown cipher suite', args: ['--cipher-suites=TLS_AES_128_GCM_SHA256,nonsense'] },
     { name: 'an invalid minimum version', args: ['--tls-min-version=TLS1.1'] },

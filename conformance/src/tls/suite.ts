@@ -49,7 +49,7 @@ async function runClientPart(name: string, part: ClientPart, folder: string, run
   const servers: RunningServer[] = [];
   try {
     for (const kind of [reference, options.serverUnderTest]) {
-      servers.push(await launchSecure(kind, folder, part.args, part.systemAuthorities));
+      servers.push(await launchSecure(kind, folder, part.args));
     }
     const [referenceServer, serverUnderTest] = servers as [RunningServer, RunningServer];
     // The cases run concurrently, because each rejected client retries until its timeout.

@@ -146,3 +146,11 @@ test('a map with a mistake is rejected, and never becomes another limit', () => 
   ];
   for (const [line, message] of cases) assert.throws(() => limitsOf(line), { message }, line);
 });
+
+test('a file is refused if a repeated key or a second document hides a restriction of access', () => {
+  const section = 'client-transport-security:\n  client-cert-auth: true\n';
+  assert.match(refusalOf(`${section}client-transport-security:\n  cert-file: c\n`), /since line 3 repeats the key/);
+  assert.match(refusalOf(`${section}  client-cert-auth: false\n`), /^client-cert-auth would not restrict access/);
+  assert.match(refusalOf(`name: a\n---\n${section}`), /only the first document .* "---" in line 2/);
+  assert.deepEqual(valuesOf(section + section), { 'client-cert-auth': 'true' });
+});

@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import { encodingOf, reasonOf } from '@quorate/base';
-import { type FileSource, type SettingNote, UsageError } from 'quorate/config';
+import { isDeepStrictEqual } from 'node:util';
+import { attempt, encodingOf, reasonOf } from '@quorate/base';
+import { type FileSource, isRestrictingKey, refuseMisplaced, type SettingNote, UsageError } from 'quorate/config';
 import {
   type Document,
   isCollection,
@@ -116,13 +117,15 @@ function parseConfiguration(file: FileText, lineCounter: LineCounter): Configura
   const [problem] = document.errors;
   if (problem) refuseSyntax(file, problem);
   refuseMisreadText(file, document);
+  const tree = treeOf(document);
   const notes = repeatedKeys(file, document);
+  for (const other of others) refuseLaterRestrictions(file, other);
   const next = others.find(({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null));
   if (next !== undefined) {
     const fields = { line: file.lineAt(next.range[0]) };
     notes.push({ level: 'warn', message: 'configuration file: only the first document counts', fields });
   }
-  return { tree: treeOf(document), source: sourceOf(file, document), notes };
+  return { tree, source: sourceOf(file, document), notes };
 }
 
 function refuseSyntax({ text, lineAt, hasInvalidUtf8 }: FileText, { message, code, pos }: YAMLError): never {
@@ -156,20 +159,29 @@ function repeatedKeys({ lineAt }: FileText, document: Document.Parsed): SettingN
   const notes: SettingNote[] = [];
   visit(document, {
     Map(_, { items }) {
-      const seen = new Set<string>();
-      for (const { key } of items) {
+      const seen = new Map<string, unknown>();
+      for (const { key, value } of items) {
         if (!isScalar(key)) continue;
         const name = String(key.value);
         const line = key.range ? lineAt(key.range[0]) : undefined;
         if (seen.has(name)) {
+          const [earlier, later] = [seen.get(name), value].map((node) => (isNode(node) ? node.toJS(document) : node));
+          if (!isDeepStrictEqual(earlier, later) && isRestrictingKey([name], earlier))
+            refuseMisplaced(name, `line ${line} repeats the key`, 'write the key only once');
           const message = 'configuration file: of a key that is given twice the last one counts';
           notes.push({ level: 'warn', message, fields: { key: name, line } });
         }
-        seen.add(name);
+        seen.set(name, value);
       }
     },
   });
   return notes;
+}
+
+function refuseLaterRestrictions({ lineAt }: FileText, document: Document.Parsed): void {
+  const remedy = `remove the "---" in line ${lineAt(document.range[0])}`;
+  for (const [key, value] of Object.entries(attempt(() => document.toJS()) ?? {}))
+    if (isRestrictingKey([key], value)) refuseMisplaced(key, 'only the first document of the file counts', remedy);
 }
 
 /** @throws UsageError for example if an alias has no anchor */

@@ -18,7 +18,7 @@ test('a member does not start if its configuration file would replace the settin
     start('initial-auth: true', [], { ETCD_INITIAL_ROOT_PASSWORD_FILE: 'password' }),
   ]);
   for (const { exit, stderr } of results) {
-    assert.match(stderr, /initial-\S+ must be in the configuration file/);
+    assert.match(stderr, /would not restrict access, since the configuration file replaces .* set initial-\S+ in/);
     assert.equal(exit, 1);
   }
 });

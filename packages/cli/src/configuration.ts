@@ -11,6 +11,7 @@ import {
   type RawSettings,
   raiseRaftTimeouts,
   readLogConfig,
+  refuseReplacedRestrictions,
   replacedByFile,
   type SettingNote,
   settingsFromFile,
@@ -53,7 +54,7 @@ export async function readConfiguration(
     }
     const file = given.values.get('config-file') || program.env.ETCD_CONFIG_FILE || '';
     const settings = file === '' ? fromEnvironment(given, program, reporter) : await fromFile(given, file, program);
-    if (file !== '') checkInitialAuth(given, program.env, settings);
+    if (file !== '') refuseReplacedRestrictions(given, program.env, settings);
     if (program.stderr.isTTY === true) {
       tellPerson(program, ...ignoredSettings(given, program.env, settings).map((text) => `Warning: ${text}`));
     }
@@ -143,22 +144,6 @@ async function fromFile(given: RawSettings, file: string, program: Program): Pro
     if (value !== undefined) settings.values.set(flag, value);
   }
   return settings;
-}
-
-/** A warning would come too late for these settings, because they act only at the first start. @throws UsageError */
-function checkInitialAuth(given: RawSettings, env: Program['env'], ofFile: RawSettings): void {
-  const variables = {
-    'initial-auth': env.ETCD_INITIAL_AUTH,
-    'initial-root-password-file': env.ETCD_INITIAL_ROOT_PASSWORD_FILE,
-  };
-  for (const [name, variable] of Object.entries(variables)) {
-    if ((given.values.get(name) || variable) && !ofFile.values.has(name))
-      throw new UsageError(
-        `${name} must be in the configuration file, which replaces flags and variables`,
-        1,
-        'verify',
-      );
-  }
 }
 
 function openLogger(settings: RawSettings, program: Program): ProgramLogger {

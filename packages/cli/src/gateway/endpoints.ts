@@ -16,6 +16,10 @@ export function splitAddress(address: string): { readonly host: string; readonly
 
 /** Returns the servers of the SRV records, or else those of the flags. @throws GatewayError, DiscoveryError */
 export async function findEndpoints(logger: Logger, config: GatewayConfig): Promise<readonly Endpoint[]> {
+  if (config.trustedCaFile !== '' && (config.discoveryDomain === '' || config.acceptsInsecure)) {
+    const problem = '--trusted-ca-file needs --discovery-srv without --insecure-discovery, and verifies only servers';
+    throw new GatewayError('gateway/trust', `${problem}: to verify clients, set it on the members`);
+  }
   const found = await discoverServers(logger, config);
   if (found.length > 0) return found;
   const endpoints = config.endpoints.map((given) => {

@@ -113,3 +113,10 @@ test('a gateway that would forward to itself is rejected', async () => {
   );
   await refuseSelfForwarding('127.0.0.1:5', [at(6)]);
 });
+
+test('the gateway refuses a CA file that would verify nothing', async () => {
+  for (const flags of [[], ['--discovery-srv=localhost', '--insecure-discovery']])
+    await assert.rejects(findEndpoints(silentLogger, read('--trusted-ca-file=ca', ...flags)), {
+      code: 'gateway/trust',
+    });
+});

@@ -31,6 +31,8 @@ for (const [flags, problem] of [
   [['--auto-tls', '--self-signed-cert-validity=0'], /^selfSignedCertValidity is invalid/],
   [['--experimental-leasing-prefix=x'], /^--experimental-leasing-prefix is refused: etcd caches leased keys/],
   [['--experimental-enable-grpc-logging'], /^--experimental-enable-grpc-logging is refused: .*passwords/],
+  [['--trusted-ca-file=ca'], /^--trusted-ca-file cannot restrict access without TLS: set --cert-file/],
+  [['--cert-file=c', '--client-crl-file=crl'], /^--client-crl-file needs a CA .*: set --trusted-ca-file$/],
   [['--resolver-ttl=5'], /^invalid resolver-prefix/],
 ] as const) {
   test(`${flags.join(' ')} is rejected with the reason`, () => {

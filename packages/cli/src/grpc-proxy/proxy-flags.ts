@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { CodedError } from '@quorate/base';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
-import { noTls, type TlsSettings } from '@quorate/tls';
+import { missingAuthority, noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
 import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
 
@@ -100,6 +100,7 @@ export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readon
   refuseUnsupported(values);
   const config = configOf(values);
   refuseInvalid(config);
+  refuseIgnoredRestrictions(config.clientTls);
   return { ...config, warning: read.warning };
 }
 
@@ -179,6 +180,15 @@ function clientTlsOf(values: FlagValues): TlsSettings {
     minVersion: values.text('tls-min-version') as TlsSettings['minVersion'],
     maxVersion: values.text('tls-max-version') as TlsSettings['maxVersion'],
   };
+}
+
+function refuseIgnoredRestrictions(tls: TlsSettings): void {
+  const problem = missingAuthority(tls, (key) => (key === 'crlFile' ? '--client-crl-file' : '--trusted-ca-file'));
+  if (problem !== undefined) throw new ProxyUsageError(problem);
+  if (tls.trustedCaFile === '' || tls.certFile !== '' || tls.autoTls) return;
+  throw new ProxyUsageError(
+    '--trusted-ca-file cannot restrict access without TLS: set --cert-file and --key-file. To verify the servers, use --cacert',
+  );
 }
 
 function refuseInvalid(config: ProxyConfig): void {

@@ -67,14 +67,14 @@ test('an unknown key in a configuration file gets a warning with the nearest kno
   const cases: [key: string, value: unknown, hint: string | undefined][] = [
     ['hearbeat-interval', 200, 'did you mean heartbeat-interval?'],
     ['quota_backend_bytes', 1, 'use quota-backend-bytes instead'],
-    ['client-cert-auth', true, 'use client-cert-auth below client-transport-security instead'],
+    ['cert-file', 'x', 'use cert-file below client-transport-security instead'],
     ['experimental-set-member-localaddr', true, 'use feature-gates: SetMemberLocalAddr=true instead'],
     ['experimental-max-wals', 1, 'use max-wals instead'],
-    ['client-crl-file', 'x', 'use crlfile below clienttlsinfo instead'],
+    ['client-crl-file', '', 'use crlfile below clienttlsinfo instead'],
     ['raft-read-timeout', '5s', '--raft-read-timeout can only be set on the command line'],
     ['zzz', 1, undefined],
   ];
-  const tree = { ...Object.fromEntries(cases), 'peer-transport-security': { certfile: 'x' }, '//': 'a comment' };
+  const tree = { ...Object.fromEntries(cases), 'peer-transport-security': { certfile: '' }, '//': 'a comment' };
   const { notes, values } = settingsFromFile(tree, { at: () => ({ line: 3 }) });
   assert.equal(values.size, 0);
   const warnings = notes.map(({ fields }) => [fields?.key, fields?.line, fields?.hint]);

@@ -9,6 +9,7 @@ import {
   readFileValue,
 } from './file-values.ts';
 import { type Flag, fileOnlySettings, flags } from './flag-table.ts';
+import { isRestrictingKey, refuseMisplaced } from './misplaced-restrictions.ts';
 import { fileKeyHint } from './name-hints.ts';
 import { emptySettings, invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { checkValue } from './values.ts';
@@ -44,7 +45,7 @@ type Hint = { readonly hint: string };
 
 /**
  * Converts a parsed YAML or JSON file to settings. The case of keys is ignored. An unknown key has no effect and causes
- * a warning.
+ * a warning, or an error if it is meant to restrict access.
  * @throws UsageError on a wrong type or value
  */
 export function settingsFromFile(tree: unknown, source: FileSource = { at: () => undefined }): RawSettings {
@@ -78,7 +79,7 @@ export function settingsFromFile(tree: unknown, source: FileSource = { at: () =>
     settings.values.set(flag.name, checked);
     settings.sources.set(flag.name, 'file');
   }
-  warnOfUnknownKeys(settings, root, [], source);
+  checkUnknownKeys(settings, root, [], source);
   return settings;
 }
 
@@ -149,16 +150,25 @@ function textOf(flag: Flag, found: FoundValue, source: FileSource): string {
 /** JSON files often use the key `//` for comments, and YAML files keep reusable values under `x-` keys. */
 const isComment = (key: string): boolean => /^(?:\/\/|x-)/.test(key);
 
-function warnOfUnknownKeys(settings: RawSettings, tree: FileMap, parents: readonly string[], source: FileSource): void {
+function checkUnknownKeys(settings: RawSettings, tree: FileMap, parents: readonly string[], source: FileSource): void {
   for (const [key, value] of Object.entries(tree)) {
+    if (isComment(key)) continue;
     const path = [...parents, key];
     const name = path.join('.').toLowerCase();
-    if ((fileKeys.has(name) && !key.includes('.')) || isComment(key)) continue;
+    const refuseIfRestricting = (cause: string, remedy: string) => {
+      if (isRestrictingKey(path, value)) refuseMisplaced(`${linePrefix(source, path)}${path.join('.')}`, cause, remedy);
+    };
+    const used = findValue(tree, key.toLowerCase())?.path[0] ?? key;
+    if (used !== key) refuseIfRestricting(`the key ${used} replaces it`, 'keep only one of them');
+    if (fileKeys.has(name) && !key.includes('.')) continue;
     if (groups.has(name)) {
-      if (isMap(value)) warnOfUnknownKeys(settings, value, path, source);
+      if (isMap(value)) checkUnknownKeys(settings, value, path, source);
       continue;
     }
     const hint = fileKeyHint(name);
+    // Files for etcd 3.3 have the old name beside the new one.
+    if (key !== 'ca-file' || value !== tree['trusted-ca-file'])
+      refuseIfRestricting('the configuration file has no such key', hint ?? 'correct the key, or remove it');
     const line = source.at(path)?.line;
     settings.notes.push({
       level: 'warn',

@@ -1,4 +1,5 @@
 import { type Flag, flags } from './flag-table.ts';
+import { refuseMisplaced, seemsToRestrict } from './misplaced-restrictions.ts';
 import { variableHint } from './name-hints.ts';
 import { invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { shownValue, shownVariable } from './secrets.ts';
@@ -100,7 +101,7 @@ function withoutQuotes({ notes }: RawSettings, flag: Flag, given: string, exists
 
 /**
  * Checks the variables that were not applied. If a flag overrides a variable, even an empty one, that is an error.
- * Others get a warning.
+ * So is an unknown variable that is meant to restrict access. Others get a warning.
  */
 function checkOtherVariables(settings: RawSettings, environment: Environment, used: ReadonlySet<string>): void {
   const given = settableFlags.filter((flag) => settings.sources.get(flag.name) === 'flag');
@@ -114,6 +115,7 @@ function checkOtherVariables(settings: RawSettings, environment: Environment, us
       };
       throw new UsageError(conflictMessage, 1, 'fatal', { 'environment-variable': name }, explanation);
     }
+    refuseUnknownRestriction(name, value);
     const hint = variableHint(name);
     settings.notes.push({
       level: 'warn',
@@ -124,4 +126,11 @@ function checkOtherVariables(settings: RawSettings, environment: Environment, us
       },
     });
   }
+}
+
+/** @throws UsageError if the name is not that of a variable, and the value is meant to restrict access */
+export function refuseUnknownRestriction(name: string, value: string | undefined): void {
+  if (!name.startsWith('ETCD_') || flags.some((flag) => environmentName(flag) === name)) return;
+  if (seemsToRestrict(name.slice('ETCD_'.length), value))
+    refuseMisplaced(name, 'a member has no such variable', variableHint(name) ?? 'correct the name, or unset it');
 }

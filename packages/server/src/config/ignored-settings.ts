@@ -1,7 +1,10 @@
 import { listed, printable } from '@quorate/text-formats';
-import { type Environment, environmentName } from './environment.ts';
+import { type Environment, environmentName, refuseUnknownRestriction } from './environment.ts';
 import { type Flag, flags } from './flag-table.ts';
+import { refuseMisplaced, restrictingFlags } from './misplaced-restrictions.ts';
+import { describeFileKey } from './name-hints.ts';
 import type { RawSettings } from './parse.ts';
+import { checkValue } from './values.ts';
 
 /** People write these flags of etcd 2 for the flag beside them. */
 const intendedFlags: ReadonlyMap<string, string> = new Map([
@@ -35,6 +38,23 @@ export function replacedByFile(given: RawSettings, environment: Environment, use
   const forces = names.some((name) => name === '--force-new-cluster' || name === 'ETCD_FORCE_NEW_CLUSTER');
   const advice = forces ? 'To continue from this member, run "quorate recover".' : `Move ${object} into the file.`;
   return [`${listed(names)} ${verb} no effect beside a configuration file. ${advice}`];
+}
+
+/** @throws UsageError if a flag or a variable restricts access, and the configuration file lacks that value */
+export function refuseReplacedRestrictions(given: RawSettings, environment: Environment, used: RawSettings): void {
+  for (const flag of restrictingFlags) {
+    const variable = environmentName(flag);
+    const texts = { [`--${flag.name}`]: given.values.get(flag.name), [variable]: environment[variable] };
+    for (const [setting, text] of Object.entries(texts)) {
+      if (!text) continue;
+      const checked = checkValue(flag, text);
+      const value = 'value' in checked ? checked.value : text;
+      if ([flag.default, '*', used.values.get(flag.name)].includes(value)) continue;
+      const remedy = `remove it, and set ${describeFileKey(flag.fileKey)} in the file`;
+      refuseMisplaced(setting, 'the configuration file replaces flags and variables', remedy);
+    }
+  }
+  for (const [name, value] of Object.entries(environment)) refuseUnknownRestriction(name, value);
 }
 
 function whyWithoutEffect(flag: Flag, settings: RawSettings): string | undefined {

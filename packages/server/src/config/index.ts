@@ -6,8 +6,9 @@ export { type FileSource, settingsFromFile } from './config-file.ts';
 export { deprecationWarnings, raiseRaftTimeouts } from './deprecated.ts';
 export { addEnvironment, type Environment } from './environment.ts';
 export { helpText, overviewText, topicText, usageText } from './help.ts';
-export { ignoredSettings, replacedByFile } from './ignored-settings.ts';
+export { ignoredSettings, refuseReplacedRestrictions, replacedByFile } from './ignored-settings.ts';
 export { readLogConfig } from './log-config.ts';
+export { isRestrictingKey, refuseMisplaced } from './misplaced-restrictions.ts';
 export { nearestName } from './name-hints.ts';
 export {
   type Explanation,

@@ -76,7 +76,9 @@ export function fileKeyHint(path: string): string | undefined {
   const group = given.slice(0, given.lastIndexOf('.') + 1);
   const key = given.slice(group.length);
   const successor = successorOf(key);
-  const flag = byName.get(successor?.name ?? key);
+  const name = successor?.name ?? key;
+  // The sections for clients and for peers have the same keys.
+  const flag = (group.startsWith('peer') ? byName.get(`peer-${name}`) : undefined) ?? byName.get(name);
   if (flag?.fileKey === '') return `--${flag.name} can only be set on the command line`;
   if (flag !== undefined) {
     return `use ${describeFileKey(flag.fileKey)}${successor?.value === undefined ? '' : `: ${successor.value}`} instead`;
@@ -86,7 +88,7 @@ export function fileKeyHint(path: string): string | undefined {
   return nearest ? `did you mean ${describeFileKey(nearest)}?` : undefined;
 }
 
-function describeFileKey(fileKey: string): string {
+export function describeFileKey(fileKey: string): string {
   const end = fileKey.lastIndexOf('.');
   return end < 0 ? fileKey : `${fileKey.slice(end + 1)} below ${fileKey.slice(0, end)}`;
 }

@@ -137,7 +137,10 @@ test('each setting of TLS needs a secure URL, except the authority for connectio
   for (const clientTls of [{ certFile: 'a' }, { keyFile: 'a' }, { clientCertAuth: true }, { autoTls: true }])
     await assert.rejects(startQuorate({ inMemory: true, clientUrls, clientTls }), { code: 'embed/option' });
   const peerTls = { trustedCaFile: '/no/such' };
-  await assert.rejects(startQuorate({ inMemory: true, peerUrls: clientUrls, peerTls }), { code: 'tls/config' });
+  const options = { inMemory: true, peerUrls: clientUrls, peerTls };
+  await assert.rejects(startQuorate(options), { code: 'embed/option' });
+  const flags = { 'initial-cluster': `default=${clientUrls},other=https://127.0.0.1:1` };
+  await assert.rejects(startQuorate({ ...options, flags }), { code: 'tls/config' });
   await (await startQuorate({ inMemory: true, peerTls: files })).stop();
 });
 

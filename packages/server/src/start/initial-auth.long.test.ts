@@ -110,8 +110,7 @@ test('a start that fails leaves the cluster new, and a restart does not undo `au
 
 test('a start fails if root could not log in, and the corrected start still finds a new cluster', async (t) => {
   const { start, passwordFile } = await setUp(t, 1);
-  for (const certificates of [false, true])
-    await assert.rejects(start(0, { 'initial-auth': true, 'client-cert-auth': certificates }), /root could not log in/);
+  await assert.rejects(start(0, { 'initial-auth': true }), /root could not log in/);
   const member = await start(0, passwordFile('secret'));
   assert.deepEqual([await member.get(), await member.get(await member.logIn('secret'))], [anonymous, 'ok']);
 });

@@ -181,9 +181,9 @@ test('certificates have no effect on plain URLs, which a warning reports', async
 test('generated certificates are in the data directory, and configured certificates take precedence', async () => {
   const data = join(files.path, 'data');
   const { logger, logged } = recording();
-  const clients = await openClients([`--data-dir=${data}`, '--auto-tls', '--client-cert-auth'], logger);
+  const clients = await openClients([`--data-dir=${data}`, '--auto-tls', `--trusted-ca-file=${certFile}`], logger);
   assert.equal(clients?.settings.certFile, join(data, 'fixtures', 'client', 'cert.pem'));
-  assert.equal(clients?.demandsCertificate, false);
+  assert.equal(clients?.demandsCertificate, true);
   const peers = await openPeers([`--data-dir=${data}`, '--peer-auto-tls']);
   assert.equal(peers?.clientOptions.rejectUnauthorized, false);
   assert.ok(existsSync(join(data, 'fixtures', 'peer', 'key.pem')));

@@ -12,6 +12,7 @@ import { makeTokenProvider } from '../auth/node/make-token-provider.ts';
 import { Passwords } from '../auth/passwords.ts';
 import { hasAnyPort } from '../config/any-port.ts';
 import type { MemberConfig } from '../config/config.ts';
+import { ignoredRestriction } from '../config/ignored-restrictions.ts';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { TracingConfig } from '../config/tracing-config.ts';
@@ -50,6 +51,8 @@ export type { RunningMember, StartOptions, StopOptions };
 
 /** Starts a member in this process. Resolves when the member serves clients. @throws CodedError, UsageError */
 export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
+  const ignored = ignoredRestriction(given);
+  if (ignored !== undefined) throw new CodedError('tls/config', ignored);
   const config = withContainerLimit(given);
   const disk = options.disk ?? (await openDisk(config));
   const nextLimitBytes = async () => Math.min(await currentContainerLimitBytes(), given.memoryLimitBytes ?? Infinity);
@@ -265,8 +268,7 @@ async function openMember(
 ): Promise<Member> {
   const random = new NodeRandom();
   const { initialAuth, clientTls, listenClientUrls } = config;
-  const acceptsCertificates =
-    clientTls.clientCertAuth && clientTls.trustedCaFile !== '' && listenClientUrls.some(isSecure);
+  const acceptsCertificates = clientTls.clientCertAuth && listenClientUrls.some(isSecure);
   return openPilotedMember(
     {
       ...platform,

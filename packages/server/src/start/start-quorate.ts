@@ -5,6 +5,7 @@ import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
 import { type MemberConfig, makeConfig } from '../config/config.ts';
 import { flags } from '../config/flag-table.ts';
+import { flagNameOf, ignoredRestriction } from '../config/ignored-restrictions.ts';
 import { flagHint } from '../config/name-hints.ts';
 import { emptySettings, type RawSettings } from '../config/parse.ts';
 import { checkValue } from '../config/values.ts';
@@ -167,4 +168,9 @@ function refuseUnusedTls(config: MemberConfig, { clientTls, peerTls }: CheckedOp
     const problem = `${option} has no effect, since none of ${list} begins with https`;
     throw new CodedError('embed/option', `${problem}: use ${urls[0]?.href.replace(/^(http|unix):/, '$1s:')}`);
   }
+  const options = { clientTls, peerTls };
+  const ignored = ignoredRestriction(config, (port, key) =>
+    Object.keys(options[port] ?? {}).length > 0 ? `${port}.${key}` : flagNameOf(port, key),
+  );
+  if (ignored !== undefined) throw new CodedError('embed/option', ignored);
 }

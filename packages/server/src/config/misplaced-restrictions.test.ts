@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { settingsFromFile } from './config-file.ts';
+import { addEnvironment, type Environment } from './environment.ts';
+import { refuseReplacedRestrictions } from './ignored-settings.ts';
+import { emptySettings, parseArguments } from './parse.ts';
+
+const [client, peer] = ['client-transport-security', 'peer-transport-security'];
+
+test('a configuration file is refused if a key that restricts access has the wrong name or place', () => {
+  for (const [file, message] of [
+    [{ 'client-cert-auth': true }, /^line 3: client-cert-auth would not .*: use client-cert-auth below client-tr/],
+    [{ 'peer-trusted-ca-file': 'ca' }, /use trusted-ca-file below peer-transport-security/],
+    [{ 'client-crl-file': 'crl' }, /use crlfile below clienttlsinfo/],
+    [{ 'host-whitelists': ['a'] }, /did you mean host-whitelist/],
+    [{ [`${client}.client-cert-auth`]: true }, /has no such key/],
+    [{ [client]: { 'clent-crt-auth': true } }, /did you mean client-cert-auth below/],
+    [{ [peer]: { 'ca-file': 'ca' } }, /use trusted-ca-file below peer-transport-security/],
+    [{ ClientTLSInfo: { ClientCertAuth: true } }, /ClientTLSInfo.ClientCertAuth would not/],
+    [{ 'client-transport-securty': { 'cert-file': 'c' } }, /securty would not/],
+    [{ tls: { 'trusted-ca-file': 'ca' } }, /tls would not/],
+    [{ ClientTLSInfo: { CRLFile: 'crl' }, clienttlsinfo: {} }, /the key clienttlsinfo replaces it/],
+  ] as const)
+    assert.throws(() => settingsFromFile(file, { at: () => ({ line: 3 }) }), { code: 'config/usage', message });
+});
+
+test('a configuration file may have unknown keys that restrict nothing', () => {
+  for (const file of [
+    { 'client-cert-auth': false, 'trusted-ca-file': '', 'allowed-cn': [], 'client-crl-file': null },
+    { [peer]: { 'ca-file': 'ca', 'trusted-ca-file': 'ca', 'peer-client-cert-auth': false } },
+    { 'x-security': { 'client-cert-auth': true }, 'proxy-timeouts': { read: 1 } },
+  ])
+    assert.doesNotThrow(() => settingsFromFile(file));
+});
+
+test('a flag or a variable that restricts access is refused beside a configuration file that lacks it', () => {
+  const beside = (args: string[], environment: Environment, file: object = {}) =>
+    refuseReplacedRestrictions(parseArguments(args), environment, settingsFromFile(file));
+  const file = { [client]: { 'client-cert-auth': true, 'trusted-ca-file': 'ca' } };
+  for (const [args, environment, message] of [
+    [['--peer-client-cert-auth'], {}, /^--peer-client-cert-auth would not .* set client-cert-auth below peer-tr/],
+    [['--trusted-ca-file=other'], {}, /^--trusted-ca-file would not/],
+    [['--tls-min-version=TLS1.3'], {}, /^--tls-min-version would not/],
+    [[], { ETCD_PEER_CERT_ALLOWED_CN: 'a' }, /^ETCD_PEER_CERT_ALLOWED_CN would not/],
+    [[], { ETCD_PEER_CERT_AUTH: 'true' }, /no such variable/],
+  ] as const)
+    assert.throws(() => beside([...args], environment, file), { code: 'config/usage', message });
+  beside(['--trusted-ca-file=ca', '--name=b', '--cors=*'], { ETCD_CLIENT_CERT_AUTH: '1' }, file);
+  beside(['--client-cert-auth=false'], { ETCD_TRUSTED_CA_FILE: '', ETCD_PEER_CLIENT_CERT_AUTH: 'false' });
+});
+
+test('an unknown variable is refused only if it is meant to restrict access', () => {
+  for (const name of ['ETCD_CLIENT_CERT_AUHT', 'ETCD_CLIENT_TRUSTED_CA_FILE', 'ETCD_CLIENT_CERT_ALLOWED_CN']) {
+    const message = new RegExp(`^${name} would not restrict access`);
+    assert.throws(() => addEnvironment(emptySettings(), { [name]: 'true' }), { message });
+    addEnvironment(emptySettings(), { [name]: '' });
+  }
+  // Kubernetes, container images and clients set these.
+  const others = ['PORT', 'SERVICE_HOST', 'CLIENT_PORT', 'CONF_FILE', 'ROOT_PASSWORD', 'CA_FILE', 'CACERT', 'HOSTS'];
+  addEnvironment(emptySettings(), Object.fromEntries(others.map((name) => [`ETCD_${name}`, 'x'])));
+});
