@@ -14,7 +14,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';
-import type { TlsFixture } from './client-parts.ts';
+import { certificateArgs, type TlsFixture } from './client-parts.ts';
 import { etcdctl, rejections } from './secure-server.ts';
 
 const REJECTION_TIMEOUT_MS = 20_000;
@@ -26,8 +26,8 @@ interface PeerPart {
   readonly args: readonly (readonly string[])[];
   /** The reason for which the others reject the last member; undefined when they accept it. */
   readonly rejection?: string;
-  /** The others still connect to the last member, so it takes part in the cluster. */
-  readonly isReached?: true;
+  /** Members of etcd still connect to the last member, so it takes part in their cluster. */
+  readonly isReachedByEtcd?: true;
 }
 
 /** Runs clusters of only the server under test, and mixed clusters with the real etcd in both majorities. */
@@ -75,7 +75,7 @@ function intermediateParts(folder: string): PeerPart[] {
   );
 }
 
-async function makePeerParts({ folder, authority, other }: TlsFixture): Promise<PeerPart[]> {
+async function makePeerParts({ folder, authority, other, server }: TlsFixture): Promise<PeerPart[]> {
   const ca = `--peer-trusted-ca-file=${authority.file}`;
   const common = [ca, '--peer-client-cert-auth'];
   const accepted = [...pairArgs(await authority.issue('peer', { commonName: 'member' })), ...common];
@@ -95,6 +95,15 @@ async function makePeerParts({ folder, authority, other }: TlsFixture): Promise<
     ...[`--peer-client-cert-file=${clientUse.cert}`, `--peer-client-key-file=${clientUse.key}`],
     ...common,
   ];
+  const metrics = '--listen-metrics-urls=https://127.0.0.1:0';
+  // The parts use plain client URLs, so the CA of the clients verifies those of the metrics.
+  const shared = (args: readonly string[]) =>
+    Array.from({ length: 3 }, () => [
+      ...args,
+      ...certificateArgs(server),
+      `--trusted-ca-file=${authority.file}`,
+      metrics,
+    ]);
   const foreign = [...pairArgs(await other.issue('peer-foreign')), ...common];
   const otherAddress = await issueArgs('peer-other-address', { hosts: ['10.9.8.7', '10.9.8.8'] });
   const crl = await authority.revoke('peers', ['0abc']);
@@ -103,6 +112,8 @@ async function makePeerParts({ folder, authority, other }: TlsFixture): Promise<
     { name: 'one CA', args: [accepted, accepted, accepted] },
     ...intermediateParts(folder),
     { name: 'separate client certificates', args: [split, split, split] },
+    { name: 'a CA that clients share', args: shared(accepted) },
+    { name: 'a CA that clients share, and separate client certificates', args: shared(split) },
     { name: 'allowed common names', args: withThird(accepted, ['--peer-cert-allowed-cn=x,member']) },
     { name: 'self-signed certificates', args: Array.from({ length: 3 }, () => ['--peer-auto-tls']) },
     {
@@ -124,8 +135,8 @@ async function makePeerParts({ folder, authority, other }: TlsFixture): Promise<
       name: 'a revoked certificate',
       args: withThird(revoked, [`--peer-crl-file=${crl}`]),
       rejection: 'transport: certificate serial 0abc revoked',
-      // The server side of a connection does not use the list; only the client side checks it.
-      isReached: true,
+      // etcd applies the list only to incoming connections.
+      isReachedByEtcd: true,
     },
   ];
 }
@@ -139,7 +150,8 @@ async function runPeerPart(kinds: readonly ServerKind[], part: PeerPart): Promis
     await writeAndRead(expected);
     if (part.rejection !== undefined) await waitForRejection(expected, part.rejection);
     const last = servers.at(-1) as RunningServer;
-    if (part.rejection !== undefined && !part.isReached && (await last.isHealthy())) {
+    const isReached = part.isReachedByEtcd && expected.some(({ kind }) => kind !== 'quorate');
+    if (part.rejection !== undefined && !isReached && (await last.isHealthy())) {
       throw new Error('the rejected member is healthy');
     }
   } catch (error) {

@@ -3,6 +3,7 @@ export { makePeerClient } from './client/http-peer-client.ts';
 export { decodeMessage, encodeMessage } from './codec/message-codec.ts';
 export { entryBytesMax } from './codec/message-stream-codec.ts';
 export { type Admission, gatedHandler, identifyingDialer, type PeerSender } from './instance-gate.ts';
+export { MemberGate } from './member-gate.ts';
 export type {
   PeerClient,
   PeerHash,

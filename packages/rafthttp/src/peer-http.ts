@@ -2,6 +2,7 @@
  * The interface between the peer protocol and the network. `node/` implements it with sockets, and a test or a
  * simulation implements it in memory.
  */
+import type { CertificateOwner } from '@quorate/tls';
 
 /** A request to another member over HTTP/1.1. */
 export interface PeerRequest {
@@ -73,6 +74,8 @@ export interface IncomingPeerRequest {
   readonly path: string;
   /** The host and port of the sender, for logs and metrics. */
   readonly remote: string;
+  /** The verified certificate of the sender. All requests of a connection have the same object. */
+  readonly certificate?: CertificateOwner | undefined;
   /** Returns a header by its name in lower case. */
   header(name: string): string | undefined;
   /** The chunks of the body, which the receiver owns. They can be read once. */

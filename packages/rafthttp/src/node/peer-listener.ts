@@ -1,9 +1,12 @@
 import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { addressText, CodedError, type Logger, reasonOf } from '@quorate/base';
 import { NameResolver, nodeClock } from '@quorate/base/node';
-import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
+import type { CertificateOwner } from '@quorate/tls';
+import { guardServer, ownerOf, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { withoutWaiting } from '../protocol/headers.ts';
@@ -140,6 +143,7 @@ class WaitingRequests {
   private handler: PeerHandler | undefined;
   private waiting: (() => void)[] = [];
   private readonly isNewMember: boolean;
+  private readonly owners = new WeakMap<Socket, CertificateOwner | undefined>();
 
   constructor(isNewMember: boolean) {
     this.isNewMember = isNewMember;
@@ -149,13 +153,14 @@ class WaitingRequests {
     // The `close` event reports a lost connection.
     response.on('error', () => {});
     const { handler } = this;
-    if (response.destroyed) return;
+    // A closed connection no longer shows its certificate.
+    if (response.destroyed || request.socket.destroyed) return;
     if (handler === undefined) {
       if (this.isNewMember && request.headers.prefer === withoutWaiting) respond(request, response, noMemberYet);
       else this.waiting.push(() => this.handle(request, response));
       return;
     }
-    handler.handle(toPeerRequest(request)).then((result) => {
+    handler.handle(toPeerRequest(request, this.ownerOf(request.socket))).then((result) => {
       if (!response.destroyed) respond(request, response, result);
     });
   };
@@ -166,10 +171,20 @@ class WaitingRequests {
     this.waiting = [];
     for (const resume of waiting) resume();
   }
+
+  private ownerOf(socket: Socket): CertificateOwner | undefined {
+    if (!(socket instanceof TLSSocket)) return undefined;
+    if (!this.owners.has(socket)) {
+      const certificate = socket.getPeerX509Certificate();
+      this.owners.set(socket, certificate && ownerOf(certificate));
+    }
+    return this.owners.get(socket);
+  }
 }
 
-function toPeerRequest(request: IncomingMessage): IncomingPeerRequest {
+function toPeerRequest(request: IncomingMessage, certificate: CertificateOwner | undefined): IncomingPeerRequest {
   return {
+    certificate,
     method: request.method ?? '',
     path: (request.url ?? '').replace(/[?#].*$/s, ''),
     remote: addressText(request.socket.remoteAddress ?? '', request.socket.remotePort),

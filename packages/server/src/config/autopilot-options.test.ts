@@ -6,15 +6,14 @@ import { autopilotOptions } from './autopilot-options.ts';
 import type { MemberConfig } from './config.ts';
 
 test('a certificate counts as a credential only if every peer URL demands one of an authority for members', () => {
-  const accessOf = (schemes: readonly string[], peerTls: Partial<TlsSettings>) =>
+  const accessOf = (schemes: readonly string[], peerTls: Partial<TlsSettings>, sharesAuthority = false) =>
     autopilotOptions({
       listenPeerUrls: schemes.map((scheme) => parseMemberUrl(`${scheme}://127.0.0.1:2380`)),
       peerTls: { ...noTls, ...peerTls },
-      clientTls: { ...noTls, trustedCaFile: 'clients.crt' },
+      sharesAuthority,
     } as Partial<MemberConfig> as MemberConfig).peerAccess;
   assert.equal(accessOf(['https'], { trustedCaFile: 'peers.crt' }), 'members');
   assert.equal(accessOf(['https', 'http'], { trustedCaFile: 'peers.crt' }), 'open');
   assert.equal(accessOf(['https'], {}), 'open');
-  assert.equal(accessOf(['https'], { trustedCaFile: 'clients.crt' }), 'shared-authority');
-  assert.equal(accessOf(['https'], { trustedCaFile: 'clients.crt', allowedCommonNames: ['member'] }), 'members');
+  assert.equal(accessOf(['https'], { trustedCaFile: 'clients.crt' }, true), 'shared-authority');
 });

@@ -7,10 +7,8 @@ import type { MemberConfig } from './config.ts';
 export const clusterTokenDigest = (sha1: (bytes: Uint8Array) => Uint8Array, config: MemberConfig): string =>
   memberIdText(makeMemberId(sha1, [], config.initialClusterToken));
 
-export function autopilotOptions({ electionMs, listenPeerUrls, peerTls, clientTls }: MemberConfig): AutopilotOptions {
-  // Without a file of authorities, every public certificate would be enough.
+export function autopilotOptions(config: MemberConfig): AutopilotOptions {
+  const { electionMs, listenPeerUrls, peerTls, sharesAuthority } = config;
   if (!listenPeerUrls.every(isSecure) || peerTls.trustedCaFile === '') return { electionMs, peerAccess: 'open' };
-  const namesPeers = peerTls.allowedCommonNames.length + peerTls.allowedHostnames.length > 0;
-  const isShared = peerTls.trustedCaFile === clientTls.trustedCaFile && !namesPeers;
-  return { electionMs, peerAccess: isShared ? 'shared-authority' : 'members' };
+  return { electionMs, peerAccess: sharesAuthority === true ? 'shared-authority' : 'members' };
 }

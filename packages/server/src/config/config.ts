@@ -142,6 +142,8 @@ export interface MemberConfig extends HttpSettings {
   readonly warningUnaryMs: number;
   readonly clientTls: TlsSettings;
   readonly peerTls: TlsSettings;
+  /** @internal The start sets this field if the handshake of the peer port accepts the certificates of clients. */
+  readonly sharesAuthority?: boolean;
   /** The validity of a certificate that the member generates for itself. */
   readonly selfSignedValidityYears: number;
   readonly logLevel: string;

@@ -4,8 +4,12 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { type TestContext, test } from 'node:test';
-import { Authority, CertificateFolder } from '@quorate/tls/testing';
+import { silentLogger } from '@quorate/base';
+import { Authority, CertificateFolder, type PairOptions } from '@quorate/tls/testing';
+import { makeConfig } from '../config/config.ts';
+import { parseArguments } from '../config/parse.ts';
 import type { QuorateOptions } from './quorate-options.ts';
+import { startMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
 function setUp(t: TestContext) {
@@ -29,14 +33,49 @@ function setUp(t: TestContext) {
 test('--initial-auth without a password file needs a listener that verifies the certificates of clients', async (t) => {
   const { clientTls, start } = setUp(t);
   const flags = { 'initial-auth': true };
-  const onlyMetrics = { ...flags, 'listen-metrics-urls': 'https://127.0.0.1:0' };
+  const onlyHttp = { ...flags, 'listen-client-http-urls': 'https://127.0.0.1:0' };
   for (const options of [
     { flags, clientTls: { ...clientTls, clientCertAuth: false } },
-    { flags, clientTls: { ...clientTls, trustedCaFile: '' } },
-    { flags: onlyMetrics, clientTls, clientUrls: ['http://127.0.0.1:0'] },
+    { flags: onlyHttp, clientTls, clientUrls: ['http://127.0.0.1:0'] },
   ]) {
     await assert.rejects(start(options), { code: 'config/start', message: /root could not log in/ });
   }
+});
+
+test('a member does not start with a restriction that it cannot obey, and names it as the caller has', async (t) => {
+  const { clientTls, start } = setUp(t);
+  for (const [options, message] of [
+    [{ clientTls: { ...clientTls, trustedCaFile: '' } }, /^clientTls.clientCertAuth .*: set clientTls.trustedCaFile$/],
+    [{ clientTls: { allowedHostnames: ['app'] } }, /^clientTls.allowedHostnames cannot restrict access/],
+    [{ flags: { 'client-cert-auth': true } }, /^--client-cert-auth cannot restrict access/],
+  ] as const)
+    await assert.rejects(start(options), { code: 'embed/option', message });
+  const config = makeConfig(parseArguments(['--listen-peer-urls=http://127.0.0.1:0', '--peer-crl-file=crl']), {
+    inMemory: true,
+  });
+  await assert.rejects(startMember(config, { logger: silentLogger, onFatal() {} }), {
+    code: 'tls/config',
+    message: /^--peer-crl-file cannot restrict access/,
+  });
+});
+
+test("the peer port refuses a user's certificate of a shared CA, unless the allowed names have it", async (t) => {
+  const { files, authority, clientTls, start } = setUp(t);
+  // The same CA counts as shared in another file too.
+  const peerTls = { ...clientTls, trustedCaFile: files.write(authority.certificate) };
+  const statuses = async (allowedCommonNames: string[], ...owners: PairOptions[]) => {
+    const peerUrls = ['https://127.0.0.1:0'];
+    const { member } = await start({ clientTls, peerUrls, peerTls: { ...peerTls, allowedCommonNames } });
+    const url = `${member.cluster.members[0]?.peerUrls[0]}/raft/probing`;
+    const found = owners.map(async (owner) => {
+      const sent = request(url, { agent: false, ca: authority.certificate, ...authority.issue(owner) }).end();
+      return ((await once(sent, 'response')) as [IncomingMessage])[0].resume().statusCode;
+    });
+    return [member.config.sharesAuthority, ...(await Promise.all(found))];
+  };
+  const user: PairOptions = { commonName: 'app', hosts: [] };
+  assert.deepEqual(await statuses([], {}, user, { usages: ['client'] }), [true, 200, 401, 401]);
+  assert.deepEqual(await statuses(['app'], user), [false, 200]);
 });
 
 test('the name in a certificate is a user for gRPC, and the gateway then refuses the certificate', async (t) => {

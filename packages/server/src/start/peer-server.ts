@@ -1,6 +1,7 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import {
   identifyingDialer,
+  MemberGate,
   makePeerClient,
   makePeerTransport,
   makeWaitingHandler,
@@ -24,6 +25,11 @@ export interface PeerServer {
   /** The URLs with the ports that were bound. */
   readonly urls: readonly string[];
   readonly tls?: TlsMaterial;
+  /**
+   * Keeps the users of the client port out of the peer port. It must be called before the member serves.
+   * @returns true if the handshake of the peer port accepts their certificates
+   */
+  excludeClients(clientTls: TlsMaterial | undefined): boolean;
   /** Creates the transport to the other members. `source` is the local member. */
   connect(source: PeerSource): PeerNetwork;
   /** Lets the autopilot answer until {@link serve}. */
@@ -40,6 +46,7 @@ const dialExtraMs = 1_000;
 const withoutPeers: PeerServer = {
   client: noPeerClient,
   urls: [],
+  excludeClients: () => false,
   connect: () => noPeers,
   serveWaiting() {},
   serve() {},
@@ -65,6 +72,13 @@ export async function openPeerServer(
   const sockets = new NodePeerDialer({ dialTimeoutMs: dialExtraMs + config.electionMs, ...secure });
   let member: PeerSource | undefined;
   const dialer = identifyingDialer(sockets, { text: () => member?.instance?.text() });
+  const client = makePeerClient({ clock, dialer });
+  let clientTls: TlsMaterial | undefined;
+  const admitsClients = () => !namesPeers(config) && tls?.sharesAuthorityWith(clientTls) === true;
+  const gate = new MemberGate(
+    { clock, logger, client, admitsClients, ownCertificate: () => tls?.dialingOwner },
+    { configured: configuredMembers(config), lookupMs: config.electionMs },
+  );
   let serve = () => {};
   let closed: Promise<void> | undefined;
   const close = async () => {
@@ -76,17 +90,21 @@ export async function openPeerServer(
   return {
     ...secure,
     urls: listener.urls,
-    client: makePeerClient({ clock, dialer }),
+    client,
+    excludeClients: (given) => {
+      clientTls = given;
+      return admitsClients();
+    },
     connect: (source) => {
       member = source;
       const peerUrls = withBoundPorts(config.advertisePeerUrls, listener.urls).map(({ href }) => href);
       const limits = { stallMs: config.raftReadTimeoutMs, writeStallMs: config.raftWriteTimeoutMs };
       const options = { serverVersion: etcdVersion, peerUrls, limits };
       const transport = makePeerTransport({ clock, logger, metrics, dialer }, options, source, source);
-      serve = () => listener.serve(transport.handler);
+      serve = () => listener.serve(gate.guard(transport.handler, source));
       return transport;
     },
-    serveWaiting: (source) => listener.serve(makeWaitingHandler(clock, source)),
+    serveWaiting: (source) => listener.serve(gate.guard(makeWaitingHandler(clock, source))),
     serve: () => {
       serve();
       logForEach(logger, listener.urls, 'serving peer traffic');
@@ -96,6 +114,15 @@ export async function openPeerServer(
       return closed;
     },
   };
+}
+
+function namesPeers({ peerTls }: MemberConfig): boolean {
+  return peerTls.allowedCommonNames.length + peerTls.allowedHostnames.length > 0;
+}
+
+/** The default of --initial-cluster has the name `default`, so only the URLs count. */
+function configuredMembers({ initialCluster, autopilot }: MemberConfig) {
+  return [...initialCluster.values(), autopilot?.joinUrls ?? []].map((peerUrls) => ({ name: '', peerUrls }));
 }
 
 function logForEach(logger: Logger, urls: readonly string[], message: string): void {

@@ -117,6 +117,7 @@ async function openAndServe(
     clientUrlsOf(resolvedConfig),
     resolvedConfig.listenMetricsUrls,
   );
+  const sharesAuthority = peers.excludeClients(tls);
   const certificates = cleanup.add(new CertificateMonitor(platform, { client: tls, peer: peers.tls }));
   const clients = cleanup.add(await ClientListeners.open({ ...platform, tls, connectionsMax, memory }, resolvedConfig));
   if (resolvedConfig.autoCompactionProblem !== '') {
@@ -131,6 +132,7 @@ async function openAndServe(
   // A member registers for discovery only after it has bound its ports.
   const config = await findByRegistry(platform, sha1, {
     ...resolvedConfig,
+    sharesAuthority,
     advertiseClientUrls: withBoundPorts(resolvedConfig.advertiseClientUrls, clients.urls),
   });
   const fatal = new FatalErrorReporter(onFatal);
