@@ -124,16 +124,13 @@ async function checkEtcd(machines: Machines, page: Page): Promise<void> {
   await machines.onMembers(`mkdir ${dropIn}; printf '%s\\n' [Service] ExecStart= ExecStart=/share/bin/etcd >${dropIn}/etcd.conf
     systemctl daemon-reload`);
   // A member connects from the address family of the other member, and etcd looks for that address in the certificate.
-  await machines.run(
-    'quorate cert create --initial-auth m1=10.0.0.1,fd00::1 m2=m2,10.0.0.2,fd00::2 m3=fd00::3,10.0.0.3',
-  );
+  await machines.run('quorate cert create m1=10.0.0.1,fd00::1 m2=m2,10.0.0.2,fd00::2 m3=fd00::3,10.0.0.3');
   await machines.run('echo "listen-client-http-urls: https://127.0.0.1:2382" >>cluster/members/m2/quorate.yaml');
-  assert.match(
-    await machines.run(`${page.take('Start')}\n${page.take('Users')}`),
-    /every certificate may do everything/,
-  );
+  const [asRoot = '', addUser = ''] = page.take('Users').split('\n');
+  await machines.run(`${page.take('Start')}\n${asRoot}`);
+  await machines.refuse(addUser, /authentication is off/);
   await machines.ready();
-  await machines.run([page.inline('user add root'), page.inline('auth enable'), functionsOf(page)].join('\n'));
+  await machines.run([page.inline('user add root'), page.inline('auth enable'), addUser, functionsOf(page)].join('\n'));
   await checkUsers(machines);
   const body = `'{"name":"root","password":"${password}"}'`;
   const asMember =

@@ -60,5 +60,5 @@ test('cert check and add-user fail if the members have the right files, but are 
     });
   }
   await folder.refuse(/\(m1\) and \(m2\) are 2 separate clusters/, 'check', '--timeout=1m');
-  await folder.refuse(/separate clusters/, 'add-user', 'app', '--prefix=/app/');
+  await folder.refuse(/separate clusters/, 'add-user', 'app', '--role=root');
 });

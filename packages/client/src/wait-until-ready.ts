@@ -29,7 +29,7 @@ export async function waitUntilReady(
   let warnAtMs = clock.nowMs() + warnAfterMs;
   for (let failures = 1; ; failures++) {
     try {
-      await read({ signal, timeoutMs: Math.max(1, Math.min(defaultTimeoutMs, endMs - clock.nowMs())) });
+      await read({ signal, timeoutMs: Math.max(1, Math.min(defaultTimeoutMs, Math.ceil(endMs - clock.nowMs()))) });
       return;
     } catch (error) {
       // A member checks the permission only after it has reached the leader.

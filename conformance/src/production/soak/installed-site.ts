@@ -58,7 +58,7 @@ export class InstalledSite extends MemberGroup<Member> {
     const folderOf = (name: string) => join(this.directory, 'cluster/members', name);
     const addresses = this.members.map(({ name, endpoint, peerPort }) => `${name}=${endpoint}:${peerPort}`);
     const folders = [`--config-dir=${folderOf('{name}')}`, `--data-dir=${this.directory}/{name}`];
-    await this.quorate('cert', 'create', '--initial-auth', ...folders, ...addresses);
+    await this.quorate('cert', 'create', ...folders, ...addresses);
     for (const member of this.members) {
       // With this flag, a member ignores all others.
       member.flags = [`--config-file=${folderOf(member.name)}/quorate.yaml`];

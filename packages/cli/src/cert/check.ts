@@ -7,6 +7,7 @@ import { durationOf } from '../backup/times.ts';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
 import { alignColumns } from '../command-line/table.ts';
 import { withExitCodes } from '../utl/failures.ts';
+import { findUnenforcedLimits } from './authentication.ts';
 import { timeText, validityOf } from './authorities.ts';
 import { printLines } from './change-cluster.ts';
 import { ClusterFolder, failure } from './cluster-folder.ts';
@@ -105,11 +106,18 @@ async function checkCluster({ flags }: Invocation): Promise<Findings> {
     const timeoutMs = durationOf(flags, 'timeout');
     const found = await problemsOfMembers(folder, record, ports, timeoutMs);
     // A client would wait for a member that it cannot reach, and the check fails anyway.
-    problems.push(...(found.length > 0 ? found : await problemsOfCluster(folder, record, timeoutMs)));
+    problems.push(...(found.length > 0 ? found : await problemsOfClients(folder, record, timeoutMs)));
     const members = counted(membersOf(record).length, 'running member');
     notes.push(found.length > 0 ? copyAdvice : `Tested ${members}: each uses the files of its folder.`);
   }
   return { rows, problems, notes };
+}
+
+async function problemsOfClients(folder: ClusterFolder, record: ClusterRecord, timeoutMs: number): Promise<string[]> {
+  const separate = await problemsOfCluster(folder, record, timeoutMs);
+  if (separate.length > 0) return separate;
+  const unenforced = await findUnenforcedLimits(folder, record, record.holders, timeoutMs);
+  return unenforced === undefined ? [] : [`${unenforced.problem}.`];
 }
 
 async function problemsOfFiles(folder: ClusterFolder, record: ClusterRecord): Promise<string[]> {

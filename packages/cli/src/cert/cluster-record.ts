@@ -70,7 +70,7 @@ export interface ClusterRecord {
   /** The paths on the members' machines. `{name}` stands for the name of the member. */
   readonly configDir: string;
   readonly dataDir: string;
-  /** The settings of the members enable authentication when they form the cluster. */
+  /** The settings of the members enable authentication when they form the cluster. Missing means false. */
   readonly hasInitialAuth?: boolean;
   readonly joinToken: string;
   readonly authorities: Readonly<Record<Port, Authorities>>;

@@ -32,7 +32,7 @@ export function create(invocation: Invocation): Promise<void> {
   const usesHttp = flags.isOn('from-http');
   if (usesHttp && !flags.isSet('data-dir'))
     throw badArguments('--from-http needs --data-dir with the present data directory of the members');
-  if (usesHttp && flags.isOn('initial-auth'))
+  if (usesHttp && flags.isSet('initial-auth') && flags.isOn('initial-auth'))
     throw badArguments(
       '--initial-auth does not change the existing cluster of --from-http. Use "quorate ctl auth enable"',
     );
@@ -44,12 +44,16 @@ export function create(invocation: Invocation): Promise<void> {
     validityMs: validityFlag(flags, 'validity'),
     configDir: absolutePath(flags, 'config-dir'),
     dataDir: absolutePath(flags, 'data-dir'),
-    ...(flags.isOn('initial-auth') && { hasInitialAuth: true }),
+    hasInitialAuth: !usesHttp && flags.isOn('initial-auth'),
   };
   return withExitCodes(async () => {
     const folder = await ClusterFolder.open(flags.text('dir'), { creates: true });
     await folder.withLock(async () => {
       const existing = await folder.readRecord();
+      if (existing !== undefined && settings.hasInitialAuth && existing.hasInitialAuth !== true)
+        throw failure(
+          `${folder.root} has a cluster that starts without authentication. Add --initial-auth=false, or use another folder in --dir`,
+        );
       if (existing !== undefined && !(await isRepetition(flags, existing, settings, members)))
         throw failure(`${folder.root} has a cluster with other settings. Use "add-member", or another folder in --dir`);
       if (existing !== undefined) await requireNewestRecord(flags, folder, existing, false);
@@ -104,5 +108,9 @@ async function isRepetition(flags: FlagValues, record: ClusterRecord, settings: 
   const isKnown = ({ name, hosts, ports: numbers, joins }: Member) =>
     membersOf(record).some((each) => isDeepStrictEqual(each, { ...each, name, hosts, ports: numbers, joins }));
   const hasAll = members.length >= membersOf(record).filter(({ joins }) => !joins).length;
-  return hasAll && members.every(isKnown) && isDeepStrictEqual(record, { ...record, ...settings });
+  return (
+    hasAll &&
+    members.every(isKnown) &&
+    isDeepStrictEqual({ hasInitialAuth: false, ...record }, { ...record, ...settings })
+  );
 }

@@ -58,9 +58,8 @@ test('a member gets no CA key and no common name, and clients and peers have dif
     folder.certificate(`${name}.crt`),
   );
   assert.deepEqual([server?.subject, peer?.subject, root?.subject], ['O=m1', 'O=m1', 'CN=root']);
-  await folder.run('add-user', 'proxy', '--anonymous');
+  await folder.addUser('proxy', { isAnonymous: true });
   assert.equal(folder.certificate('users/proxy/client.crt').subject, 'O=proxy');
-  await folder.refuse(/is taken/, 'add-user', 'proxy');
   const isSignedBy = (name: string) =>
     [server, peer, root].map((each) => each?.verify(folder.certificate(name).publicKey));
   assert.deepEqual(isSignedBy('members/m1/ca.crt'), [true, false, true]);
@@ -112,10 +111,9 @@ test('a wrong command line names its mistake, and writes nothing', async () => {
 
 test('a repeated command changes nothing, and completes an interrupted one', async () => {
   const folder = await created();
-  await folder.run('add-user', 'app');
   appendFileSync(folder.path('members/m1/quorate.yaml'), 'log-level: warn\n');
   const files = folder.files();
-  await folder.run('add-user', 'app');
+  await folder.run('add-user', 'root');
   await folder.run('create', 'm1=10.0.0.1');
   await folder.refuse(/other settings/, 'create', 'm1=10.0.0.2');
   rmSync(folder.path('members/m1/peer.crt'));
@@ -146,7 +144,7 @@ test('a renewal replaces only what is due, needs no key of its holder, and never
   rmSync(folder.path('users/root/client.key'));
   day = 240;
   assert.equal(await folder.run('renew'), '');
-  await folder.run('add-user', 'app');
+  await folder.addUser('app');
   day = 340;
   await folder.refuse(/server.crt .* ends soon\n[^$]*Run: quorate cert renew/, 'check');
   assert.match(await folder.run('renew'), /^Renewed the member m1.\nRenewed the user root.\nCopy/);
@@ -265,7 +263,7 @@ test('the files that root writes belong to the owner of the folder', {
 }, async () => {
   const folder = await created();
   chownSync(folder.root, 4711, 4711);
-  await folder.run('add-user', 'app');
+  await folder.addUser('app');
   for (const name of ['ca/cluster.json', 'users/app', 'users/app/client.key'])
     assert.equal(statSync(folder.path(name)).uid, 4711);
 });
@@ -290,23 +288,34 @@ test('a replacement continues after the keys of the old and of the new CAs are l
   const folder = await created();
   await folder.run('replace-ca', 'start');
   for (const name of Object.keys(folder.files(/^ca.*key$/))) rmSync(folder.path(name));
-  await folder.refuse(/client-1.key is missing/, 'add-user', 'app');
+  await assert.rejects(folder.addUser('app'), /client-1.key is missing/);
   await folder.run('replace-ca', 'start');
   await folder.run('replace-ca', 'switch', '--force');
-  await folder.run('add-user', 'app');
+  await folder.addUser('app');
   for (const name of Object.keys(folder.files(/^ca.*key$/))) rmSync(folder.path(name));
   for (const step of ['finish', 'start', 'switch']) await folder.run('replace-ca', step);
 });
 
-test('only --initial-auth puts that setting into the files, and never for an existing cluster', async () => {
-  const [plain, secure] = [new TestFolder(), new TestFolder()];
-  const settingsOf = (folder: TestFolder) => Object.values(folder.files(/quorate\.yaml$/)).join('');
-  await plain.refuse(/existing cluster/, 'create', 'm1=127.0.0.1', '--initial-auth', '--from-http', '--data-dir=/data');
-  await plain.run('create', 'm1=127.0.0.1');
-  assert.doesNotMatch(settingsOf(plain), /initial-auth/);
-  await plain.refuse(/other settings/, 'create', 'm1=127.0.0.1', '--initial-auth');
-  await secure.run('create', 'm1=127.0.0.1', '--initial-auth');
-  assert.match(settingsOf(secure), /^initial-auth: true$/m);
+test('the files of an existing cluster and of --initial-auth=false do not turn authentication on', async () => {
+  const [moved, open] = [new TestFolder(), new TestFolder()];
+  const fromHttp = ['create', 'm1=127.0.0.1', '--from-http', '--data-dir=/data'];
+  await moved.refuse(/existing cluster/, ...fromHttp, '--initial-auth');
+  await moved.run(...fromHttp);
+  await open.run('create', 'm1=127.0.0.1', '--initial-auth=false');
+  for (const folder of [moved, open])
+    assert.doesNotMatch(Object.values(folder.files(/quorate\.yaml$/)).join(''), /initial-auth/);
+});
+
+test('a repeated creation does not change whether the cluster starts with authentication', async () => {
+  const secure = await created();
+  await secure.run('create', 'm1=10.0.0.1', '--initial-auth');
+  await secure.refuse(/other settings/, 'create', 'm1=10.0.0.1', '--initial-auth=false');
+  // The record of an earlier build lacks the field.
+  const open = await created('--initial-auth=false');
+  const { hasInitialAuth: _, ...record } = JSON.parse(readFileSync(open.path('ca/cluster.json'), 'utf8'));
+  writeFileSync(open.path('ca/cluster.json'), JSON.stringify(record));
+  await open.refuse(/starts without authentication/, 'create', 'm1=10.0.0.1');
+  await open.run('create', 'm1=10.0.0.1', '--initial-auth=false');
 });
 
 test('add-user refuses rights that it cannot grant as they are written', async () => {
@@ -314,5 +323,12 @@ test('add-user refuses rights that it cannot grant as they are written', async (
   await folder.refuse(/--prefix is empty/, 'add-user', 'app', '--prefix=');
   await folder.refuse(/--read-only needs --prefix/, 'add-user', 'app', '--read-only');
   await folder.refuse(/excludes --anonymous/, 'add-user', 'app', '--role=root', '--anonymous');
-  await folder.refuse(/excludes --offline/, 'add-user', 'app', '--prefix=/app/');
+  for (const flags of [[], ['--anonymous'], ['--prefix=/app/'], ['--role=root']])
+    await folder.refuse(/excludes --offline/, 'add-user', 'app', ...flags);
+  for (const args of [
+    ['root', '--prefix=/app/'],
+    ['root', '--role=app'],
+    ['app', '--role=root', '--prefix=/app/'],
+  ])
+    await folder.refuse(/may do everything/, 'add-user', ...args);
 });

@@ -1,15 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { shellWord } from '@quorate/text-formats';
-import { durationOf } from '../backup/times.ts';
 import { badArguments } from '../command-line/arguments.ts';
 import type { Invocation } from '../command-line/command.ts';
 import { changeCluster, findHolder } from './change-cluster.ts';
 import type { ClusterFolder } from './cluster-folder.ts';
 import { type ClusterRecord, type Holder, type Member, membersOf, ports, portsOf } from './cluster-record.ts';
-import { grant, grantsOf } from './grants.ts';
 import { issue, withRevocationList } from './issue.ts';
-import { authorityOf, checkName, parseMember } from './member-address.ts';
-import { asRoot } from './root-client.ts';
+import { authorityOf, parseMember } from './member-address.ts';
 
 const socketsOf = (holder: Holder): string[] =>
   holder.kind === 'member' ? ports.map((port) => authorityOf(holder, port)) : [];
@@ -45,28 +41,6 @@ export function addMember(invocation: Invocation): Promise<void> {
     const lines = [`The certificates of ${name} are now for ${hosts.join(', ')}. Its listen URLs are unchanged.`];
     return { record: await issue(folder, record, { ...existing, hosts }), lines };
   });
-}
-
-export function addUser(invocation: Invocation): Promise<void> {
-  const name = checkName(invocation.args[0] ?? '');
-  const isAnonymous = invocation.flags.isOn('anonymous');
-  const grants = grantsOf(invocation.flags);
-  const call = { purpose: `set up the user ${name}`, timeoutMs: durationOf(invocation.flags, 'timeout') };
-  const change = async (folder: ClusterFolder, before: ClusterRecord) => {
-    const exists = before.holders.some(
-      (each) => each.kind === 'user' && each.name === name && each.isAnonymous === isAnonymous,
-    );
-    const record = exists
-      ? before
-      : await addHolder(folder, before, { kind: 'user', name, isAnonymous, certificates: [] });
-    const lines = exists ? [`The user ${name} has a certificate already. For a new key, revoke the user first.`] : [];
-    if (grants !== undefined)
-      lines.push(...(await asRoot(folder, record, call, (client) => grant(client, name, grants))));
-    else if (!exists && !isAnonymous)
-      lines.push(`If the cluster lacks this user, run: quorate ctl user add ${shellWord(name)} --no-password`);
-    return { record, lines };
-  };
-  return changeCluster(invocation, change, { affectsMembers: false });
 }
 
 /** Revokes every certificate of a member or a user, including those from before a renewal. */

@@ -130,7 +130,7 @@ export async function withRevocationList(
 export async function temporaryPair(
   folder: ClusterFolder,
   authority: Authority,
-  { user, serial }: { readonly user?: string; readonly serial?: string } = {},
+  { user, serial }: { readonly user?: string | undefined; readonly serial?: string } = {},
 ): Promise<{ readonly cert: string; readonly key: string }> {
   const key = newKey();
   const { notBeforeMs, notAfterMs } = validityOf(authority.pem);

@@ -58,7 +58,9 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
           default: '/var/lib/quorate',
         }),
         flag('validity', 'string', 'how long the certificates of members and users are valid', { default: '365d' }),
-        flag('initial-auth', 'bool', 'the new cluster has the user root and authentication before it serves a client'),
+        flag('initial-auth', 'bool', 'a new cluster has the user root and authentication before it serves a client', {
+          default: 'true',
+        }),
         flag('from-http', 'bool', 'the members run already without TLS, and keep http until "to-https"'),
         ...authorityFlags,
       ],
@@ -76,6 +78,10 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
       name: 'add-user',
       usage: '<name>',
       summary: 'Creates a folder with a client certificate for a user',
+      description: `Creates a folder with a client certificate for a user.
+
+Except for the user root and for --role=root, the command writes the certificate only if the running cluster has
+authentication on, and gives the user no more rights than --prefix, --read-only and --role say.`,
       flags: [
         flag('anonymous', 'bool', 'the certificate identifies no user, as the gRPC proxy and the JSON gateway require'),
         flag(
@@ -85,16 +91,16 @@ also on IPv6 if one of its hosts is an IPv6 address.`,
         ),
         flag('read-only', 'bool', 'the role may only read the keys of --prefix'),
         flag('role', 'string', 'also creates the user in the cluster, with this existing role'),
-        flag('timeout', 'string', 'how long --prefix and --role wait for the cluster', { default: '60s' }),
+        flag('timeout', 'string', 'how long the command waits for the cluster', { default: '60s' }),
       ],
       argumentProblem: exactArguments(1),
-      run: holders('addUser'),
+      run: lazyModule(() => import('./add-user.ts'))('addUser'),
     },
     {
       name: 'renew',
       usage: '[name]...',
       summary: 'Renews the certificates in the last third of their lifetime, and those of the named members and users',
-      flags: [flag('all', 'bool', 'renews all certificates')],
+      flags: [flag('all', 'bool', 'renews all certificates'), timeoutFlag],
       run: lazyModule(() => import('./renew.ts'))('renew'),
     },
     {

@@ -10,8 +10,11 @@ import { newestOf } from './running-members.ts';
 
 const identityMsMax = 3_000;
 
-/** Connects to members as the user root, with a certificate that is never stored. The caller closes the client. */
-export async function connectAsRoot(
+/**
+ * Connects to members as a user or as nobody, with a certificate that is never stored. The caller closes the client.
+ */
+export async function connectAs(
+  user: string | undefined,
   folder: ClusterFolder,
   record: ClusterRecord,
   members: readonly Member[],
@@ -20,13 +23,13 @@ export async function connectAsRoot(
   const { client: authorities } = record.authorities;
   const ca = trustedAuthorities(authorities).map(({ pem }) => pem);
   const signer = (await hasKey(folder, authorities.signer)) ? authorities.signer : newestOf(authorities);
-  const tls = { ca, ...(await temporaryPair(folder, signer, { user: 'root' })) };
+  const tls = { ca, ...(await temporaryPair(folder, signer, { user })) };
   const endpoints = members.map((member) => urlOf(member, 'client'));
   return connect(endpoints, { tls, timeoutMs, connectTimeoutMs: timeoutMs, lookup: sharedResolver.lookup });
 }
 
 /**
- * Calls the running cluster as the user root.
+ * Calls the cluster as the user root. It waits for members that are starting.
  * @param options `purpose` follows "cannot" in the message of a failure
  */
 export async function asRoot<Result>(
@@ -35,10 +38,11 @@ export async function asRoot<Result>(
   { purpose, timeoutMs }: { readonly purpose: string; readonly timeoutMs: number },
   work: (client: Client) => Promise<Result>,
 ): Promise<Result> {
-  const client = await connectAsRoot(folder, record, membersOf(record), timeoutMs);
+  const client = await connectAs('root', folder, record, membersOf(record), timeoutMs);
   try {
+    await client.waitUntilReady({ waitMs: timeoutMs });
     const result = await work(client);
-    // The work has waited for the start of the cluster. A member that is down must not delay the command for long.
+    // A member that is down must not delay the command for long.
     const [problem] = await problemsOfCluster(folder, record, Math.min(timeoutMs, identityMsMax));
     if (problem !== undefined) throw failure(`cannot ${purpose} on all members: ${problem}`);
     return result;
@@ -58,7 +62,7 @@ export async function problemsOfCluster(
   const members = membersOf(record);
   if (members.length < 2) return [];
   const identities = members.map(async (member) => {
-    const client = await connectAsRoot(folder, record, [member], timeoutMs);
+    const client = await connectAs('root', folder, record, [member], timeoutMs);
     return readIdentity(member.name, client, timeoutMs).finally(() => client.close());
   });
   const problem = separateClusters(await Promise.all(identities));

@@ -1,37 +1,14 @@
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { connect } from '@quorate/client';
-import { freePort, freePorts, scratchDir } from '@quorate/harness';
-import { ownProgram } from '../command-line/own-program.ts';
-import { readQuietly } from '../configuration.ts';
+import { freePort, scratchDir } from '@quorate/harness';
 import { readPage } from '../ctl/metrics.ts';
-import { startInMemory } from '../testing/servers.ts';
-import { TestFolder } from './testing/test-folder.ts';
-
-const filesOf = (folder: string) => ({
-  ca: join(folder, 'ca.crt'),
-  cert: join(folder, 'client.crt'),
-  key: join(folder, 'client.key'),
-});
-
-/** Creates the folder of one member, and returns functions that copy the folder and start the member with the copy. */
-async function prepare(t: TestContext) {
-  const [folder, installed] = [new TestFolder(), scratchDir('installed')];
-  folder.hasMembers = true;
-  await folder.run('create', `m1=127.0.0.1:${(await freePorts(2)).join(':')}`, `--config-dir=${installed}`);
-  const copy = () => cpSync(folder.path('members/m1'), installed, { recursive: true });
-  copy();
-  const config = await readQuietly([`--config-file=${installed}/quorate.yaml`], { ...ownProgram(), env: {} });
-  const [url = '', peerUrl = ''] = [...config.listenClientUrls, ...config.listenPeerUrls].map(({ href }) => href);
-  const { clientTls, peerTls } = config;
-  const start = () => startInMemory(t, { clientUrls: [url], peerUrls: [peerUrl], clientTls, peerTls });
-  return { folder, url, copy, start };
-}
+import { filesOf, prepareMember } from './testing/test-member.ts';
 
 test('each step of a CA replacement waits for the members, and a client connects again with its new files', async (t) => {
-  const { folder, url, copy, start } = await prepare(t);
+  const { folder, url, copy, start } = await prepareMember(t);
   await folder.refuse(/no member responds/, 'renew');
   await folder.refuse(/m1 cannot be reached with TLS \(ECONNREFUSED\)/, 'check');
   const member = await start();
@@ -59,7 +36,7 @@ test('each step of a CA replacement waits for the members, and a client connects
 });
 
 test('a revocation rejects all certificates of a user, also those of an earlier CA', async (t) => {
-  const { folder, url, copy, start } = await prepare(t);
+  const { folder, url, copy, start } = await prepareMember(t);
   await start();
   const stolen = scratchDir('stolen');
   await folder.run('add-user', 'app');
@@ -82,7 +59,7 @@ test('a revocation rejects all certificates of a user, also those of an earlier 
 });
 
 test('a folder from an old backup does not undo a revocation', async (t) => {
-  const { folder, copy, start } = await prepare(t);
+  const { folder, copy, start } = await prepareMember(t);
   await start();
   await folder.run('add-user', 'app');
   const backup = scratchDir('backup');
@@ -100,7 +77,7 @@ test('a folder from an old backup does not undo a revocation', async (t) => {
 });
 
 test('a folder from a backup revokes later certificates and users too', async (t) => {
-  const { folder, url, copy, start } = await prepare(t);
+  const { folder, url, copy, start } = await prepareMember(t);
   await start();
   await folder.run('add-user', 'app');
   const [backup, later] = [scratchDir('backup'), scratchDir('later')];
@@ -121,7 +98,7 @@ test('a folder from a backup revokes later certificates and users too', async (t
 });
 
 test('the CAs are not switched while the cluster has a member without a folder', async (t) => {
-  const { folder, url, copy, start } = await prepare(t);
+  const { folder, url, copy, start } = await prepareMember(t);
   await start();
   await using client = connect(url, { tls: filesOf(folder.path('users/root')) });
   await client.cluster.add([`https://127.0.0.1:${await freePort()}`], { isLearner: true });
@@ -131,28 +108,9 @@ test('the CAs are not switched while the cluster has a member without a folder',
 });
 
 test('a machine whose clock differs from that of the members renews nothing', async (t) => {
-  const { folder, start } = await prepare(t);
+  const { folder, start } = await prepareMember(t);
   await start();
   const { now } = Date;
   t.mock.method(Date, 'now', () => now() + 300 * 86_400_000);
   await folder.refuse(/Correct the clock/, 'renew');
-});
-
-test('add-user gives a program its certificate, its user and only the named rights', async (t) => {
-  const { folder, url, start } = await prepare(t);
-  await folder.refuse(/cannot set up the user app/, 'add-user', 'app', '--prefix=/app/', '--timeout=100ms');
-  await start();
-  await folder.refuse(/has no role rot/, 'add-user', 'app', '--role=rot');
-  assert.match(await folder.run('add-user', 'root', '--role=root'), /every certificate may do everything/);
-  await using root = connect(url, { tls: filesOf(folder.path('users/root')) });
-  await root.auth.enable();
-  assert.doesNotMatch(await folder.run('add-user', 'app', '--prefix=/app/'), /Warning/);
-  await folder.run('add-user', 'app', '--prefix=/shared/', '--read-only');
-  await folder.run('add-user', 'twin', '--role=app');
-  await folder.refuse(/twin has the role app/, 'add-user', 'app', '--prefix=/apple');
-  await using app = connect(url, { tls: filesOf(folder.path('users/app')) });
-  await app.put('/app/a', '1');
-  await app.get('/shared/a');
-  await assert.rejects(app.put('/shared/a', '1'), /permission denied/);
-  await assert.rejects(app.get('/apple'), /permission denied/);
 });

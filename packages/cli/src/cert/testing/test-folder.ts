@@ -4,6 +4,8 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratchDir } from '@quorate/harness';
 import { type Outcome, runProgram } from '../../command-line/testing/run-program.ts';
+import { ClusterFolder } from '../cluster-folder.ts';
+import { addHolder } from '../holders.ts';
 import { runCert } from '../main.ts';
 
 /** A cluster folder, and the commands on it. */
@@ -36,6 +38,13 @@ export class TestFolder {
     assert.match(stdout + stderr, output);
     assert.notEqual(code, 0);
     assert.deepEqual(this.files(), before);
+  }
+
+  /** Writes the certificate of a user without asking a cluster, as for a cluster that has lost its limits later. */
+  async addUser(name: string, { isAnonymous = false } = {}): Promise<void> {
+    const folder = await ClusterFolder.open(this.root);
+    const record = (await folder.readRecord()) ?? assert.fail('the folder has no record');
+    await folder.save(await addHolder(folder, record, { kind: 'user', name, isAnonymous, certificates: [] }));
   }
 
   certificate(name: string): X509Certificate {
