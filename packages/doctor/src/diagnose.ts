@@ -15,6 +15,7 @@ import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkMemory } from './checks/memory.ts';
 import { checkMove } from './checks/move.ts';
+import { checkOpenPorts } from './checks/open-ports.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
 import { checkRefusals } from './checks/refusals.ts';
@@ -55,6 +56,7 @@ const memberChecks: readonly Check[] = [
   checkData,
   checkAuthRevisions,
   checkAuthOff,
+  checkOpenPorts,
   checkDivergentEntries,
   checkSpace,
   checkMemory,

@@ -33,6 +33,8 @@ export const findingCodes = [
   'no-failure-tolerated',
   'leader-mismatch',
   'member-list-mismatch',
+  'client-port-open',
+  'peer-port-open',
   'quota-near',
   'disk-nearly-full',
   'memory-near',
@@ -97,7 +99,9 @@ export interface Skipped {
     | 'auth-revisions'
     | 'releases'
     | 'v2-keys'
-    | 'users';
+    | 'users'
+    | 'open-ports'
+    | 'authentication';
   readonly reason: string;
 }
 

@@ -261,6 +261,25 @@ export interface Certificate {
   readonly notAfterMs: number;
 }
 
+/** At this URL, which is no loopback URL, a member serves a caller without a certificate and without a user. */
+export interface OpenPort {
+  readonly memberId: bigint;
+  readonly port: 'client' | 'peer';
+  readonly url: string;
+}
+
+export interface Ports {
+  readonly open: readonly OpenPort[];
+  /** The members with a URL that may be open to other machines, but that the doctor does not reach. */
+  readonly untested: readonly (readonly [bigint, Failure])[];
+}
+
+/** Authentication is off, although some client certificates may be meant to have only some rights. */
+export interface UnlimitedCertificates {
+  /** The users except for root. The list is empty if only the members' certificates show the purpose. */
+  readonly users: readonly string[];
+}
+
 /** The end of a log. */
 export interface LogPosition {
   readonly term: number;
@@ -300,5 +319,8 @@ export interface Observations {
   readonly isAuthEnabled?: boolean | undefined;
   readonly stored?: StoredData | undefined;
   readonly certificates: readonly Certificate[];
+  /** The dashboard cannot read this field and the next field. */
+  readonly ports?: Ports | undefined;
+  readonly unlimitedCertificates?: UnlimitedCertificates | Failure | undefined;
   readonly directories: readonly (Directory | UnusableDirectory)[];
 }

@@ -1,11 +1,9 @@
-import { services } from '@quorate/api';
 import { type ClusterView, hashesDiffer, isFailure, metricsOf, type Observations } from '@quorate/doctor';
+import { readIsAuthEnabled } from './authentication.ts';
 import { catchUp } from './catch-up.ts';
 import { hashMethodsOf } from './hashes.ts';
 import { compareKeys } from './keys.ts';
-import type { CallProblem, ReaderDeps } from './prober.ts';
-
-const { Authenticate } = services.Auth.methods;
+import type { ReaderDeps } from './prober.ts';
 
 interface CompareOptions {
   readonly hashes: Observations['hashes'];
@@ -36,11 +34,4 @@ export async function compareMembers(
   if (!needsKeys) return { caughtUp, isAuthEnabled };
   const keyComparison = isQuick ? { problem: '--quick is set' } : await compareKeys(deps, responders, caughtUp);
   return { caughtUp, isAuthEnabled, keyComparison };
-}
-
-/** etcd 3.4 stops on an entry of the call AuthStatus. A login without a name tells the same, and appends no entry. */
-async function readIsAuthEnabled({ prober }: ReaderDeps, endpoint: string): Promise<boolean | undefined> {
-  const { symbol } = (await prober.call(endpoint, Authenticate, { name: '', password: '' })) as CallProblem;
-  if (symbol === 'ErrGRPCAuthNotEnabled') return false;
-  return symbol === 'ErrGRPCAuthFailed' ? true : undefined;
 }

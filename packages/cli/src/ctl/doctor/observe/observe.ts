@@ -13,13 +13,16 @@ import {
   statusOf,
 } from '@quorate/doctor';
 import type { Session } from '../../session.ts';
+import { findUnlimitedCertificates } from './authentication.ts';
 import { compareMembers } from './compare-members.ts';
 import { watchConnections } from './connections.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';
+import { findOpenPorts } from './open-ports.ts';
 import { surveyPrefixes } from './prefixes.ts';
 import { Prober } from './prober.ts';
 import { readStoredData } from './stored-data.ts';
+import { networkStranger } from './stranger.ts';
 
 const { MemberList } = services.Cluster.methods;
 const { Range } = services.KV.methods;
@@ -44,7 +47,8 @@ export interface ObserveOptions {
 
 /**
  * Reads everything that the checks need. A fixed number of phases follow each other, and each ends within
- * `--command-timeout`. Beside them, the doctor watches the connections between the members for some seconds.
+ * `--command-timeout`. Beside them, the doctor watches the connections between the members for some seconds, and tries
+ * their ports.
  */
 export async function observe(
   session: Session,
@@ -59,17 +63,24 @@ export async function observe(
   const { responders: examined } = view;
   const clock = new NodeClock();
   const watching = watchConnections({ clock, read: (url) => prober.read(url) }, view, isQuick);
+  const probing = findOpenPorts(networkStranger(session, prober), view);
   const omitted = { problem: '--quick is set' };
   const hashes = isQuick ? omitted : await readHashes(prober, examined);
   const compared = await compareMembers({ clock, prober }, view, { hashes, isQuick, isMoveRequested });
   const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
-  const connections = await watching;
+  const [connections, ports] = await Promise.all([watching, probing]);
   const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
   // etcd appends the calls for users and roles to the log. They come last, so that an idle cluster is seen as idle.
   const stored =
     isMoveRequested || view.isMixed ? await readStoredData({ clock, prober }, view, isMoveRequested) : undefined;
+  const unlimitedCertificates = await findUnlimitedCertificates(
+    { prober },
+    new ClusterView(responders, failed),
+    certificates,
+  );
   const move = { ...compared, stored, isMoveRequested };
-  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories, ...move };
+  const access = { certificates, ports, unlimitedCertificates };
+  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, directories, ...access, ...move };
 }
 
 /** Reads the state at the endpoints, and then at the URLs of the other members. */

@@ -83,21 +83,31 @@ export class Prober {
     request: Request,
     timeoutMs = this.timeoutMs,
   ): Promise<Response | CallProblem> {
-    const result = await this.callOnce(endpoint, method, request, timeoutMs);
+    const result = await this.callOnce(this.clientOf(endpoint), method, request, timeoutMs);
     // etcd rejects the token of another member until it has applied the login. A linearizable read waits for that.
     const mayLag = isFailure(result) && (result as CallProblem).symbol === 'ErrGRPCInvalidAuthToken';
     if (!mayLag || (await this.readLinearizably(endpoint)) !== 'served') return result;
-    return this.callOnce(endpoint, method, request, timeoutMs);
+    return this.callOnce(this.clientOf(endpoint), method, request, timeoutMs);
+  }
+
+  /** Makes a call without a certificate and without a user. It sends no secret, so it accepts each server. */
+  callAsStranger<Request, Response extends object>(
+    url: string,
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Response | CallProblem> {
+    const client = this.session.connect([url], { credentials: undefined, tls: { skipVerification: true } });
+    return this.callOnce(client, method, request);
   }
 
   private async callOnce<Request, Response extends object>(
-    endpoint: string,
+    client: Client,
     method: Method<Request, Response>,
     request: Request,
     timeoutMs = this.timeoutMs,
   ): Promise<Response | CallProblem> {
     try {
-      return await this.clientOf(endpoint).call(method, request, { timeoutMs, policy });
+      return await client.call(method, request, { timeoutMs, policy });
     } catch (error) {
       return this.problemOf(error);
     }
@@ -122,7 +132,7 @@ export class Prober {
 
   async readLinearizably(endpoint: string): Promise<'served' | Failure> {
     const result = await this.callOnce(
-      endpoint,
+      this.clientOf(endpoint),
       Range,
       // A member fails a read of the single key `health` whenever a write would fail.
       Range.request.create({ key: Buffer.from('health'), rangeEnd: Buffer.from('health\0'), countOnly: true }),
