@@ -15,6 +15,11 @@ const manifests = [
     title: 'Three members with TLS between them and for clients. docs/kubernetes.md has the steps.',
   },
   {
+    file: 'network-policy.yaml',
+    template: 'network-policy.yaml',
+    title: 'Lets only the members reach the peer port.',
+  },
+  {
     file: 'continuous-backup.yaml',
     template: 'continuous-backup.yaml',
     title: 'Saves every change within a second, and keeps seven days. See docs/backup.md.',

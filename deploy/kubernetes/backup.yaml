@@ -23,6 +23,9 @@ spec:
       # A job that hangs would otherwise prevent all later ones.
       activeDeadlineSeconds: 3600
       template:
+        metadata:
+          labels:
+            quorate-job: quorate
         spec:
           restartPolicy: OnFailure
           automountServiceAccountToken: false

@@ -5,7 +5,16 @@ import { join } from 'node:path';
 import { repositoryDir, run } from '@quorate/harness';
 import { parse } from 'yaml';
 import type { DeploySite } from './deploy-site.ts';
-import { allOf, chartFolder, expandContainer, firstOf, parseManifest, podOf, readDeployFile } from './settings.ts';
+import {
+  allOf,
+  chartFolder,
+  expandContainer,
+  firstOf,
+  parseManifest,
+  podOf,
+  type Resources,
+  readDeployFile,
+} from './settings.ts';
 
 const image = { repository: 'quorate' };
 const withSecret = { image, tls: { secretName: 'tls' } };
@@ -23,6 +32,7 @@ export const allValues = {
   extraVolumes: [{ name: 'jwt', secret: { secretName: 'jwt' } }],
   extraVolumeMounts: [{ name: 'jwt', mountPath: '/jwt' }],
   tls: { certManager: { ...enabled, issuerRef: { kind: 'ClusterIssuer', name: 'ca' }, dnsNames: ['*.kv.example'] } },
+  networkPolicy: { clients: [{ ipBlock: { cidr: '10.0.0.0/8' } }], metrics: [{ namespaceSelector: {} }] },
   joinToken: { secretName: 'join' },
   auth: {
     ...enabled,
@@ -87,6 +97,7 @@ const refusals: [object, RegExp][] = [
   [{ env: { ETCD_FORCE_NEW_CLUSTER: true } }, /conflicts with the settings/],
   [{ backup: { env: { AWS_SECRET_ACCESS_KEY: 'secret' } } }, /would be readable/],
   [{ backup: { to: '/backup' } }, /backup.to.*pattern/],
+  [{ networkPolicy: { clients: [{ matchLabels: {} }] } }, /matchLabels/],
   [{ podLabels: { app: 'other' } }, /cannot have the label app/],
   [{ recovery: { from: 'members' } }, /needs the present time/],
   [{ recovery: { requestedAt, from: 'backup' } }, /needs recovery.moment/],
@@ -100,7 +111,7 @@ export function valuesFlag(site: DeploySite, values: object): string {
 }
 
 export const templateWords = (chart = chartFolder) => ['template', 'etcd', chart, '--kube-version=1.34.0'];
-const render = async (site: DeploySite, chart?: string, values: object = allValues) =>
+export const render = async (site: DeploySite, chart?: string, values: object = allValues) =>
   parseManifest(await site.run('helm', ...templateWords(chart), valuesFlag(site, values)));
 
 export const checkManifestsAreCurrent = (site: DeploySite) =>
@@ -131,12 +142,13 @@ export async function checkChartOutput(site: DeploySite): Promise<void> {
   });
 }
 
-function checkJobs(resources: ReturnType<typeof parseManifest>): void {
+function checkJobs(resources: Resources): void {
   const jobs = [...allOf('Job', resources), firstOf('CronJob', resources).spec.jobTemplate];
   assert.equal(jobs.length, 4);
   for (const { metadata, spec } of jobs) {
     assert.deepEqual([metadata.labels, metadata.annotations?.job], [allValues.jobs.labels, text]);
-    assert.deepEqual(spec.template.metadata, { labels: allValues.jobs.podLabels, annotations: { pod: text } });
+    const labels = { ...allValues.jobs.podLabels, 'quorate-job': 'etcd-quorate' };
+    assert.deepEqual(spec.template.metadata, { labels, annotations: { pod: text } });
   }
   const recovery = jobs.find(({ metadata }) => metadata.name === 'etcd-quorate-recover');
   assert.equal(recovery?.metadata.annotations?.['helm.sh/hook'], 'pre-upgrade');

@@ -40,6 +40,11 @@ export interface PodSpec {
   terminationGracePeriodSeconds?: number;
 }
 
+export type LabelSelector = {
+  matchLabels?: Environment;
+  matchExpressions?: { key: string; operator: string; values: string[] }[];
+};
+
 type Metadata = { name: string; labels?: Environment; annotations?: Environment };
 type Workload = { selector: object; template: { metadata: { labels: { app: string } }; spec: PodSpec } };
 
@@ -55,6 +60,13 @@ export interface Specs {
   Job: Workload;
   CronJob: { jobTemplate: { metadata: Metadata; spec: Workload } };
   Service: { selector: Environment; ports: [{ port: number }]; clusterIP?: string; publishNotReadyAddresses?: boolean };
+  NetworkPolicy: {
+    podSelector: LabelSelector;
+    ingress: {
+      ports: { port: number }[];
+      from?: { podSelector?: LabelSelector; namespaceSelector?: LabelSelector }[];
+    }[];
+  };
   PodDisruptionBudget: object;
   PersistentVolumeClaim: object;
   PrometheusRule: object;
@@ -62,19 +74,22 @@ export interface Specs {
 
 type Kind = keyof Specs;
 type Resource<K extends Kind> = { kind: K; metadata: Metadata; spec: Specs[K] };
+export type Resources = Resource<Kind>[];
 
 export const deployFile = (name: string) => join(repositoryDir, 'deploy', name);
 export const readDeployFile = (name: string) => readFileSync(deployFile(name), 'utf8');
-export const manifestFiles = ['quorate', 'backup', 'continuous-backup'].map((name) => `kubernetes/${name}.yaml`);
+export const manifestFiles = ['quorate', 'network-policy', 'backup', 'continuous-backup'].map(
+  (name) => `kubernetes/${name}.yaml`,
+);
 
 export const chartFolder = deployFile('helm/quorate');
 
-export const parseManifest = (text: string): Resource<Kind>[] =>
+export const parseManifest = (text: string): Resources =>
   parseAllDocuments(text).flatMap((document) => document.toJS() ?? []);
 export const readManifest = (name: string) => parseManifest(readDeployFile(name));
 export const allOf = <K extends Kind>(kind: K, resources = manifestFiles.flatMap(readManifest)) =>
   resources.filter((resource) => resource.kind === kind) as Resource<K>[];
-export const firstOf = <K extends Kind>(kind: K, resources?: Resource<Kind>[]) =>
+export const firstOf = <K extends Kind>(kind: K, resources?: Resources) =>
   allOf(kind, resources)[0] ?? assert.fail(`the manifests have no ${kind}`);
 
 export const podOf = ({ spec }: Resource<'StatefulSet' | 'Deployment' | 'CronJob'>) =>

@@ -114,6 +114,13 @@ async function checkWithoutTls(namespace: Namespace): Promise<void> {
     assert.match(await upgrade('etcd', values), /WARNING: Without TLS/);
     await etcdctl('put', 'key', 'value');
   });
+  await step('the first NetworkPolicy of an open cluster needs a list of the clients', async () => {
+    await namespace.kubectl('delete', 'networkpolicy', 'etcd-quorate');
+    const helm = startUpgrade('etcd', values);
+    assert.equal(await helm.exited, 1);
+    assert.match(helm.log, /would cut off the clients/);
+    await upgrade('etcd', { ...values, networkPolicy: { clients: [{ namespaceSelector: {} }] } });
+  });
   await step('the single member grows to three members', async () => {
     assert.deepEqual(await pods.stopsOf(anyMember, () => upgrade('etcd', { ...values, replicas: 3 })), [
       'etcd-quorate-0',

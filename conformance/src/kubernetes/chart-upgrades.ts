@@ -132,6 +132,11 @@ async function checkUsers(namespace: Namespace): Promise<void> {
     await assert.rejects(as('quorate:one', 'get', 'first'), /no password user/);
     assert.equal(await etcdctl(namespace, 'get', 'first'), 'first\nvalue\n');
   });
+  await step('an upgrade deletes the unlisted users that the chart has created, and no other user', async () => {
+    await as('root:secret', 'user', 'add', 'own:secret');
+    await apply([{ name: 'app', password }]);
+    assert.equal(await as('root:secret', 'user', 'list'), 'app\nown\nroot\n');
+  });
   await step('a wrong root password fails the upgrade', async () => {
     const helm = startUpgrade('quorate', { ...plain, backup: enabled, auth: { ...auth, rootPassword: password } });
     await whenJobLogs('quorate-update', /The cluster rejects the user root/);

@@ -67,13 +67,24 @@ clusterDomain: cluster.local
 # PreferDualStack gives the services both IPv4 and IPv6. A cluster with only one of them needs no value.
 ipFamilyPolicy: ""
 
+# The NetworkPolicy lets only the members reach the peer port.
+networkPolicy:
+  enabled: true
+  # Who may reach the client port beside the chart's own pods, as in the field `from` of a NetworkPolicy. For example:
+  #   - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: shop } }
+  # Empty means everyone if clients need a certificate or a password, and otherwise the pods of the namespace.
+  clients: []
+  # Who may reach the metrics port of the members, in the same form. Empty means everyone.
+  metrics: []
+
 # A secret with 16 or more random characters, with which members join the cluster. It is needed only without TLS.
 joinToken:
   secretName: ""
   key: token
 
 # Each install and upgrade creates the listed users and roles, and gives them exactly the listed passwords, roles and
-# permissions. It leaves all other users and roles alone, so delete a user with `etcdctl user delete`.
+# permissions. If you remove a user or a role from the lists, the upgrade DELETES it if this release has created it, and
+# otherwise revokes all its rights. The chart leaves all other users and roles alone.
 auth:
   # Turns authentication on. A new cluster serves no client before that.
   # Before you set this value to false again, run `etcdctl auth disable`.

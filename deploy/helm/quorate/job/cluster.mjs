@@ -13,10 +13,12 @@ import { PermanentError } from './retry.mjs';
  * @typedef {{ enabled: boolean, rootPassword: Secret, users?: User[], roles?: Role[] }} Auth
  * @typedef {object} Settings
  * @property {string} name
+ * @property {string} namespace
  * @property {string} serviceDomain
  * @property {boolean} [findsDomain] the members correct `serviceDomain` by themselves
  * @property {number} replicas
  * @property {boolean} hasTls
+ * @property {boolean} hasNetworkPolicy
  * @property {number} stableSeconds
  * @property {Auth} auth
  */

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { connectAs, readPassword } from './cluster.mjs';
 import { checkDomain } from './domain.mjs';
 import { repairMembers, replaceMembers, shrinkCluster } from './members.mjs';
+import { checkPeerPortIsClosed } from './peer-port.mjs';
 import { checkNoRecovery, recover } from './recovery.mjs';
 import { recoveryRecords } from './recovery-records.mjs';
 import { recoverySteps } from './recovery-steps.mjs';
@@ -14,6 +15,8 @@ const readJson = (name) => JSON.parse(readFileSync(new URL(name, import.meta.url
 /** @type {import('./cluster.mjs').Settings} */
 const settings = readJson('settings.json');
 const { auth } = settings;
+/** A network plugin may need this long to apply a new NetworkPolicy. */
+const policyDelayMsMax = 60_000;
 
 // Process 1 of a container ignores a signal that it does not handle.
 process.on('SIGTERM', () => process.exit(143));
@@ -42,6 +45,12 @@ const jobs = {
     await checkOwnDomain();
     await retry(replaceMembers(settings, asRoot));
     if (auth.enabled) await retry(() => asRoot((client) => applyUsers(client, settings, rootPassword())));
+    // Without TLS, only the NetworkPolicy keeps other pods from bypassing the users.
+    if (auth.enabled && !settings.hasTls && settings.hasNetworkPolicy)
+      await retry(
+        () => checkPeerPortIsClosed(`http://${settings.name}-0.${settings.name}-members:2380`),
+        policyDelayMsMax,
+      );
     console.log(`All ${settings.replicas} members are up to date and ready.`);
   },
 };

@@ -108,5 +108,26 @@
       {{- fail (printf "storage.size cannot change. Set it to %s. To enlarge the volumes, edit their PersistentVolumeClaims." .resources.requests.storage) }}
     {{- end }}
   {{- end }}
+  {{- include "quorate.checkFirstPolicy" $ }}
+{{- end }}
+{{- end }}
+
+{{/* Fails if the first NetworkPolicy of a running release would change who reaches its client port. */}}
+{{- define "quorate.checkFirstPolicy" -}}
+{{- if and (include "quorate.hasNetworkPolicy" .) (not (.Values.networkPolicy).clients) }}
+  {{- $name := include "quorate.name" . }}
+  {{- $policies := list }}
+  {{- range (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items }}
+    {{- /* The policy of another release selects another app. */}}
+    {{- if and (has "Ingress" .spec.policyTypes) (eq $name (dig "podSelector" "matchLabels" "app" $name .spec)) }}
+      {{- $policies = append $policies .metadata.name }}
+    {{- end }}
+  {{- end }}
+  {{- if has $name $policies }}
+  {{- else if $policies }}
+    {{- fail (printf "The chart adds a NetworkPolicy, which may admit clients that your policies (%s) keep out. List the clients in networkPolicy.clients, or set networkPolicy.enabled=false if your policies protect the port 2380." (join ", " $policies)) }}
+  {{- else if not (include "quorate.checksClients" .) }}
+    {{- fail "Clients need neither a certificate nor a password, so the chart's NetworkPolicy would cut off the clients in other namespaces. List the clients in networkPolicy.clients, or set auth.enabled=true." }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -15,6 +15,16 @@ svc{{ with .Values.clusterDomain }}.{{ . }}{{ end }}
 {{ if and (eq .Values.clusterDomain "cluster.local") (not (and .Values.tls.enabled .Values.tls.certManager.enabled)) }}true{{ end }}
 {{- end }}
 
+{{/* The values of an earlier chart lack `networkPolicy`, and --reuse-values does not add it. */}}
+{{- define "quorate.hasNetworkPolicy" -}}
+{{ if ne (toString (.Values.networkPolicy).enabled) "false" }}true{{ end }}
+{{- end }}
+
+{{/* Tells whether a client needs a certificate or a password. */}}
+{{- define "quorate.checksClients" -}}
+{{ if or .Values.auth.enabled (and .Values.tls.enabled .Values.tls.clientCertAuth) }}true{{ end }}
+{{- end }}
+
 {{- define "quorate.image" -}}
 {{- with .Values.image -}}
 image: {{ print .repository (ternary "" (print ":" .tag) (empty .tag)) (ternary "" (print "@" .digest) (empty .digest)) | toYaml }}
@@ -157,7 +167,8 @@ resources:
 
 {{/* The values of an earlier chart lack `jobs`, and --reuse-values does not add it. Parentheses allow that. */}}
 {{- define "quorate.jobPodMetadata" -}}
-{{ include "quorate.metadata" (dict "labels" (.Values.jobs).podLabels "annotations" (.Values.jobs).podAnnotations) | trim }}
+{{- $labels := merge (dict "quorate-job" (include "quorate.name" .)) ((.Values.jobs).podLabels | default dict) -}}
+{{ include "quorate.metadata" (dict "labels" $labels "annotations" (.Values.jobs).podAnnotations) | trim }}
 {{- end }}
 
 {{/* Takes the root and a path. Returns a file that the chart has as a link to deploy/monitoring. */}}

@@ -14,7 +14,7 @@ Returns a job with its program and its permissions. The program is in the folder
 {{- $isFirst := hasPrefix "pre-" (.hooks | default "") }}
 {{- $isClient := has .job (list "prepare" "update") }}
 {{- $users := ternary $values.auth.users list (eq .job "update") }}
-{{- $settings := dict "name" (include "quorate.name" $root) "serviceDomain" (include "quorate.serviceDomain" $root) "findsDomain" (not (empty (include "quorate.findsDomain" $root))) "replicas" $values.replicas "hasTls" $values.tls.enabled "stableSeconds" $values.update.stableSeconds "auth" $values.auth }}
+{{- $settings := dict "name" (include "quorate.name" $root) "namespace" $root.Release.Namespace "serviceDomain" (include "quorate.serviceDomain" $root) "findsDomain" (not (empty (include "quorate.findsDomain" $root))) "replicas" $values.replicas "hasTls" $values.tls.enabled "hasNetworkPolicy" (not (empty (include "quorate.hasNetworkPolicy" $root))) "stableSeconds" $values.update.stableSeconds "auth" $values.auth }}
 {{- $hook := dict }}
 {{- $jobHook := dict }}
 {{- if .hooks }}
@@ -71,9 +71,7 @@ spec:
     rules:
       - { action: FailJob, onExitCodes: { containerName: {{ .job }}, operator: In, values: [1] } }
   template:
-    {{- with include "quorate.jobPodMetadata" $root }}
-    metadata: {{- nindent 6 . }}
-    {{- end }}
+    metadata: {{- include "quorate.jobPodMetadata" $root | nindent 6 }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ .name }}

@@ -23,9 +23,7 @@ spec:
       # A job that hangs would otherwise prevent all later ones.
       activeDeadlineSeconds: 3600
       template:
-        {{- with include "quorate.jobPodMetadata" . }}
-        metadata: {{- nindent 10 . }}
-        {{- end }}
+        metadata: {{- include "quorate.jobPodMetadata" . | nindent 10 }}
         spec:
           restartPolicy: OnFailure
           automountServiceAccountToken: false
