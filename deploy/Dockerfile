@@ -1,6 +1,6 @@
 # An image of a member that runs as an ordinary user on a read-only root file system. In the folder of the clone:
 #   docker build --file deploy/Dockerfile --tag quorate .
-#   docker run --read-only --publish 2379:2379 --volume quorate:/var/lib/quorate quorate
+#   docker run --read-only --publish 127.0.0.1:2379:2379 --volume quorate:/var/lib/quorate quorate
 FROM node:26-alpine AS build
 WORKDIR /source
 COPY . .

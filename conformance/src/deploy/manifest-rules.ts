@@ -1,5 +1,7 @@
 // Checks the rules of the manifests that their schemas do not express. The suite `kubernetes` shows their effect.
 import assert from 'node:assert/strict';
+import { parse } from 'yaml';
+import { Page } from '../lab/page.ts';
 import { allOf, expandContainer, firstOf, podOf, portOf, readDeployFile } from './settings.ts';
 
 /** The continuous backup may need this long after SIGTERM to save its last changes. */
@@ -20,6 +22,16 @@ export function checkPodSecurity(): void {
       );
     }
   }
+}
+
+/** The image serves everyone who reaches it, and Docker publishes a port without a host on all addresses. */
+export function checkPublishedPorts(): void {
+  const { services } = parse(readDeployFile('compose.yaml'), { merge: true });
+  const ofCompose = Object.values<{ ports?: string[] }>(services).flatMap(({ ports = [] }) => ports);
+  const ofCommands = [readDeployFile('Dockerfile'), new Page('deployment').take('A container')].flatMap(
+    (text) => text.match(/(?<=docker run .*(--publish|-p)[ =])\S+/g) ?? [],
+  );
+  assert.deepEqual([...ofCompose, ...ofCommands], Array(3).fill('127.0.0.1:2379:2379'));
 }
 
 export function checkUpdateRules(): void {

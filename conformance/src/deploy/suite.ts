@@ -10,9 +10,11 @@ import {
   checkLongStart,
   checkMetricsServices,
   checkPodSecurity,
+  checkPublishedPorts,
   checkUpdateRules,
 } from './manifest-rules.ts';
 import { checkKubernetes } from './members.ts';
+import { checkNetworkPolicy } from './network-policy.ts';
 import { checkImageCommands, checkUnits } from './packaged-command.ts';
 import { deployFile, manifestFiles } from './settings.ts';
 
@@ -28,6 +30,7 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
   }
   const checks: Check[] = [
     ['the security settings of the pods', checkPodSecurity],
+    ['the ports that containers publish', checkPublishedPorts],
     ['the rules for an update', checkUpdateRules],
     ['the services for metrics', checkMetricsServices],
     ['the time for a long start', checkLongStart],
@@ -35,6 +38,7 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
     ['the fields that an installation cannot change', checkFixedFields],
     ['the chart makes the manifests', checkManifestsAreCurrent, 'helm version'],
     ['the chart passes `helm lint`, and keeps the text of its values', checkChartOutput, 'helm version'],
+    ['the chart lets only the members reach the peer port', checkNetworkPolicy, 'helm version'],
     ['the chart refuses values that cannot work', checkRefusedValues, 'helm version'],
     ['the chart has the alerts and the dashboard after `helm package`', checkChartPackage, 'helm version'],
     ['the units of systemd', checkUnits, 'systemd-analyze --version'],
