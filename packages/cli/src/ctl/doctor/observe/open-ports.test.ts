@@ -14,9 +14,10 @@ const [client, peer] = ['warning client-port-open 1', 'warning peer-port-open 1'
 async function examinePorts(urls: Partial<ListedMember>, endpoint: string, reactions: Record<string, boolean>) {
   const responders = [responder(1n, { endpoint, members: [listed(1n, urls)] })];
   const stranger: Stranger = {
-    isServed: async (_, url) => reactions[url] ?? (isLoopbackUrl(url) || { problem: 'connection refused' }),
+    isServed: async (_, url) =>
+      reactions[url] ?? (/localhost|127\.0\.0\.1/.test(url) || { problem: 'connection refused' }),
     isLoopback: async (url) => isLoopbackUrl(url),
-    ownHosts: ['10.0.0.1', '[fd00::1]'],
+    routesAllLoopback: true,
     urlOf: (url) => url,
   };
   return examine(responders, { ports: await findOpenPorts(stranger, new ClusterView(responders, [])) });
@@ -29,7 +30,7 @@ const cases: [name: string, ...Parameters<typeof examinePorts>, expected: string
   ['a member with users only', plain, 'http://m:1', { 'http://m:1': false, 'http://m:2': true }, [peer]],
   ['TLS without certificates', secure, 'https://m:1', { 'https://m:1': true, 'https://m:2': true }, [client, peer]],
   ['http beside https', secure, 'https://m:1', { 'http://m:1': true }, [client]],
-  ['an unlisted address of this machine', local, 'http://127.0.0.1:1', { 'http://[fd00::1]:1': true }, [client]],
+  ['all addresses of this machine', local, 'http://127.0.0.1:1', { 'http://127.254.254.254:1': true }, [client]],
   ['an unlisted address of another machine', local, 'http://m:1', { 'http://m:1': false, 'http://m:2': true }, [peer]],
 ];
 for (const [name, urls, endpoint, reactions, expected] of cases) {

@@ -4,13 +4,16 @@ import type { ClusterView, Failure, OpenPort, Ports, ViewedMember } from '@quora
 /** The doctor tries at most so many URLs for each port of a member. */
 const urlsMax = 16;
 
+/** Only a listener on all addresses responds at this loopback address, so the test sends nothing to a network. */
+const unusedLoopbackHost = '127.254.254.254';
+
 export interface Stranger {
   /** Tells whether the member serves a stranger at the URL. A failure says why no member has responded there. */
   readonly isServed: (port: OpenPort['port'], url: string, memberId: bigint) => Promise<boolean | Failure>;
   /** Tells whether the host of the URL is a loopback address, or a name for such addresses. */
   readonly isLoopback: (url: string) => Promise<boolean>;
-  /** The addresses under which other machines may reach this machine, as hosts of URLs. */
-  readonly ownHosts: readonly string[];
+  /** Tells whether this machine accepts connections at each address of 127.0.0.0/8. */
+  readonly routesAllLoopback: boolean;
   /** Gives an endpoint its scheme. */
   readonly urlOf: (endpoint: string) => string;
 }
@@ -28,7 +31,8 @@ export async function findOpenPorts(stranger: Stranger, view: ClusterView): Prom
       all.slice(0, urlsMax).map(async (url) => ({ url, result: await stranger.isServed(port, url, member.id) })),
     );
     const admitting = results.find(({ result }) => result === true);
-    if (admitting !== undefined) return void open.push({ memberId: member.id, port, url: admitting.url });
+    if (admitting !== undefined)
+      return void open.push({ memberId: member.id, port, url: admitting.url.replace(unusedLoopbackHost, '0.0.0.0') });
     // Only a firewall, which may stop the doctor but not other machines, protects such a URL.
     const plain = results.find(
       ({ url, result }) => result !== false && url.startsWith('http:') && listed.includes(url),
@@ -47,12 +51,13 @@ export async function findOpenPorts(stranger: Stranger, view: ClusterView): Prom
 
 /**
  * Returns the URLs that other machines would use. A member that advertises `localhost` may listen on all addresses, so
- * the addresses of its machine replace a loopback host.
+ * another address of its machine replaces a loopback host.
  */
 async function outsideUrls(stranger: Stranger, urls: readonly string[], endpoint: string): Promise<string[]> {
   const isTcp = (url: string) => /^https?:/.test(url) && URL.canParse(url);
   const isRemote = isTcp(endpoint) && !(await stranger.isLoopback(endpoint));
-  const hosts = isRemote ? [new URL(endpoint).hostname] : stranger.ownHosts;
+  const ownHosts = stranger.routesAllLoopback ? [unusedLoopbackHost] : [];
+  const hosts = isRemote ? [new URL(endpoint).hostname] : ownHosts;
   const lists = urls.filter(isTcp).map(async (url) => {
     if (!(await stranger.isLoopback(url))) return [url];
     return hosts.map((hostname) => Object.assign(new URL(url), { hostname }).origin);

@@ -1,6 +1,5 @@
 // Connects to members without a certificate and without a user.
 import { once } from 'node:events';
-import { networkInterfaces } from 'node:os';
 import { services } from '@quorate/api';
 import { sharedResolver, timeoutSignal } from '@quorate/base/node';
 import { isFailure } from '@quorate/doctor';
@@ -38,11 +37,8 @@ export function networkStranger(session: Session, prober: Prober): Stranger {
       ]);
       return addresses.length > 0 && addresses.every(isLoopbackAddress);
     },
-    ownHosts: Object.values(networkInterfaces())
-      .flatMap((addresses = []) => addresses)
-      // A URL cannot name the interface of a link-local address.
-      .filter(({ address, scopeid }) => !scopeid && !isLoopbackAddress(address))
-      .map(({ address }) => hostOf(address)),
+    // macOS routes only 127.0.0.1, and lets a connection to another loopback address hang.
+    routesAllLoopback: process.platform !== 'darwin',
     urlOf(endpoint) {
       const scheme = usesTls(endpoint, session.settings.options.tls) ? 'https' : 'http';
       return /^unixs?:/i.test(endpoint) ? endpoint : `${scheme}://${endpointAddress(endpoint)}`;
