@@ -13,7 +13,7 @@ export interface OtlpExporterDeps {
 }
 
 export interface OtlpExporterOptions {
-  /** It is `host:port`, or only a host. The connection does not use TLS. */
+  /** It is `host:port`, or only a host. With the prefix `https://`, the connection uses TLS. */
   readonly address: string;
   readonly headers: RequestMetadata;
   /** A batch with all its retries must succeed within this time. */
@@ -54,7 +54,9 @@ export class OtlpExporter implements SpanExporter {
   constructor(deps: OtlpExporterDeps, options: OtlpExporterOptions) {
     this.deps = deps;
     this.options = options;
-    this.client = createGrpcClient(deps, { address: withPort(options.address), lookup: this.resolver.lookup });
+    const address = options.address.replace(/^https:\/\/([^/]*)\/?$/, '$1');
+    const tls = address === options.address ? {} : { tls: {} };
+    this.client = createGrpcClient(deps, { address: withPort(address), lookup: this.resolver.lookup, ...tls });
   }
 
   export(spans: ReadableSpan[], done: (result: ExportResult) => void): void {
