@@ -103,6 +103,18 @@ test('an expired token and changes of other rights end neither a watch nor an Ob
   assert.deepEqual([seenBy(watch), leaders, observe.status], [['second', 'open'], ['first', 'second'], 'open']);
 });
 
+test('a change that takes nothing from a user checks none of its watchers', async (t) => {
+  const { leader, root, al, addUser } = await setUp(t);
+  const call = leader.server.open(Watch, undefined, al);
+  for (let i = 0; i < 100; i++) call.send(watchOf(keys('a')));
+  const checks = t.mock.method(leader.member.access.permissions, 'checkRange');
+  await addUser('bo');
+  const perm = { permType: authpb.PermissionType.READ, ...keys('x', 'y') };
+  await leader.call(Auth.RoleGrantPermission, { name: 'al', perm }, root);
+  // The only check is that of the range from a to e.
+  assert.equal(checks.mock.callCount(), 1);
+});
+
 test('a new password ends the streams of tokens, and only the deletion of the user those of certificates', async (t) => {
   const { leader, root, al, put } = await setUp(t, { flags: withCertificates });
   const calls = [al, certificateOf('al')].map((caller) => leader.server.open(Watch, watchOf(keys('a')), caller));
