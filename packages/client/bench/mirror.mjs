@@ -1,6 +1,5 @@
-// Measures the sorted map of a mirror, and the copy that each read makes:
+// Measures the sorted map of a mirror:
 // `node packages/client/bench/mirror.mjs [KEYS]`, after a build.
-import { copyEntry } from '../dist/mirror/own-copy.js';
 import { SortedEntries } from '../dist/mirror/sorted-entries.js';
 
 const count = Number(process.argv[2] ?? 1_000_000);
@@ -23,10 +22,3 @@ measure('range of 100', 10_000, (i) => {
   for (const _entry of entries.range(keyOf(i))) if (--left === 0) break;
 });
 measure('delete', count, (i) => entries.delete(keyOf(i)));
-
-const services = Array.from({ length: 100 }, (_, port) => ({ host: 'a', port }));
-const values = { text: 'a', 'small object': { host: 'a', port: 1, tags: ['b', 'c'] }, '100 objects': services };
-for (const [name, value] of Object.entries(values)) {
-  const entry = { key: 'a', value, createRevision: 1, modRevision: 1, version: 1, lease: 0n };
-  measure(`copy of ${name}`, 50_000, () => copyEntry(entry));
-}

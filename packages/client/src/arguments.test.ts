@@ -139,43 +139,6 @@ test('a wide typed array is written with all its bytes', async () => {
   assert.equal((await client.get('wide'))?.value, 'aa');
 });
 
-test('ignored arguments cause one warning each, and the calls work', async () => {
-  const warnings: string[] = [];
-  const other = cluster.connect({ onWarning: (text) => warnings.push(text), ...{ hosts: 'a' } });
-  assert.match(warnings.pop() ?? '', /connect ignores the option hosts/);
-  await using _held = await client.lock('warn');
-  const openEnd = { from: 'z', to: undefined };
-  for (const [call, expected] of [
-    [() => other.put('warn', '1', { ttl: 5 } as never), /put ignores the option ttl/],
-    [() => other.put('warn', '1', { ifRevision: undefined }), /unconditionally/],
-    [() => other.delete(openEnd), /^delete covers all keys/],
-    [() => other.transaction().do(op.delete(openEnd)).commit(), /op.delete covers all keys/],
-    [() => other.watch('warn', (() => {}) as never).close(), /watch ignores a function/],
-    [() => other.range({ prefix: 'warn' }, { limit: -1 }).toArray(), /limit of range/],
-    [() => other.count({ from: 'warn', end: 'x' } as never), /selector ignores the option end/],
-    [() => other.cluster.members({ timeout: 1 } as never), /ignores the option timeout/],
-    [() => other.transaction().do(op.get('warn')), /commit/],
-    [() => assert.rejects(other.lock('warn', { waitMs: -1 }), { name: 'LockTimeoutError' }), /waitMs/],
-  ] as const) {
-    await call();
-    await call();
-    assert.equal(warnings.length, 1, `${call}: ${warnings}`);
-    assert.match(warnings.pop() ?? '', expected);
-  }
-});
-
-test('a commit warns when the program has dropped the result of if, do or else', async () => {
-  const warnings: string[] = [];
-  const transaction = cluster.connect({ onWarning: (text) => void warnings.push(text) }).transaction();
-  transaction.do(op.put('dropped', ''));
-  await transaction.commit();
-  assert.match(warnings.join(), /return a new transaction/);
-});
-
-test('a revision that is not a number is rejected', async () => {
-  await assert.rejects(cluster.connect({ onWarning() {} }).put('nan', '', { ifRevision: Number.NaN }), invalid);
-});
-
 test('a task may release its lock early', async () => {
   assert.equal(await client.withLock('early', (lock) => lock.release().then(() => 1)), 1);
 });
@@ -188,49 +151,27 @@ test('calls that share a signal add one listener to it, and remove it', async ()
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
 
-test('an intended open end, a null signal and null credentials cause no warning', async () => {
+test('an intended open end, a null signal and null credentials are accepted', async () => {
   await client.delete({ from: 'z' }, { signal: null as never });
   await cluster.connect({ credentials: null as never, onWarning: assert.fail }).get('z');
 });
 
-test('every call rejects null as its options and a controller as its signal', async () => {
+test('the objects that calls return check their options too', async () => {
   await using mirror = await client.mirror('x');
-  const { maintenance, leases } = client;
-  const calls: ((options: never) => unknown)[] = [
-    (options) => client.get('x', options),
-    (options) => client.put('x', '', options),
-    (options) => client.update('x', () => '', options),
-    (options) => client.delete('x', options),
-    (options) => client.count('x', options),
-    (options) => client.range('x', options),
-    (options) => client.watch('x', options),
-    (options) => client.mirror('x', options),
-    (options) => client.lock('x', options),
-    (options) => client.elect('x', '', options),
-    (options) => client.election('x').leader(options),
-    (options) => client.election('x').observe(options).next(),
-    (options) => client.transaction().commit(options),
-    (options) => client.compact(1, options),
-    (options) => client.grantLease(60, options),
-    (options) => client.lock('x').then((lock) => lock.release(options)),
-    (options) => client.call(services.Maintenance.methods.Status, {}, options),
-    (options) => client.stream(services.Maintenance.methods.Snapshot, {}, options),
-    (options) => client.auth.users(options),
-    (options) => client.cluster.members(options),
-    (options) => client.cluster.add([], options),
-    (options) => leases.timeToLive(1n, options),
-    (options) => leases.list(options),
-    (options) => maintenance.status(options),
-    (options) => maintenance.defragment(options),
-    (options) => maintenance.hashKeys(options),
-    (options) => maintenance.snapshot(options),
+  await using leadership = await client.elect('checked', '');
+  await using lease = await client.grantLease(60);
+  const calls: ((options: never) => Promise<unknown>)[] = [
     (options) => mirror.waitFor(1, options),
+    (options) => leadership.proclaim('', options),
+    (options) => leadership.resign(options),
+    (options) => lease.revoke(options),
   ];
   for (const call of calls) {
-    await assert.rejects(async () => call(null as never), { ...invalid, message: /not null/ }, String(call));
-    const wrongSignal = { signal: new AbortController() } as never;
-    await assert.rejects(async () => call(wrongSignal), { ...invalid, message: /AbortSignal/ }, String(call));
+    for (const options of [null, { signal: new AbortController() }, { timeout: 1 }, { timeoutMs: Number.NaN }])
+      await assert.rejects(call(options as never), invalid, String(call));
   }
+  await assert.rejects(mirror.waitFor((await client.put('x', '1')) as never), invalid);
+  assert.deepEqual([leadership.isHeld, lease.isAlive], [true, true]);
 });
 
 test('arguments of a wrong type fail with an error of the client', async () => {
@@ -258,20 +199,6 @@ test('arguments of a wrong type fail with an error of the client', async () => {
   }
   assert.throws(() => json({} as never), invalid);
   await assert.rejects(client.withValues(json()).put('x', 1n), { name: 'InvalidValueError' });
-});
-
-test('a revision that is no number is refused, and a timeout that is none only warns', async () => {
-  for (const wrong of [Number.NaN, Number.POSITIVE_INFINITY, 'abc'] as number[]) {
-    await using lenient = cluster.connect({ onWarning() {}, timeoutMs: wrong });
-    await assert.rejects(lenient.compact(wrong), invalid);
-    await assert.rejects(lenient.get('x', { revision: wrong }), invalid);
-    await lenient.put('number', '1');
-    assert.equal((await lenient.update('number', (old) => `${old}2`, { timeoutMs: wrong })).value, '12');
-  }
-  await using quiet = cluster.connect({ onWarning() {} });
-  assert.throws(() => quiet.watch('x', { fromRevision: Number.POSITIVE_INFINITY }), invalid);
-  await using mirror = await client.mirror('x');
-  await assert.rejects(mirror.waitFor((await client.put('x', '1')) as never), /does not wait without a revision/);
 });
 
 test('the signal of a lock does not cancel its own release', async () => {

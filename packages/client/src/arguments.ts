@@ -6,6 +6,13 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | null | undefined)?.then === 'function';
 }
 
+/** Describes a wrong value without its content, which may be a secret. */
+export function describeValue(value: unknown): string {
+  if (typeof value === 'number' || typeof value === 'boolean' || value === null || value === undefined)
+    return String(value);
+  return typeof value === 'object' ? `an instance of ${value.constructor?.name ?? 'Object'}` : `a ${typeof value}`;
+}
+
 /** Returns the entry with this name, in any case of its letters. @throws InvalidRequestError */
 export function choose<Value>(what: string, name: string, choices: Readonly<Record<string, Value>>): Value {
   const names = Object.keys(choices);
@@ -18,7 +25,7 @@ export function choose<Value>(what: string, name: string, choices: Readonly<Reco
 export function leaseIdOf(lease: bigint | { readonly id: bigint }): bigint {
   const id: unknown = typeof lease === 'object' ? lease?.id : lease;
   if (typeof id === 'bigint') return id;
-  if (typeof id === 'string' ? /^(?:-?\d+)?$/.test(id) : id === false || Number.isSafeInteger(id))
+  if (typeof id === 'string' ? /^-?\d+$/.test(id) : id === false || Number.isSafeInteger(id))
     return BigInt(id as string);
   throw new InvalidRequestError(
     `the lease is ${isThenable(lease) ? 'a promise; await it' : 'neither a lease nor an id'}`,
@@ -30,17 +37,15 @@ export function requireFunction(what: string, value: unknown): void {
   if (typeof value !== 'function') throw new InvalidRequestError(`${what} must be a function`);
 }
 
-/** Rejects options that a call cannot read. Other mistakes in them only cause warnings. @throws InvalidRequestError */
-export function requireOptions(call: string, options: unknown): void {
-  if (options === null)
-    throw new InvalidRequestError(`the options of ${call} must be an object or undefined, not null`);
+/** @throws InvalidRequestError */
+export function requireText(what: string, value: unknown): void {
+  if (typeof value !== 'string') throw new InvalidRequestError(`${what} must be a string, not ${describeValue(value)}`);
 }
 
-/** As for `fetch`, null means no signal. @throws InvalidRequestError */
-export function requireSignal(call: string, signal: unknown): void {
-  if (signal === undefined || signal === null) return;
-  if (typeof (signal as { addEventListener?: unknown }).addEventListener === 'function') return;
-  throw new InvalidRequestError(`the option signal of ${call} must be an AbortSignal, such as controller.signal`);
+/** @throws InvalidRequestError */
+export function requireRevision(call: string, revision: unknown): void {
+  if (!Number.isSafeInteger(revision) || (revision as number) < 0)
+    throw new InvalidRequestError(`${call} needs a revision, not ${describeValue(revision)}`);
 }
 
 /** Copies a list of addresses. @throws InvalidRequestError */
@@ -66,12 +71,4 @@ export function encodeRequest<Request, Response>(method: Method<Request, Respons
 export function requireMethod(method: { readonly path: string }): void {
   if (typeof method?.path !== 'string')
     throw new InvalidRequestError('the method must be one of `services`, such as services.KV.methods.Range');
-}
-
-/**
- * A timeout that is no number, such as `Number(process.env.UNSET)`, causes a warning elsewhere and counts as not given.
- */
-export function timeoutOr(defaultMs: number, timeoutMs: number | undefined): number {
-  const ms = Number(timeoutMs ?? defaultMs);
-  return Number.isNaN(ms) ? defaultMs : ms;
 }

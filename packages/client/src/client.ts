@@ -6,7 +6,8 @@ import { Cancellation } from '@quorate/transport';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
-import { requireFunction, requireMethod, requireOptions, timeoutOr, urlsOf } from './arguments.ts';
+import { requireFunction, requireMethod, requireRevision, requireText, urlsOf } from './arguments.ts';
+import { checkOptions } from './check-options.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import { Beginnings } from './connection/beginnings.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
@@ -15,7 +16,7 @@ import type { ClientDeps } from './connection/channel.ts';
 import { type ResponseStreamOptions, responseStream } from './connection/response-stream.ts';
 import { TokenMonitor } from './connection/token-monitor.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
-import { ClosedError, InvalidRequestError, UnavailableError } from './errors.ts';
+import { ClosedError, UnavailableError } from './errors.ts';
 import { interruptible } from './interruptible.ts';
 import { KeySpace } from './key-space.ts';
 import { text } from './keys/codecs.ts';
@@ -25,7 +26,7 @@ import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
-import { onForeignKey, Warnings } from './warnings.ts';
+import { Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
 import { withJson } from './with-json.ts';
 
@@ -50,12 +51,10 @@ export interface ClientOptions {
    */
   readonly keepaliveMs?: number | undefined;
   /**
-   * Receives warnings about ignored arguments, watches without a connection, failed mirrors and errors of subscribers.
+   * Receives warnings about watches without a connection, failed mirrors and errors of subscribers.
    * With `connect`, the default is `process.emitWarning`.
    */
   readonly onWarning?: ((message: string) => void) | undefined;
-  /** @internal */
-  readonly [onForeignKey]?: ((message: string) => void) | undefined;
 }
 
 const closeMs = 1_000;
@@ -88,17 +87,18 @@ export class Client extends KeySpace implements AsyncDisposable {
   constructor(deps: ClientDeps, endpoints: readonly string[], options: ClientOptions = {}) {
     const { clock, random } = deps;
     const { timeoutMs, keepaliveMs = balancerOptions.keepaliveMs } = options;
+    const credentials = options.credentials ?? undefined;
     const settings = { ...balancerOptions, keepaliveMs };
     const balancer = new Balancer(deps, endpoints, settings);
-    const warnings = new Warnings(options.onWarning, options[onForeignKey]);
+    const warnings = new Warnings(options.onWarning);
     const beginnings = new Beginnings();
     const disconnecting = new Cancellation();
-    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };
+    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutMs ?? 10_000 };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
     const monitor = new TokenMonitor(clock);
     disconnecting.onCancel(() => monitor.close());
     const tokens = new TokenSource(
-      options.credentials && fetcherOf(options.credentials, withoutUser, disconnecting),
+      credentials === undefined ? undefined : fetcherOf(credentials, withoutUser, disconnecting),
       monitor,
     );
     const caller = new Caller({ ...common, balancer, tokens });
@@ -131,7 +131,7 @@ export class Client extends KeySpace implements AsyncDisposable {
    * @throws UnavailableError after `waitMs`
    */
   async waitUntilReady(options: ReadyOptions = {}): Promise<void> {
-    this.parts.warnings.checkOptions('waitUntilReady', options, knownOptions.ready);
+    checkOptions('waitUntilReady', options, knownOptions.ready);
     await waitUntilReady(this.parts, (call) => this.count('health', call), options);
   }
 
@@ -178,11 +178,11 @@ export class Client extends KeySpace implements AsyncDisposable {
    * @param options with `physical`, the call waits until the member has removed the history from the database
    */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}): Promise<void> {
-    requireOptions('compact', options);
-    if (revision === undefined) this.parts.warnings.once('compact does nothing without a revision');
+    checkOptions('compact', options, knownOptions.compact);
+    requireRevision('compact', revision);
     const { Compact } = services.KV.methods;
     const request = Compact.request.create({ revision, physical: options.physical });
-    await this.parts.caller.checkedCall(Compact, request, callPolicies.write, options, knownOptions.compact);
+    await this.parts.caller.call(Compact, request, callPolicies.write, options);
   }
 
   /** Calls any unary method of the API with protobuf messages. `@quorate/api` describes the methods and messages. */
@@ -192,16 +192,8 @@ export class Client extends KeySpace implements AsyncDisposable {
     options: CallOptions & { readonly policy?: CallPolicy } = {},
   ): Promise<Response> {
     requireMethod(method);
-    requireOptions('call', options);
-    return withJson(
-      await this.parts.caller.checkedCall(
-        method,
-        request,
-        options.policy ?? callPolicies.write,
-        options,
-        knownOptions.rawCall,
-      ),
-    );
+    checkOptions('call', options, knownOptions.rawCall);
+    return withJson(await this.parts.caller.call(method, request, options.policy ?? callPolicies.write, options));
   }
 
   /** Makes a call whose response is a stream. A lost connection ends the stream with an error. */
@@ -211,7 +203,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     options?: ResponseStreamOptions,
   ): AsyncGenerator<Response, void, undefined> {
     requireMethod(method);
-    this.parts.warnings.checkOptions('stream', options, knownOptions.stream);
+    checkOptions('stream', options, knownOptions.stream);
     return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
 
@@ -236,13 +228,14 @@ export class Client extends KeySpace implements AsyncDisposable {
 }
 
 function fetcherOf(credentials: Credentials, caller: Caller, closing: Cancellation): FetchToken {
-  if (typeof credentials !== 'object')
-    throw new InvalidRequestError('credentials must be { user, password } or { token }');
+  checkOptions('credentials', credentials, knownOptions.credentials);
   if ('token' in credentials) {
     const { token } = credentials;
     if (typeof token !== 'string') requireFunction('a token that is no string', token);
     return async () => (typeof token === 'string' ? token : await callTokenFunction(token, caller, closing));
   }
+  requireText('the user', credentials.user);
+  requireText('the password', credentials.password);
   const { Authenticate } = services.Auth.methods;
   const request = { name: credentials.user, password: credentials.password };
   return async () => {

@@ -55,7 +55,5 @@ export type { ChangeListener, Mirror, MirrorOptions } from './mirror/mirror.ts';
 export { type ConnectOptions, connect, type Pem, type TlsOptions } from './node/connect.ts';
 export type { RegisterOptions, Registration, RegistrationState } from './registration/registration.ts';
 export type { ReadyOptions } from './wait-until-ready.ts';
-/** @internal */
-export { onForeignKey } from './warnings.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';
 export type { ResetEvent, SnapshotWatchOptions, Watch, WatchBatch, WatchOptions } from './watch/watch.ts';

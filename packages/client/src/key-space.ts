@@ -1,15 +1,16 @@
 import { services } from '@quorate/api';
 import { copyBytes, delay } from '@quorate/base';
-import { requireFunction, timeoutOr } from './arguments.ts';
+import { requireFunction } from './arguments.ts';
 import type { AtomicTransaction } from './atomic/atomic-transaction.ts';
 import { runAtomically } from './atomic/run-atomically.ts';
 import { withCallerStack } from './caller-stack.ts';
+import { checkOptions } from './check-options.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { CallOptions } from './connection/call-types.ts';
 import { callPolicies } from './connection/caller.ts';
 import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from './errors.ts';
 import { isKey, type Key, type KeySelector } from './key-selector.ts';
-import { beginUpdate, bytes, codecForValue, type JsonCodec, runUpdate, type ValueCodec } from './keys/codecs.ts';
+import { beginUpdate, bytes, type JsonCodec, runUpdate, type ValueCodec } from './keys/codecs.ts';
 import { compare } from './keys/compare.ts';
 import { createReader } from './keys/create-reader.ts';
 import type { KeyValue, KeyValueReader } from './keys/key-value.ts';
@@ -18,6 +19,7 @@ import {
   type DeleteResult,
   type DeleteSettings,
   deleteRequest,
+  getRequest,
   noFilters,
   type PutOptions,
   type PutResult,
@@ -26,7 +28,6 @@ import {
   rangeRequest,
   readDelete,
   readPut,
-  rejectIfRevision,
 } from './keys/operations.ts';
 import { type RangeOptions, RangeQuery, type ReadOptions, setReadOptions } from './keys/range-query.ts';
 import { op, Transaction } from './keys/transaction.ts';
@@ -35,6 +36,7 @@ import { Candidate, type LeaderTask, type LeadOptions } from './locks/candidate.
 import { Election, type Leadership } from './locks/election.ts';
 import { Lock } from './locks/lock.ts';
 import { type LockOptions, type OwnedKey, OwnerQueue, type QueueOptions } from './locks/owner-queue.ts';
+import { requireQueueName } from './locks/queue-keys.ts';
 import { RunCoordinator, type RunCoordinatorOptions } from './locks/run-coordinator.ts';
 import { runLocked } from './locks/run-locked.ts';
 import { Mirror, type MirrorOptions } from './mirror/mirror.ts';
@@ -88,9 +90,8 @@ export class KeySpace<Value = string, Stored = never> {
 
   /** Reads a key. @returns undefined if the key does not exist */
   async get(key: Key, options: ReadOptions = {}): Promise<KeyValue<Value> | undefined> {
-    this.parts.warnings.checkOptions('get', options, knownOptions.read);
-    if (!isKey(key)) this.parts.warnings.once('get reads one key; use range for a selector');
-    const request = rangeRequest(this.reader.namespace, key, noFilters);
+    checkOptions('get', options, knownOptions.read);
+    const request = getRequest(this.reader.namespace, key);
     const policy = setReadOptions(request, options);
     const { kvs } = await this.parts.caller.call(Range, request, policy, options);
     const [first] = kvs;
@@ -101,8 +102,7 @@ export class KeySpace<Value = string, Stored = never> {
   range(selector: KeySelector, options: RangeOptions & { readonly keysOnly: true }): RangeQuery<undefined>;
   range(selector: KeySelector, options?: RangeOptions): RangeQuery<Value>;
   range(selector: KeySelector, options: RangeOptions = {}): RangeQuery<Value> | RangeQuery<undefined> {
-    this.parts.warnings.checkSelector(selector);
-    this.parts.warnings.checkOptions('range', options, knownOptions.range);
+    checkOptions('range', options, knownOptions.range);
     const { caller } = this.parts;
     return options.keysOnly
       ? new RangeQuery(caller, this.reader.withoutValues(), selector, options)
@@ -111,8 +111,7 @@ export class KeySpace<Value = string, Stored = never> {
 
   /** Counts keys without reading them. */
   async count(selector: KeySelector, options: ReadOptions = {}): Promise<number> {
-    this.parts.warnings.checkSelector(selector);
-    this.parts.warnings.checkOptions('count', options, knownOptions.read);
+    checkOptions('count', options, knownOptions.read);
     const request = rangeRequest(this.reader.namespace, selector, noFilters);
     request.countOnly = true;
     const policy = setReadOptions(request, options);
@@ -122,14 +121,14 @@ export class KeySpace<Value = string, Stored = never> {
   /** Writes a key. With `json(schema)`, the value is stored as it is, so pass the input of the schema. */
   async put(key: Key, input: Value | Stored, options: PutOptions = noOptions): Promise<PutResult<Value>> {
     const value = input as Value;
-    if (options !== noOptions) this.parts.warnings.checkPut('put', options, knownOptions.put);
-    const { ttlSeconds, ifRevision, timeoutMs, signal } = options;
-    const writer = ttlSeconds === undefined ? this : this.withValues(codecForValue(this.reader.codec, value));
-    const lease =
-      ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal });
-    const settings = lease === options.lease ? options : { ...options, lease };
-    if (ifRevision !== undefined) return await writer.putIf(key, value, ifRevision, settings);
-    const request = putRequest(writer.reader, key, value, settings);
+    if (options !== noOptions) checkOptions('put', options, knownOptions.put);
+    const { ttlSeconds, ifRevision, previous, timeoutMs, signal } = options;
+    if (ifRevision !== undefined) return await this.putIf(key, value, ifRevision, options);
+    if (ttlSeconds !== undefined) {
+      const put = this.transaction().do(op.put(key, value, { ttlSeconds, previous }));
+      return (await put.commit({ timeoutMs, signal })).results[0] as PutResult<Value>;
+    }
+    const request = putRequest(this.reader, key, value, options);
     const response = await this.parts.caller.call(Put, request, callPolicies.write, options);
     return readPut(this.reader, response);
   }
@@ -172,8 +171,7 @@ export class KeySpace<Value = string, Stored = never> {
     options: CallOptions & PutSettings,
   ): Promise<PutResult<Value> & { readonly value: Value }> {
     requireFunction(`the second argument of ${name}`, change);
-    rejectIfRevision(name, options);
-    this.parts.warnings.checkOptions(name, options, knownOptions.update);
+    checkOptions(name, options, knownOptions.update);
     return await this.parts.updates.run(this.reader.namespace.keyOf(key), options, (run) =>
       this.updateNow(key, (value) => run(() => change(value)), options, name === 'updateStored'),
     );
@@ -190,7 +188,7 @@ export class KeySpace<Value = string, Stored = never> {
     const call = { timeoutMs, signal };
     const { codec } = this.reader;
     const whenClockHasTicked = () => delay(clock, clockTickMs);
-    const endMs = clock.nowMs() + timeoutOr(defaultTimeoutMs, timeoutMs);
+    const endMs = clock.nowMs() + (timeoutMs ?? defaultTimeoutMs);
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.withValues(bytes).get(key, call);
@@ -208,16 +206,16 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   private async putIf(key: Key, value: Value, revision: number, options: PutOptions): Promise<PutResult<Value>> {
-    const { lease, keepLease, previous, timeoutMs, signal } = options;
+    const { lease, keepLease, ttlSeconds, previous, timeoutMs, signal } = options;
     let isRepeated = false;
     const onRepeat = () => {
       isRepeated = true;
     };
     // A key is missing again after a delete, so a second attempt could create the key a second time.
-    const idempotent = Number(revision) !== 0;
+    const idempotent = revision !== 0;
     const result = await this.transaction()
       .if(compare.modRevision(key, '=', revision))
-      .do(op.put(key, value, { lease, keepLease, previous }))
+      .do(op.put(key, value, { lease, keepLease, ttlSeconds, previous }))
       .else(op.range(key, { keysOnly: true }))
       .commit({ timeoutMs, signal, idempotent, onRepeat });
     if (result.succeeded) return result.results[0];
@@ -229,10 +227,8 @@ export class KeySpace<Value = string, Stored = never> {
 
   /** Deletes a key or a range of keys. */
   async delete(selector: KeySelector, options: CallOptions & DeleteSettings = {}): Promise<DeleteResult<Value>> {
+    checkOptions('delete', options, knownOptions.delete);
     const request = deleteRequest(this.reader.namespace, selector, options);
-    this.parts.warnings.checkSelector(selector);
-    this.parts.warnings.checkEnd('delete', selector);
-    this.parts.warnings.checkOptions('delete', options, knownOptions.delete);
     const response = await this.parts.caller.call(DeleteRange, request, callPolicies.write, options);
     return readDelete(this.reader, response);
   }
@@ -262,7 +258,7 @@ export class KeySpace<Value = string, Stored = never> {
     options: CallOptions = {},
   ): Promise<Result> {
     requireFunction('the first argument of atomically', task);
-    this.parts.warnings.checkOptions('atomically', options, knownOptions.call);
+    checkOptions('atomically', options, knownOptions.call);
     return await runAtomically(this.parts, this.reader, task, options);
   }
 
@@ -280,8 +276,7 @@ export class KeySpace<Value = string, Stored = never> {
     selector: KeySelector,
     options: WatchOptions | SnapshotWatchOptions = {},
   ): Watch<KeyEvent<Value>> | Watch<KeyEvent<Value> | ResetEvent> {
-    this.parts.warnings.checkSelector(selector);
-    this.parts.warnings.checkOptions(
+    checkOptions(
       'watch',
       options,
       (options as SnapshotWatchOptions | null)?.snapshot ? knownOptions.snapshotWatch : knownOptions.watch,
@@ -298,8 +293,7 @@ export class KeySpace<Value = string, Stored = never> {
    * ```
    */
   async mirror(prefix: KeySelector, options: MirrorOptions = {}): Promise<Mirror<Value>> {
-    this.parts.warnings.checkSelector(prefix);
-    this.parts.warnings.checkOptions('mirror', options, knownOptions.mirror);
+    checkOptions('mirror', options, knownOptions.mirror);
     // A copy of a single key would be of little use.
     const selector = isKey(prefix) ? { prefix } : prefix;
     const mirror = new Mirror(this.parts, this.reader, selector, options);
@@ -320,8 +314,7 @@ export class KeySpace<Value = string, Stored = never> {
    * ```
    */
   async register(key: Key, value: Value | Stored, options: RegisterOptions = {}): Promise<Registration> {
-    this.parts.warnings.checkOptions('register', options, knownOptions.register);
-    if (options.onChange !== undefined) requireFunction('the option onChange of register', options.onChange);
+    checkOptions('register', options, knownOptions.register);
     // The program may change its objects later.
     const encoded = copyBytes(putRequest(this.reader, key, value as Value, noOptions).value);
     const name = typeof key === 'string' ? key : copyBytes(key);
@@ -339,12 +332,13 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   private enterQueue(name: string, options: LockOptions): Promise<OwnedKey> {
-    this.parts.warnings.checkOptions('lock', options, knownOptions.lock);
+    checkOptions('lock', options, knownOptions.lock);
     return new OwnerQueue(this.parts, this.reader.namespace, name).lock(options);
   }
 
   /** Acquires a lock if that needs no waiting. @returns undefined if other clients hold the lock */
   async tryLock(name: string, options: Omit<LockOptions, 'waitMs'> = {}): Promise<Lock | undefined> {
+    checkOptions('tryLock', options, knownOptions.tryLock);
     try {
       return await this.lock(name, { ...options, waitMs: 0 });
     } catch (error) {
@@ -392,7 +386,8 @@ export class KeySpace<Value = string, Stored = never> {
    */
   lead(name: string, task: LeaderTask<Value>, options: LeadOptions<Value> = {}): Candidate<Value> {
     requireFunction('the second argument of lead(name, task, options)', task);
-    this.parts.warnings.checkOptions('lead', options, knownOptions.lead);
+    checkOptions('lead', options, knownOptions.lead);
+    requireQueueName(name);
     return new Candidate(this.parts, this.reader, name, task, options);
   }
 

@@ -1,49 +1,71 @@
+import { attempt } from '@quorate/base';
+import { leaseIdOf } from './arguments.ts';
+
 /** Describes the values of an option. */
 interface OptionType {
   readonly expected: string;
   readonly accepts: (value: unknown) => boolean;
+  /** Without this option, the call would do more than with any value. */
+  readonly rejectsUndefined?: true;
+  /** These options contradict this one. */
+  readonly excludes?: readonly string[];
 }
 
 /** The options of a call, by their names. */
 export type KnownOptions = Readonly<Record<string, OptionType>>;
 
-/** The code that reads such an option rejects wrong values. */
-const any: OptionType = { expected: 'any value', accepts: () => true };
-const flag: OptionType = { expected: 'true or false', accepts: (value) => typeof value === 'boolean' };
-const count: OptionType = {
-  expected: 'an integer of at least 0',
-  accepts: (value) => Number.isInteger(value) && (value as number) >= 0,
-};
-const positive: OptionType = {
-  expected: 'a positive number',
-  accepts: (value) => typeof value === 'number' && value > 0,
-};
-const notNegative: OptionType = {
-  expected: 'a number of at least 0',
-  accepts: (value) => value === 0 || positive.accepts(value),
-};
-const order: OptionType = {
-  expected: 'ascending or descending',
-  accepts: (value) => value === 'ascending' || value === 'descending',
+const typeOf = (expected: string, accepts: OptionType['accepts']): OptionType => ({ expected, accepts });
+const isPem = (value: unknown): boolean => typeof value === 'string' || ArrayBuffer.isView(value);
+
+/** The codec or the code that reads such an option rejects wrong values. */
+const any = typeOf('any value', () => true);
+const flag = typeOf('true or false', (value) => typeof value === 'boolean');
+const text = typeOf('a string', (value) => typeof value === 'string');
+const callback = typeOf('a function', (value) => typeof value === 'function');
+const count = typeOf('an integer of at least 0', (value) => Number.isSafeInteger(value) && (value as number) >= 0);
+const positive = typeOf('a positive number', (value) => typeof value === 'number' && value > 0);
+const size = typeOf('an integer of at least 1', (value) => value !== 0 && count.accepts(value));
+const seconds = typeOf('a positive, finite number', (value) => Number.isFinite(value) && positive.accepts(value));
+/** The time that is left until a deadline may be negative. */
+const duration = typeOf('a number', (value) => typeof value === 'number' && !Number.isNaN(value));
+const order = typeOf(
+  'ascending or descending',
+  (value) => typeof value === 'string' && /^(?:asc|desc)(?:ending)?$/i.test(value),
+);
+const pem = typeOf('a path or a PEM text', isPem);
+const ifRevision: OptionType = {
+  ...typeOf('a revision, or 0 for a missing key, as in entry?.modRevision ?? 0', count.accepts),
+  rejectsUndefined: true,
 };
 
-const signal = { signal: any };
-const call = { ...signal, timeoutMs: positive };
+const signal = {
+  // As for `fetch`, null means no signal.
+  signal: typeOf(
+    'an AbortSignal, such as controller.signal',
+    (value) => value === null || callback.accepts((value as { addEventListener?: unknown }).addEventListener),
+  ),
+};
+const call = { ...signal, timeoutMs: duration };
 const read = { ...call, revision: count, serializable: flag };
 const filters = {
   keysOnly: flag,
-  sortBy: any,
+  sortBy: text,
   order,
-  limit: notNegative,
+  limit: typeOf(count.expected, (value) => value === Number.POSITIVE_INFINITY || count.accepts(value)),
   minModRevision: count,
   maxModRevision: count,
   minCreateRevision: count,
   maxCreateRevision: count,
 };
 const deleteSettings = { previous: flag };
-const putSettings = { lease: any, keepLease: flag, previous: flag, ttlSeconds: positive };
-const snapshotWatch = { ...call, previous: flag, progress: flag, snapshot: flag, only: any };
-const campaign = { ...signal, ttlSeconds: positive, waitMs: notNegative };
+const leaseSettings = {
+  lease: typeOf('a lease or its id', (value) => attempt(() => leaseIdOf(value as bigint)) !== undefined),
+  keepLease: { ...flag, excludes: ['lease', 'ttlSeconds'] },
+  ttlSeconds: { ...seconds, excludes: ['lease'] },
+};
+const putSettings = { ...leaseSettings, previous: flag };
+const snapshotWatch = { ...call, previous: flag, progress: flag, snapshot: flag, only: text };
+const campaign = { ...signal, ttlSeconds: seconds, waitMs: duration };
 
 export const knownOptions = {
   signal,
@@ -54,40 +76,50 @@ export const knownOptions = {
   putSettings,
   snapshotWatch,
   campaign,
-  prefix: { prefix: any },
-  interval: { from: any, to: any },
-  range: { ...read, ...filters, pageSize: positive },
-  put: { ...call, ...putSettings, ifRevision: count },
-  atomicPut: { lease: any, keepLease: flag, ttlSeconds: positive, ifRevision: count },
+  none: {},
+  range: { ...read, ...filters, pageSize: size },
+  put: { ...call, ...putSettings, ifRevision },
+  atomicPut: { ...leaseSettings, ifRevision },
   update: { ...call, ...putSettings },
   delete: { ...call, ...deleteSettings },
-  commit: { ...call, idempotent: flag, onRepeat: any },
+  commit: { ...call, idempotent: flag, onRepeat: callback },
   watch: { ...snapshotWatch, fromRevision: count },
-  lock: { ...campaign, etcd3: flag, limit: any },
-  lead: { ...signal, ttlSeconds: positive, value: any },
+  lock: { ...campaign, etcd3: flag, limit: size },
+  tryLock: { ...signal, ttlSeconds: seconds, etcd3: flag, limit: size },
+  lead: { ...signal, ttlSeconds: seconds, value: any },
   mirror: { ...signal, copyValues: flag },
-  ready: { ...signal, waitMs: positive },
-  register: { ...call, ttlSeconds: positive, onChange: any },
-  runCoordinator: { retentionSeconds: any, timeoutMs: positive },
+  ready: { ...signal, waitMs: duration },
+  register: { ...call, ttlSeconds: seconds, onChange: callback },
+  runCoordinator: { retentionSeconds: seconds, timeoutMs: positive },
   compact: { ...call, physical: flag },
-  rawCall: { ...call, policy: any, onRepeat: any },
+  rawCall: {
+    ...call,
+    policy: typeOf('one of callPolicies', (value) => flag.accepts((value as { isWrite?: unknown } | null)?.isWrite)),
+    onRepeat: callback,
+  },
   stream: { ...signal, needsLeader: flag, staysOpen: flag, responseBytesMax: positive },
   timeToLive: { ...call, keys: flag },
   members: { ...call, serializable: flag },
   addMember: { ...call, isLearner: flag },
-  memberCall: { ...call, endpoint: any },
-  hashKeys: { ...call, endpoint: any, revision: count },
+  memberCall: { ...call, endpoint: text },
+  hashKeys: { ...call, endpoint: text, revision: count },
   connect: {
     credentials: any,
     tls: any,
-    onWarning: any,
-    lookup: any,
+    onWarning: callback,
+    lookup: callback,
     timeoutMs: positive,
     findMembersMs: positive,
     keepaliveMs: positive,
     connectTimeoutMs: positive,
     responseBytesMax: positive,
   },
-  credentials: { user: any, password: any, token: any },
-  tls: { ca: any, cert: any, key: any, serverName: any, skipVerification: flag },
+  credentials: { user: { ...text, excludes: ['token'] }, password: text, token: any },
+  tls: {
+    ca: typeOf(`${pem.expected}, or a list of them`, (value) => [value].flat().every(isPem)),
+    cert: pem,
+    key: pem,
+    serverName: text,
+    skipVerification: flag,
+  },
 } satisfies Record<string, KnownOptions>;

@@ -35,14 +35,16 @@ test('a mirror and its subscribers continue after a subscriber has read an inval
   for (const warning of warnings) assert.match(warning, /^a subscriber of a mirror has failed: .*not JSON/);
 });
 
-test('a closed mirror keeps its last state, and warns of a read', async (t) => {
+test('each read of a closed mirror throws, also in a loop that has begun', async (t) => {
   const { client, warnings } = connect(t);
   await client.put('closed', 'last');
   const mirror = await client.mirror('closed');
+  const loop = mirror[Symbol.iterator]();
   await mirror.close();
   assert.deepEqual([mirror.isFollowing, warnings], [false, []]);
-  assert.deepEqual([mirror.get('closed')?.value, mirror.size], ['last', 1]);
-  assert.deepEqual(warnings, ['a mirror is used after its end, so its keys may be outdated']);
+  for (const read of [() => mirror.get('closed'), () => mirror.has('closed'), () => mirror.size, () => loop.next()])
+    assert.throws(read, /the mirror was closed/);
+  await assert.rejects(mirror.waitFor(1), /the mirror was closed/);
 });
 
 test('a watch that its callback has ended rejects, and no longer counts as following', async (t) => {

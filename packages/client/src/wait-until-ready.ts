@@ -1,5 +1,4 @@
 import { messageOf } from '@quorate/base';
-import { timeoutOr } from './arguments.ts';
 import type { CancelSignal } from './cancel-signal.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { CallOptions } from './connection/call-types.ts';
@@ -25,7 +24,7 @@ export async function waitUntilReady(
   { waitMs, signal }: ReadyOptions,
 ): Promise<void> {
   const { clock, warnings, defaultTimeoutMs } = parts.caller.parts;
-  const endMs = clock.nowMs() + timeoutOr(Number.POSITIVE_INFINITY, waitMs);
+  const endMs = clock.nowMs() + (waitMs ?? Number.POSITIVE_INFINITY);
   let warnAtMs = clock.nowMs() + warnAfterMs;
   for (let failures = 1; ; failures++) {
     try {

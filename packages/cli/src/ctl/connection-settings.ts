@@ -1,6 +1,6 @@
 import { silentLogger } from '@quorate/base';
 import { sharedResolver } from '@quorate/base/node';
-import { type ConnectOptions, type Credentials, onForeignKey, type TlsOptions } from '@quorate/client';
+import type { ConnectOptions, Credentials, TlsOptions } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { askPassword, passwordFromFile } from './password.ts';
@@ -22,7 +22,6 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
   const token = flags.text('auth-jwt-token');
   const credentials = token === '' ? await credentialsOf(invocation, '') : { token };
   const tls = await tlsOptions(flags, endpoints);
-  const warn = (message: string) => void program.stderr.write(`Warning: ${message}\n`);
   return {
     endpoints: endpoints.filter((endpoint) => endpoint !== ''),
     options: {
@@ -30,12 +29,10 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
       keepaliveMs: Math.max(1_000, flags.durationMs('keepalive-time')),
       connectTimeoutMs: flags.durationMs('dial-timeout') || noTimeoutMs,
       responseBytesMax: responseBytesMax(flags),
-      // Scripts get the output of etcdctl, which has no such warnings. The exception explains why `lock` or `elect` may
-      // wait for ever.
+      // Scripts get the output of etcdctl, which has no such warnings.
       onWarning: (message) => {
-        if (program.stderr.isTTY === true) warn(message);
+        if (program.stderr.isTTY === true) program.stderr.write(`Warning: ${message}\n`);
       },
-      [onForeignKey]: warn,
       ...(tls === undefined ? {} : { tls }),
       ...(credentials === undefined ? {} : { credentials }),
     },

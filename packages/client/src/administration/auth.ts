@@ -1,5 +1,5 @@
 import { authpb, type Method, services } from '@quorate/api';
-import { choose } from '../arguments.ts';
+import { choose, requireText } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import type { KeySelector } from '../key-selector.ts';
@@ -58,6 +58,7 @@ export class AuthCalls {
   /** Adds a user. Without a password, the user can log in only with a client certificate. */
   async addUser(name: string, password?: string, options?: CallOptions): Promise<void> {
     const noPassword = password === undefined;
+    if (!noPassword) requireText('the password', password);
     const request = methods.UserAdd.request.create({ name, password, options: { noPassword } });
     await this.write(methods.UserAdd, request, options);
   }
@@ -67,6 +68,7 @@ export class AuthCalls {
   }
 
   async changePassword(name: string, password: string, options?: CallOptions): Promise<void> {
+    requireText('the password', password);
     await this.write(
       methods.UserChangePassword,
       methods.UserChangePassword.request.create({ name, password }),
@@ -109,11 +111,9 @@ export class AuthCalls {
   }
 
   async grantPermission(role: string, access: Access, selector: KeySelector, options?: CallOptions): Promise<void> {
-    this.caller.parts.warnings.checkSelector(selector);
-    this.caller.parts.warnings.checkEnd('grantPermission', selector);
     const perm = authpb.Permission.create({
       permType: choose('the access', access, types),
-      ...rootNamespace.rangeOf(selector),
+      ...rootNamespace.strictRangeOf('the permission', selector),
     });
     await this.write(methods.RoleGrantPermission, { name: role, perm }, options);
   }

@@ -108,7 +108,10 @@ test('a defragmentation needs no leader, has ten minutes, and is not sent twice'
   await members.advance();
   const sent = members.of(Defragment).map(({ endpoint, metadata, timeoutMs }) => [endpoint, metadata, timeoutMs]);
   assert.deepEqual([call.state, sent, members.connected], ['UnknownOutcomeError', [['c', {}, 600_000]], []]);
-  await assert.rejects(members.client.maintenance.status({ endpoint: 7 as never }), /endpoint must be a string/);
+  await assert.rejects(
+    members.client.maintenance.status({ endpoint: 7 as never }),
+    /endpoint of status must be a string/,
+  );
 });
 
 test('a transfer of the leadership passes over followers and members that are down, but over no other error', async () => {

@@ -1,5 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { requireOptions, urlsOf } from '../arguments.ts';
+import { urlsOf } from '../arguments.ts';
+import { checkOptions } from '../check-options.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { knownOptions } from '../known-options.ts';
@@ -30,16 +31,10 @@ export class ClusterCalls {
   }
 
   async members(options: CallOptions & { readonly serializable?: boolean } = {}): Promise<ClusterMember[]> {
-    requireOptions('members', options);
+    checkOptions('members', options, knownOptions.members);
     const { serializable = false } = options;
     const policy = serializable ? callPolicies.localRead : callPolicies.read;
-    const response = await this.caller.checkedCall(
-      MemberList,
-      { linearizable: !serializable },
-      policy,
-      options,
-      knownOptions.members,
-    );
+    const response = await this.caller.call(MemberList, { linearizable: !serializable }, policy, options);
     return response.members.map(readMember);
   }
 
@@ -48,18 +43,12 @@ export class ClusterCalls {
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<ClusterMember> {
-    requireOptions('add', options);
+    checkOptions('add', options, knownOptions.addMember);
     const request = MemberAdd.request.create({
       peerUrls: urlsOf('the peer URLs', peerUrls),
       isLearner: options.isLearner,
     });
-    const { member } = await this.caller.checkedCall(
-      MemberAdd,
-      request,
-      callPolicies.write,
-      options,
-      knownOptions.addMember,
-    );
+    const { member } = await this.caller.call(MemberAdd, request, callPolicies.write, options);
     return readMember(member ?? etcdserverpb.Member.create());
   }
 

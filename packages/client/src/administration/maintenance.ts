@@ -1,11 +1,12 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
-import { choose, requireOptions } from '../arguments.ts';
+import { choose } from '../arguments.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
+import { checkOptions } from '../check-options.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
-import { EtcdError, InvalidRequestError, UnavailableError } from '../errors.ts';
+import { EtcdError, UnavailableError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
-import { type KnownOptions, knownOptions } from '../known-options.ts';
+import { knownOptions } from '../known-options.ts';
 import { withJson } from '../with-json.ts';
 import { Snapshot } from './snapshot.ts';
 
@@ -66,6 +67,7 @@ export class MaintenanceCalls {
   }
 
   async status(options: MemberCallOptions = {}): Promise<MemberStatus> {
+    checkOptions('status', options, knownOptions.memberCall);
     const response = await this.callMember(methods.Status, {}, callPolicies.localRead, options);
     return withJson({
       clusterId: response.header?.clusterId ?? 0n,
@@ -90,7 +92,7 @@ export class MaintenanceCalls {
    * defragment one member at a time.
    */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
-    requireOptions('defragment', options);
+    checkOptions('defragment', options, knownOptions.memberCall);
     // A second attempt could block a second member.
     const policy = { ...callPolicies.write, needsLeader: false };
     await this.callMember(methods.Defragment, {}, policy, { ...options, timeoutMs: options.timeoutMs ?? 600_000 });
@@ -100,15 +102,9 @@ export class MaintenanceCalls {
   async hashKeys(
     options: MemberCallOptions & { readonly revision?: number } = {},
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }> {
-    requireOptions('hashKeys', options);
+    checkOptions('hashKeys', options, knownOptions.hashKeys);
     const request = methods.HashKV.request.create({ revision: options.revision });
-    const response = await this.callMember(
-      methods.HashKV,
-      request,
-      callPolicies.localRead,
-      options,
-      knownOptions.hashKeys,
-    );
+    const response = await this.callMember(methods.HashKV, request, callPolicies.localRead, options);
     const { hash, compactRevision, hashRevision } = response;
     return { hash, compactRevision, hashRevision };
   }
@@ -136,6 +132,7 @@ export class MaintenanceCalls {
 
   /** Makes another member the leader. */
   async moveLeader(targetId: bigint, options: CallOptions = {}): Promise<void> {
+    checkOptions('moveLeader', options, knownOptions.call);
     // Only the leader accepts the request.
     for (const endpoint of this.endpoints()) {
       try {
@@ -160,7 +157,7 @@ export class MaintenanceCalls {
 
   /** Returns the database of the connected member as a stream. */
   snapshot(options: { readonly signal?: CancelSignal | undefined } = {}): Snapshot {
-    this.caller.parts.warnings.checkOptions('snapshot', options, knownOptions.signal);
+    checkOptions('snapshot', options, knownOptions.signal);
     return new Snapshot(this.caller, options.signal);
   }
 
@@ -169,12 +166,9 @@ export class MaintenanceCalls {
     request: Request,
     policy: CallPolicy,
     options: MemberCallOptions,
-    known: KnownOptions = knownOptions.memberCall,
   ): Promise<Response> {
-    this.caller.parts.warnings.checkOptions(method.name, options, known);
     const { endpoint } = options;
     if (endpoint === undefined) return this.caller.call(method, request, policy, options);
-    if (typeof endpoint !== 'string') throw new InvalidRequestError('the option endpoint must be a string');
     return this.atEndpoint(endpoint, (caller) => caller.call(method, request, policy, options));
   }
 }

@@ -1,5 +1,6 @@
 import { mvccpb } from '@quorate/api';
 import { copyBytes, latin1FromBytes } from '@quorate/base';
+import { checkOptions } from '../check-options.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { Key, KeySelector } from '../key-selector.ts';
@@ -56,7 +57,7 @@ export class AtomicTransaction<Value = string, Stored = never> {
     attempt.requireRunning('tx.get');
     if ((options as ReadOptions | null)?.revision)
       throw new InvalidRequestError('tx.get has no option revision, because all reads see one revision');
-    this.parts.warnings.checkOptions('tx.get', options, knownOptions.read);
+    checkOptions('tx.get', options, knownOptions.read);
     const fullKey = copyBytes(reader.namespace.keyOf(key));
     const id = latin1FromBytes(fullKey);
     const written = attempt.writes.find(id);
@@ -75,7 +76,7 @@ export class AtomicTransaction<Value = string, Stored = never> {
   ): void {
     const { attempt } = this;
     attempt.requireRunning('tx.put');
-    this.parts.warnings.checkPut('tx.put', options, knownOptions.atomicPut);
+    checkOptions('tx.put', options, knownOptions.atomicPut);
     const { ttlSeconds, ifRevision } = options;
     const request = putRequest(this.reader, key, value as Value, options);
     const id = latin1FromBytes(request.key);
@@ -90,12 +91,9 @@ export class AtomicTransaction<Value = string, Stored = never> {
   /** Deletes a key or a range of keys at the commit. */
   delete(selector: KeySelector): void;
   delete(selector: KeySelector, options: object = {}): void {
-    const { warnings } = this.parts;
     this.attempt.requireRunning('tx.delete');
+    checkOptions('tx.delete', options, knownOptions.none);
     const range = deleteRequest(this.reader.namespace, selector, options);
-    warnings.checkSelector(selector);
-    warnings.checkEnd('tx.delete', selector);
-    if (Object.keys(options).length > 0) warnings.once('tx.delete ignores its options; read old values with tx.get');
     this.attempt.writes.delete(range);
   }
 }

@@ -1,5 +1,4 @@
 import { latin1ToBytes } from '@quorate/base';
-import { timeoutOr } from '../arguments.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { ConflictError } from '../errors.ts';
@@ -31,7 +30,7 @@ export async function runAtomically<Value, Stored, Result>(
   if (first.isDone) return first.result;
   const repeat = async (run: RunChange): Promise<Result> => {
     // As in `update`, the wait for a turn does not count towards the default timeout.
-    const endMs = (timeoutMs === undefined ? clock.nowMs() : startMs) + timeoutOr(defaultTimeoutMs, timeoutMs);
+    const endMs = (timeoutMs === undefined ? clock.nowMs() : startMs) + (timeoutMs ?? defaultTimeoutMs);
     let { error } = first;
     for (let conflicts = 1; clock.nowMs() < endMs; conflicts++) {
       const outcome = await run(tryOnce);

@@ -1,7 +1,8 @@
 import type { Method } from '@quorate/api';
 import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
-import { type KnownOptions, knownOptions } from '../known-options.ts';
+import { checkOptions } from '../check-options.ts';
+import { knownOptions } from '../known-options.ts';
 import type { CallerParts, CallOptions, CallPolicy, RepeatableCallOptions } from './call-types.ts';
 import { StreamCall, type StreamHandlers } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
@@ -56,9 +57,8 @@ export class Caller {
     request: Request,
     policy: CallPolicy,
     options: CallOptions | undefined,
-    known: KnownOptions = knownOptions.call,
   ): Promise<Response> {
-    this.parts.warnings.checkOptions(method.name, options, known);
+    checkOptions(method.name, options, knownOptions.call);
     return this.call(method, request, policy, options);
   }
 

@@ -1,7 +1,6 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
 import { backoffMs, nextBelow, type Timer } from '@quorate/base';
 import type { RequestMetadata, UnaryCallback, Unprocessed } from '@quorate/transport';
-import { timeoutOr } from '../arguments.ts';
 import { whenAborted } from '../cancel-signal.ts';
 import { ClosedError, EtcdError, errorOfStatus, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import type { Waiter } from './balancer.ts';
@@ -61,7 +60,7 @@ export class UnaryCall implements Waiter, Movable {
     this.request = request;
     this.resolve = resolve;
     this.reject = reject;
-    this.timeoutMs = timeoutOr(parts.defaultTimeoutMs, request.options.timeoutMs);
+    this.timeoutMs = request.options.timeoutMs ?? parts.defaultTimeoutMs;
     this.earlierWatches = request.policy.isWrite && request.policy.needsLeader ? parts.beginnings.count : 0;
     this.repeatMs = request.policy.repeatMs;
   }

@@ -1,5 +1,5 @@
 import { etcdserverpb, type Init } from '@quorate/api';
-import { leaseIdOf } from '../arguments.ts';
+import { describeValue, leaseIdOf } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { KeySelector } from '../key-selector.ts';
 import type { ValueCodec } from './codecs.ts';
@@ -92,9 +92,12 @@ export function compareRequests<Value>(
 /** etcd has neither `<=` nor `>=`, but its numbers are integers. */
 function withoutInclusiveBound<Value>(condition: Condition<Value>): Condition<Value> {
   if (condition.field === 'value' || condition.field === 'lease') return condition;
-  const { operator, operand = 0 } = condition;
-  if (operator === '<=') return { ...condition, operator: '<', operand: Number(operand) + 1 };
-  return operator === '>=' ? { ...condition, operator: '>', operand: Number(operand) - 1 } : condition;
+  // Like `entry?.modRevision`, undefined stands for a missing key.
+  const { field, operator, operand = 0 } = condition;
+  if (!Number.isSafeInteger(operand))
+    throw new InvalidRequestError(`the field ${field} cannot be compared with ${describeValue(operand)}`);
+  if (operator === '<=') return { ...condition, operator: '<', operand: operand + 1 };
+  return operator === '>=' ? { ...condition, operator: '>', operand: operand - 1 } : condition;
 }
 
 function compareRequest<Value>(
@@ -106,9 +109,6 @@ function compareRequest<Value>(
   const { field, operator } = condition;
   const result = results[operator];
   if (result === undefined) throw new InvalidRequestError(`the field ${field} has no operator ${operator}`);
-  if (field !== 'value' && typeof condition.operand === 'number' && !Number.isFinite(condition.operand)) {
-    throw new InvalidRequestError(`the field ${field} cannot be compared with ${condition.operand}`);
-  }
   const create = (fields: Init<etcdserverpb.Compare>) => Compare.create({ key, rangeEnd, result, ...fields });
   switch (condition.field) {
     case 'value':
@@ -120,7 +120,10 @@ function compareRequest<Value>(
     case 'modRevision':
       return create({ target: CompareTarget.MOD, modRevision: condition.operand });
     case 'lease':
-      return create({ target: CompareTarget.LEASE, lease: leaseIdOf(condition.operand ?? 0n) });
+      return create({
+        target: CompareTarget.LEASE,
+        lease: condition.operand === undefined ? 0n : leaseIdOf(condition.operand),
+      });
     default:
       condition satisfies never;
       throw new InvalidRequestError(`a key has no field ${field}`);

@@ -23,6 +23,29 @@ export interface KeyValue<Value = string> extends KeyName {
 /** Ignores the empty values of a range without values. */
 const noValue: ValueCodec<undefined> = { encode: () => emptyBytes, decode: () => undefined };
 
+/** Creates an entry. If `decode` throws, so does each read of the entry's value. */
+export function entryOf<Value>(
+  { key, keyBytes }: KeyName,
+  { createRevision, modRevision, version, lease }: Omit<KeyValue, keyof KeyName | 'value'>,
+  decode: () => Value,
+): KeyValue<Value> {
+  let value: Value;
+  try {
+    value = decode();
+  } catch (error) {
+    // One invalid value must not prevent the program from reading the others.
+    const invalid = { key, createRevision, modRevision, version, lease, ...(keyBytes && { keyBytes }) };
+    return Object.defineProperty(withJson(invalid) as unknown as KeyValue<Value>, 'value', {
+      enumerable: true,
+      get() {
+        throw error;
+      },
+    });
+  }
+  const result = { key, value, createRevision, modRevision, version, lease };
+  return withJson(keyBytes === undefined ? result : { ...result, keyBytes });
+}
+
 /** Converts keys and values between requests, responses and the program. */
 export class KeyValueReader<Value> {
   readonly namespace: Namespace;
@@ -40,26 +63,11 @@ export class KeyValueReader<Value> {
 
   /** Converts a key with its value. The result does not refer to the memory of the response. */
   read(source: mvccpb.KeyValue): KeyValue<Value> {
-    const { createRevision, modRevision, version, lease } = source;
-    const { key, keyBytes } =
+    const name =
       source instanceof KeyValueSpans
         ? this.namespace.nameOf(source.bytes, source.keyStart, source.keyEnd)
         : this.namespace.nameOf(source.key);
-    let value: Value;
-    try {
-      value = this.readValue(source);
-    } catch (error) {
-      // One invalid value must not prevent the program from reading the others.
-      const invalid = { key, createRevision, modRevision, version, lease, ...(keyBytes && { keyBytes }) };
-      return Object.defineProperty(withJson(invalid) as unknown as KeyValue<Value>, 'value', {
-        enumerable: true,
-        get() {
-          throw error;
-        },
-      });
-    }
-    const result = { key, value, createRevision, modRevision, version, lease };
-    return withJson(keyBytes === undefined ? result : { ...result, keyBytes });
+    return entryOf(name, source, () => this.readValue(source));
   }
 
   private readValue(source: mvccpb.KeyValue): Value {

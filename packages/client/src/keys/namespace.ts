@@ -53,7 +53,12 @@ export class Namespace {
     if (typeof selector !== 'object' || selector === null || isKey(selector)) {
       return { key: this.keyOf(selector), rangeEnd: emptyBytes };
     }
-    if ('prefix' in selector) {
+    const isPrefix = 'prefix' in selector;
+    for (const name in selector) {
+      if (isPrefix ? name !== 'prefix' : name !== 'from' && name !== 'to')
+        throw new InvalidRequestError(`a selector is a key, { prefix } or { from, to }, but this one has ${name}`);
+    }
+    if (isPrefix) {
       const prefix = this.add(bytesOf(selector.prefix));
       return { key: prefix.length === 0 ? firstKey : prefix, rangeEnd: prefixRangeEnd(prefix) };
     }
@@ -63,6 +68,17 @@ export class Namespace {
       key: key.length === 0 ? firstKey : key,
       rangeEnd: to === undefined ? (this.prefix.length === 0 ? noEnd : this.end) : this.keyOf(to),
     };
+  }
+
+  /**
+   * Does the same for a call that does harm if its range has no end by accident.
+   * @throws InvalidRequestError
+   */
+  strictRangeOf(call: string, selector: KeySelector): KeyRange {
+    const range = this.rangeOf(selector);
+    if (!isKey(selector) && 'to' in selector && selector.to === undefined)
+      throw new InvalidRequestError(`${call} would cover all later keys, because to is undefined; omit to for that`);
+    return range;
   }
 
   /** Returns the name of a key without the prefix. */

@@ -1,6 +1,6 @@
 import { encodeUtf8Shared, etcdserverpb } from '@quorate/api';
 import { assert } from '@quorate/base';
-import { choose, leaseIdOf, requireOptions } from '../arguments.ts';
+import { choose, leaseIdOf } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { isKey, type Key, type KeySelector } from '../key-selector.ts';
@@ -30,7 +30,8 @@ export interface RangeFilters {
 export interface PutSettings {
   /**
    * The key expires after this time, unless it is put again. The cluster raises a shorter time to its minimum TTL,
-   * which is at least one second.
+   * which is at least one second. The client grants a lease for the key, and revokes that lease when its next put
+   * with `ttlSeconds` replaces it.
    */
   readonly ttlSeconds?: number | undefined;
   /** The key expires with this lease. Without a lease, the key does not expire. */
@@ -47,7 +48,7 @@ export interface PutOptions extends CallOptions, PutSettings {
    * Writes only if the key's last change has this revision. 0 means that the key must not exist. With any other
    * revision, the client may send the put again after a lost response, because the condition cannot be true twice.
    */
-  readonly ifRevision?: number | undefined;
+  readonly ifRevision?: number;
 }
 
 /** The settings of a delete. They also apply to a delete in a transaction. */
@@ -94,13 +95,6 @@ export function isDescending({ order }: RangeFilters): boolean {
   return /^desc/i.test(order ?? '');
 }
 
-/** A write that ignored its condition would destroy data, so a warning is not enough. @throws InvalidRequestError */
-export function rejectIfRevision(call: string, settings: object): void {
-  requireOptions(call, settings);
-  if ((settings as { ifRevision?: unknown }).ifRevision === undefined) return;
-  throw new InvalidRequestError(`${call} has no option ifRevision; use a transaction with compare.modRevision`);
-}
-
 export function rangeRequest(
   namespace: Namespace,
   selector: KeySelector,
@@ -114,7 +108,7 @@ export function rangeRequest(
   if (filters === noFilters) return request;
   const { sortBy, order } = filters;
   request.keysOnly = filters.keysOnly === true;
-  request.limit = filters.limit ?? 0;
+  request.limit = Number.isFinite(filters.limit) ? (filters.limit as number) : 0;
   if (sortBy !== undefined || order !== undefined) {
     request.sortTarget = choose('sortBy', sortBy ?? 'key', sortTargets);
     request.sortOrder = isDescending(filters) ? SortOrder.DESCEND : SortOrder.ASCEND;
@@ -124,6 +118,13 @@ export function rangeRequest(
   request.minCreateRevision = filters.minCreateRevision ?? 0;
   request.maxCreateRevision = filters.maxCreateRevision ?? 0;
   return request;
+}
+
+/** Rejects a range, of which the caller would get only the first key. */
+export function getRequest(namespace: Namespace, key: Key): etcdserverpb.RangeRequest {
+  if (typeof key === 'object' && key !== null && !isKey(key))
+    throw new InvalidRequestError('get reads one key; use range for a selector');
+  return rangeRequest(namespace, key, noFilters);
 }
 
 export function putRequest<Value>(
@@ -146,19 +147,7 @@ export function deleteRequest(
   selector: KeySelector,
   settings: DeleteSettings,
 ): etcdserverpb.DeleteRangeRequest {
-  rejectIfRevision('delete', settings);
-  const range = namespace.rangeOf(selector);
-  if (hasIgnoredBound(selector))
-    throw new InvalidRequestError('the selector of a delete must be a key, { prefix } or { from, to }');
-  return DeleteRangeRequest.create({ ...range, prevKv: settings.previous });
-}
-
-/** Tells whether a selector covers more keys than it seems to, as `{ from, end }` and `{ prefix, to }` do. */
-function hasIgnoredBound(selector: KeySelector): boolean {
-  if (isKey(selector)) return false;
-  const { prefix, from, to, ...others } = selector as Readonly<Record<string, unknown>>;
-  if (prefix !== undefined) return (from ?? to) !== undefined;
-  return to === undefined && Object.values(others).some((value) => isKey(value as KeySelector));
+  return DeleteRangeRequest.create({ ...namespace.strictRangeOf('the delete', selector), prevKv: settings.previous });
 }
 
 /** Every response has a header. */

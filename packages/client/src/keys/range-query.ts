@@ -64,7 +64,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     this.reader = reader;
     this.selector = selector;
     this.options = options;
-    this.readRevision = Math.max(0, Number(options.revision) || 0);
+    this.readRevision = options.revision ?? 0;
   }
 
   /**

@@ -1,11 +1,12 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { checkOptions } from '../check-options.ts';
 import type { RepeatableCallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { Key, KeySelector } from '../key-selector.ts';
 import { knownOptions } from '../known-options.ts';
 import type { Leases } from '../leases/leases.ts';
-import type { Warnings } from '../warnings.ts';
+import { BuilderStep } from './builder-step.ts';
 import { codecForValue, type ValueCodec } from './codecs.ts';
 import { type Condition, compareRequests } from './compare.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
@@ -13,7 +14,7 @@ import {
   type DeleteResult,
   type DeleteSettings,
   deleteRequest,
-  noFilters,
+  getRequest,
   type PutResult,
   type PutSettings,
   partOf,
@@ -24,7 +25,6 @@ import {
   readDelete,
   readPut,
   readRange,
-  rejectIfRevision,
   revisionOf,
 } from './operations.ts';
 
@@ -107,7 +107,6 @@ export interface CommitOptions extends RepeatableCallOptions {
 interface TransactionParts {
   readonly caller: Caller;
   readonly leases: Leases;
-  readonly warnings: Warnings;
 }
 
 /**
@@ -126,7 +125,7 @@ export class Transaction<
   private readonly conditions: readonly Condition<Value>[];
   private readonly thenOperations: Then;
   private readonly elseOperations: Else;
-  private isExtended = false;
+  private readonly step: BuilderStep;
 
   constructor(
     parts: TransactionParts,
@@ -134,7 +133,9 @@ export class Transaction<
     conditions: readonly Condition<Value>[],
     thenOperations: Then,
     elseOperations: Else,
+    step = new BuilderStep(),
   ) {
+    this.step = step;
     this.parts = parts;
     this.reader = reader;
     this.conditions = conditions;
@@ -145,21 +146,27 @@ export class Transaction<
   /** Adds conditions. */
   if(...conditions: readonly Condition<Value>[]): Transaction<Value, Then, Else, Stored> {
     const all = [...this.conditions, ...conditions];
-    this.isExtended = true;
-    return new Transaction(this.parts, this.reader, all, this.thenOperations, this.elseOperations);
+    return new Transaction(
+      this.parts,
+      this.reader,
+      all,
+      this.thenOperations,
+      this.elseOperations,
+      new BuilderStep('if', this.step),
+    );
   }
 
   /** Adds operations that run if all conditions are true. */
   do<const Operations extends readonly Operation<Value | Stored>[]>(
     ...operations: Operations
   ): Transaction<Value, readonly [...Then, ...Operations], Else, Stored> {
-    this.isExtended = true;
     return new Transaction(
       this.parts,
       this.reader,
       this.conditions,
       [...this.thenOperations, ...this.withEncodedValues(operations)] as const,
       this.elseOperations,
+      new BuilderStep('do', this.step),
     );
   }
 
@@ -167,11 +174,14 @@ export class Transaction<
   else<const Operations extends readonly Operation<Value | Stored>[]>(
     ...operations: Operations
   ): Transaction<Value, Then, readonly [...Else, ...Operations], Stored> {
-    this.isExtended = true;
-    return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, [
-      ...this.elseOperations,
-      ...this.withEncodedValues(operations),
-    ] as const);
+    return new Transaction(
+      this.parts,
+      this.reader,
+      this.conditions,
+      this.thenOperations,
+      [...this.elseOperations, ...this.withEncodedValues(operations)] as const,
+      new BuilderStep('else', this.step),
+    );
   }
 
   /** Encodes now, because the program may change an object before the commit. Only `commit` reports an error. */
@@ -194,15 +204,13 @@ export class Transaction<
   /** `await` reads this property, which reveals a missing `commit`. */
   // biome-ignore lint/suspicious/noThenProperty: the property is no function, so a transaction is no thenable.
   protected get then(): undefined {
-    this.parts.warnings.once('a transaction is no promise, and does nothing without commit()');
-    return undefined;
+    throw new InvalidRequestError('a transaction is no promise, and does nothing without commit()');
   }
 
   /** Executes the transaction. */
   async commit(options: CommitOptions = {}): Promise<TransactionResult<Value, Then, Else>> {
-    this.parts.warnings.checkOptions('commit', options, knownOptions.commit);
-    if (this.isExtended)
-      this.parts.warnings.once('if, do and else return a new transaction; this commit lacks what they have added');
+    this.step.commit();
+    checkOptions('commit', options, knownOptions.commit);
     const { namespace, codec } = this.reader;
     const request = TxnRequest.create({
       compare: compareRequests(namespace, codec, this.conditions),
@@ -212,8 +220,9 @@ export class Transaction<
     const all = [...this.thenOperations, ...this.elseOperations];
     const isRead = all.every(isReading);
     const policy = isRead ? callPolicies.read : options.idempotent ? callPolicies.repeatableWrite : callPolicies.write;
-    if (all.some((operation) => ttlOf(operation) !== undefined)) await this.grantLeases(all, request, options);
-    const response = await this.parts.caller.call(Txn, request, policy, options);
+    const send = (own: CommitOptions) => this.parts.caller.call(Txn, request, policy, own);
+    const hasTtl = all.some((operation) => ttlOf(operation) !== undefined);
+    const response = await (hasTtl ? this.withLeases(all, request, options, send) : send(options));
     const { succeeded, responses } = response;
     const revision = revisionOf(response);
     const operations: readonly Operation<Value | Stored>[] = succeeded ? this.thenOperations : this.elseOperations;
@@ -222,40 +231,49 @@ export class Transaction<
   }
 
   /** Puts with the same time to live share a lease. */
-  private async grantLeases(
+  private async withLeases(
     operations: readonly Operation<Value | Stored>[],
     { success, failure }: etcdserverpb.TxnRequest,
-    { timeoutMs, signal }: CommitOptions,
-  ): Promise<void> {
-    const leases = new Map<number, bigint>();
+    options: CommitOptions,
+    send: (options: CommitOptions) => Promise<etcdserverpb.TxnResponse>,
+  ): Promise<etcdserverpb.TxnResponse> {
+    const { leases } = this.parts;
+    const { timeoutMs, signal } = options;
+    const granted = new Map<number, bigint>();
     for (const [i, { requestPut }] of [...success, ...failure].entries()) {
       const ttlSeconds = ttlOf(operations[i]);
       if (ttlSeconds === undefined || requestPut === undefined) continue;
-      if (requestPut.lease !== 0n || requestPut.ignoreLease) {
-        this.parts.warnings.once('op.put ignores the option ttlSeconds beside lease or keepLease');
-        continue;
-      }
-      requestPut.lease =
-        leases.get(ttlSeconds) ?? (await this.parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
-      leases.set(ttlSeconds, requestPut.lease);
+      requestPut.lease = granted.get(ttlSeconds) ?? (await leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
+      granted.set(ttlSeconds, requestPut.lease);
     }
+    let isRepeated = false;
+    const onRepeat = () => {
+      isRepeated = true;
+      return options.onRepeat?.();
+    };
+    const response = await send({ ...options, onRepeat });
+    const puts = (response.succeeded ? success : failure).flatMap(({ requestPut }) => requestPut ?? []);
+    for (const id of granted.values()) {
+      const keys = puts.filter(({ lease }) => lease === id).map(({ key }) => key);
+      if (keys.length > 0) leases.ofKeys.attached(id, keys, revisionOf(response));
+      // An earlier attempt may have run the other branch.
+      else if (!isRepeated) void leases.cleanUp(id);
+    }
+    return response;
   }
 
   private encode(
     operation: Operation<Value | Stored> & { readonly codec?: ValueCodec<Value> },
   ): etcdserverpb.RequestOp {
     const { namespace } = this.reader;
-    const { warnings } = this.parts;
     switch (operation?.kind) {
       case 'get':
-        return RequestOp.create({ requestRange: rangeRequest(namespace, operation.key, noFilters) });
+        return RequestOp.create({ requestRange: getRequest(namespace, operation.key) });
       case 'range':
-        warnings.checkSelector(operation.selector);
-        warnings.checkOptions('op.range', operation.filters, knownOptions.filters);
+        checkOptions('op.range', operation.filters, knownOptions.filters);
         return RequestOp.create({ requestRange: rangeRequest(namespace, operation.selector, operation.filters) });
       case 'put':
-        rejectIfRevision('op.put', operation.settings);
-        warnings.checkOptions('op.put', operation.settings, knownOptions.putSettings);
+        checkOptions('op.put', operation.settings, knownOptions.putSettings);
         return RequestOp.create({
           requestPut: putRequest(
             { namespace, codec: operation.codec ?? this.reader.codec },
@@ -265,9 +283,7 @@ export class Transaction<
           ),
         });
       case 'delete':
-        warnings.checkSelector(operation.selector);
-        warnings.checkEnd('op.delete', operation.selector);
-        warnings.checkOptions('op.delete', operation.settings, knownOptions.deleteSettings);
+        checkOptions('op.delete', operation.settings, knownOptions.deleteSettings);
         return RequestOp.create({
           requestDeleteRange: deleteRequest(namespace, operation.selector, operation.settings),
         });
@@ -299,5 +315,5 @@ function isReading({ kind }: Operation<unknown>): boolean {
 }
 
 function ttlOf(operation: Operation<unknown> | undefined): number | undefined {
-  return operation?.kind === 'put' ? (operation.settings.ttlSeconds ?? undefined) : undefined;
+  return operation?.kind === 'put' ? operation.settings.ttlSeconds : undefined;
 }

@@ -1,5 +1,4 @@
 import { type Clock, Deferred, latin1FromBytes, type Timer } from '@quorate/base';
-import { timeoutOr } from '../arguments.ts';
 import { whenAborted } from '../cancel-signal.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 
@@ -68,7 +67,7 @@ export class UpdateTurns {
     let timer: Timer | undefined;
     const check = () => {
       const sinceMs = timeoutMs === undefined ? Math.max(startMs, queue.readMs) : startMs;
-      const leftMs = sinceMs + timeoutOr(this.defaultTimeoutMs, timeoutMs) - this.clock.nowMs();
+      const leftMs = sinceMs + (timeoutMs ?? this.defaultTimeoutMs) - this.clock.nowMs();
       if (leftMs > 0) timer = this.clock.setTimer(leftMs, check);
       else turn.resolve();
     };

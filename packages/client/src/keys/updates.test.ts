@@ -81,10 +81,10 @@ test('each write stores an object as it was at the call, and only the commit rej
   await assert.rejects(store.run(invalid.commit()), /no form in JSON/);
 });
 
-test('the puts of a transaction share a lease for each time to live, and a given lease has priority', async () => {
+test('the puts of a transaction share a lease for each time to live', async () => {
   const store = new ScriptedStore();
   store.leases.set(9n, 9);
-  const settings = [{ ttlSeconds: 5 }, {}, { ttlSeconds: 6 }, { ttlSeconds: 5 }, { ttlSeconds: 7, lease: 9n }];
+  const settings = [{ ttlSeconds: 5 }, {}, { ttlSeconds: 6 }, { ttlSeconds: 5 }, { lease: 9n }];
   const puts = settings.map((one, i) => op.put(`k${i}`, '', one));
   await store.run(
     store.client
@@ -94,9 +94,4 @@ test('the puts of a transaction share a lease for each time to live, and a given
   );
   const ttls = [...store.keys.values()].map(({ lease }) => store.leases.get(lease));
   assert.deepEqual([ttls, store.leases.size], [[5, undefined, 6, 5, 9], 3]);
-  await store.run(store.client.put('k', '', { ttlSeconds: 7, lease: 9n }));
-  assert.deepEqual(store.warnings, [
-    'op.put ignores the option ttlSeconds beside lease or keepLease',
-    'put ignores the option lease beside ttlSeconds',
-  ]);
 });

@@ -51,9 +51,8 @@ test('a grant and a revocation succeed if their first response was lost, and a f
   ];
   members.handle(LeaseGrant, () => script.shift());
   const calls = [];
-  for (const ttlSeconds of [1, 1, 0]) {
-    calls.push(track(client.leases.grantOnce(ttlSeconds)));
-    assert.equal(members.warnings.length, Number(ttlSeconds === 0));
+  for (let i = 0; i < 3; i++) {
+    calls.push(track(client.leases.grantOnce(1)));
     await members.advance(100);
   }
   assert.deepEqual(

@@ -1,12 +1,14 @@
 import { services } from '@quorate/api';
 import { type Clock, nextUint64, type Random, withTimeout } from '@quorate/base';
-import { leaseIdOf, requireOptions } from '../arguments.ts';
+import { describeValue, leaseIdOf } from '../arguments.ts';
+import { checkOptions } from '../check-options.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { isOutage } from '../connection/failure.ts';
 import { ClosedError, EtcdError, InvalidRequestError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
 import { withJson } from '../with-json.ts';
+import { KeyLeases } from './key-leases.ts';
 import { Lease, type LeaseOwner } from './lease.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 
@@ -30,6 +32,8 @@ const cleanUpMs = 60_000;
 /** Grants, renews and revokes leases. */
 export class Leases implements LeaseOwner {
   readonly clock: Clock;
+  /** @internal */
+  readonly ofKeys = new KeyLeases(this);
   private readonly random: Random;
   private readonly caller: Caller;
   private readonly renewal: LeaseRenewal;
@@ -84,10 +88,9 @@ export class Leases implements LeaseOwner {
     options: CallOptions,
   ): Promise<{ readonly id: bigint; readonly ttl: number }> {
     const id = BigInt.asUintN(63, nextUint64(this.random)) || 1n;
-    const ttl = Math.ceil(Number(ttlSeconds));
-    if (!Number.isSafeInteger(ttl))
-      throw new InvalidRequestError(`the time to live ${ttlSeconds} is no number of seconds`);
-    if (ttl <= 0) this.caller.parts.warnings.once('a time to live of 0 or less means the shortest one of the cluster');
+    const ttl = Math.ceil(ttlSeconds);
+    if (typeof ttlSeconds !== 'number' || !Number.isSafeInteger(ttl) || ttl <= 0)
+      throw new InvalidRequestError(`a time to live must be a positive number, not ${describeValue(ttlSeconds)}`);
     try {
       const request = LeaseGrant.request.create({ id, ttl });
       const response = await this.caller.checkedCall(LeaseGrant, request, callPolicies.repeatableWrite, options);
@@ -101,6 +104,7 @@ export class Leases implements LeaseOwner {
 
   /** Revokes a lease and deletes its keys. The call also succeeds if the lease does not exist. */
   async revoke(lease: Lease | bigint, options: CallOptions = {}): Promise<void> {
+    checkOptions('revoke', options, knownOptions.call);
     const id = leaseIdOf(lease);
     // The lease may come from another copy of this package.
     const own = typeof (lease as Lease).end === 'function' ? (lease as Lease) : this.renewal.find(id);
@@ -114,7 +118,7 @@ export class Leases implements LeaseOwner {
       this.abandoned.delete(id);
     } catch (error) {
       this.abandoned.delete(id);
-      if (isOutage(error) || error instanceof InvalidRequestError || options.signal?.aborted) this.cleanUp(id);
+      if (isOutage(error) || options.signal?.aborted) this.cleanUp(id);
       throw error;
     }
   }
@@ -130,18 +134,19 @@ export class Leases implements LeaseOwner {
     this.tasks.set(lease, task);
   }
 
-  /** @internal Ends a lease at once, and revokes it in the background. */
-  abandon(lease: Lease, reason: string): void {
+  /** @internal Ends a lease at once, and revokes it like {@link cleanUp}. */
+  abandon(lease: Lease, reason: string): Promise<unknown> {
     this.renewal.remove(lease);
-    this.cleanUp(lease.id);
+    const revoked = this.cleanUp(lease.id);
     lease.end(reason);
+    return revoked;
   }
 
-  /** @internal Revokes a lease in the background. */
-  cleanUp(id: bigint): void {
+  /** @internal Revokes a lease in the background. The result never rejects. */
+  async cleanUp(id: bigint): Promise<void> {
     if (this.abandoned.get(id) === 'revoking') return;
     this.abandoned.set(id, 'revoking');
-    this.sendRevoke(id, { timeoutMs: cleanUpMs }).then(
+    await this.sendRevoke(id, { timeoutMs: cleanUpMs }).then(
       () => this.abandoned.delete(id),
       (error: unknown) => (isOutage(error) ? this.abandoned.set(id, 'waiting') : this.abandoned.delete(id)),
     );
@@ -159,15 +164,9 @@ export class Leases implements LeaseOwner {
 
   /** Reads the remaining time to live of a lease. */
   async timeToLive(id: bigint, options: CallOptions & { readonly keys?: boolean } = {}): Promise<LeaseInfo> {
-    requireOptions('timeToLive', options);
+    checkOptions('timeToLive', options, knownOptions.timeToLive);
     const request = LeaseTimeToLive.request.create({ id: leaseIdOf(id), keys: options.keys });
-    const response = await this.caller.checkedCall(
-      LeaseTimeToLive,
-      request,
-      callPolicies.read,
-      options,
-      knownOptions.timeToLive,
-    );
+    const response = await this.caller.call(LeaseTimeToLive, request, callPolicies.read, options);
     const { ttl, grantedTtl, keys } = response;
     return withJson({ id: request.id, remainingSeconds: ttl, grantedSeconds: grantedTtl, keys });
   }

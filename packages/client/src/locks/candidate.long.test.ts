@@ -100,13 +100,6 @@ describe('candidates', { concurrency: true, timeout: 120_000 }, () => {
     for (const waiter of waiters) assert.ok((await waiter).isHeld);
   });
 
-  test('a candidate warns if it waits for an election with a longer name', async (t) => {
-    const { client, other, warnings } = await startClients(t);
-    await other.elect('jobs/mail', '');
-    client.lead('jobs', () => {});
-    await until(() => warnings.some((text) => text.startsWith('"jobs" waits for "jobs/mail"')));
-  });
-
   test('a program that starts before its cluster waits for it, and leads', async (t) => {
     const { client, member, warnings } = await startClients(t);
     await member.kill();

@@ -70,21 +70,6 @@ test('a closed candidate resigns after its task has ended, and waits two seconds
   assert.equal(closed.state, 'resolved');
 });
 
-test('a candidate warns if it waits for an election with a longer name, and a lock does not', async () => {
-  for (const [key, isCandidate, warnings] of [
-    ['job/eu/a', true, ['"job" waits for "job/eu", because that name begins with this one; rename one of them']],
-    ['job/eu/a', false, []],
-    ['job/a', true, []],
-  ] as const) {
-    const store = new ScriptedStore();
-    store.put(key, '', 0xan);
-    if (isCandidate) store.client.lead('job', () => {});
-    else track(store.client.lock('job'));
-    await store.advance();
-    assert.deepEqual([store.watched, store.warnings], [[key], warnings]);
-  }
-});
-
 test('proclamations take effect once and in their order, and fail when the leadership is lost', async () => {
   const store = new ScriptedStore();
   const leadership = await store.run(store.client.elect('job', 'first'));
@@ -120,7 +105,6 @@ test('an observer reports the oldest key and its values, and no change of anothe
   assert.deepEqual([(await store.run(election.leader()))?.value, store.warnings], ['a1', []]);
   store.delete('job/a');
   await store.advance();
-  assert.match(store.warnings.join('\n'), /^the key "job\/c" blocks .* it never expires.*$/);
   await store.run(observer.return());
-  assert.deepEqual([seen, end.state, store.watched], [[undefined, 'b1', 'b2', 'a1', 'c1'], 'resolved', []]);
+  assert.deepEqual([seen, end.state, store.watched], [[undefined, 'b1', 'b2', 'a1', undefined], 'resolved', []]);
 });

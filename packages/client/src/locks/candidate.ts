@@ -85,7 +85,7 @@ export class Candidate<Value = string> implements AsyncDisposable {
     let lastProblem = '';
     while (!signal.aborted) {
       try {
-        const queue = new OwnerQueue(parts, this.reader.namespace, name, true);
+        const queue = new OwnerQueue(parts, this.reader.namespace, name);
         await this.lead(await queue.enter(value, { ttlSeconds, signal }));
         lastProblem = '';
       } catch (error) {

@@ -1,5 +1,6 @@
 import { compareBytes, copyBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
+import { checkOptions } from '../check-options.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
@@ -10,9 +11,9 @@ import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import { knownOptions } from '../known-options.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
-import { describeForeignKey, isForeignKey } from './foreign-key.ts';
 import { Lock } from './lock.ts';
 import { type OwnedKey, OwnerQueue, type QueueOptions } from './owner-queue.ts';
+import { isQueueKey, readQueue, requireQueueName } from './queue-keys.ts';
 
 /** The leadership of this client in an election: a lock with a value that observers see. */
 export class Leadership<Value> extends Lock {
@@ -31,6 +32,7 @@ export class Leadership<Value> extends Lock {
 
   /** Announces another value to the observers. @throws LeaseLostError if this client is no longer the leader */
   async proclaim(value: Value, options: CallOptions = {}): Promise<void> {
+    checkOptions('proclaim', options, knownOptions.call);
     const encoded = copyBytes(this.reader.codec.encode(value));
     const result = this.proclamation.then(() => this.write(encoded, options));
     this.proclamation = result.catch(() => {});
@@ -71,6 +73,7 @@ export class Election<Value> {
   private readonly reader: KeyValueReader<Value>;
 
   constructor(parts: ClientParts, reader: KeyValueReader<Value>, name: string) {
+    requireQueueName(name);
     this.name = name;
     this.parts = parts;
     this.reader = reader;
@@ -78,7 +81,7 @@ export class Election<Value> {
 
   /** Becomes a candidate. Resolves when this client is the leader. `value` identifies the leader to observers. */
   async campaign(value: Value, options: QueueOptions = {}): Promise<Leadership<Value>> {
-    this.parts.warnings.checkOptions('campaign', options, knownOptions.campaign);
+    checkOptions('campaign', options, knownOptions.campaign);
     const { namespace, codec } = this.reader;
     const queue = new OwnerQueue(this.parts, namespace, this.name);
     return new Leadership(this.parts, this.reader, await queue.enter(copyBytes(codec.encode(value)), options));
@@ -86,36 +89,24 @@ export class Election<Value> {
 
   /** Reads the current leader. @returns undefined if there is none */
   async leader(options: CallOptions = {}): Promise<KeyValue<Value> | undefined> {
-    const first = { sortBy: 'createRevision', order: 'ascending', limit: 1 } as const;
-    const { results } = await new Transaction(this.parts, this.reader, [], [], [])
-      .do(op.range({ prefix: `${this.name}/` }, first))
-      .commit(options);
-    const leader = results[0]?.entries[0];
-    this.checkLeader(leader);
-    return leader;
-  }
-
-  /**
-   * A foreign key counts as the leader, as it does for etcd's clients, because no candidate can lead while it exists.
-   */
-  private checkLeader(leader: KeyValue<Value> | undefined): void {
-    if (leader !== undefined && isForeignKey(leader))
-      this.parts.warnings.foreignKey(describeForeignKey(this.reader.namespace, this.name, leader));
+    checkOptions('leader', options, knownOptions.call);
+    const query = { name: this.name, order: 'ascending', limit: 1 } as const;
+    return (await readQueue(this.parts, this.reader, query, options)).entries[0];
   }
 
   /**
    * Reports the current leader, and the changes of the leader or its value. It may skip a value that is soon replaced,
    * but always reports the latest one. It reports undefined while there is no leader.
    */
-  observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
+  observe(options: Pick<MirrorOptions, 'signal'> = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     return interruptible((ending) => this.leaders(options, ending));
   }
 
   private async *leaders(
-    options: MirrorOptions,
+    options: Pick<MirrorOptions, 'signal'>,
     ending: Cancellation,
   ): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
-    this.parts.warnings.checkOptions('observe', options, knownOptions.signal);
+    checkOptions('observe', options, knownOptions.signal);
     const mirror = new Mirror(this.parts, this.reader, { prefix: `${this.name}/` }, options);
     const updates = mirror.updates();
     ending.onCancel(() => void updates.return());
@@ -126,13 +117,13 @@ export class Election<Value> {
         if (mirror.signal.aborted) continue;
         let leader: KeyValue<Value> | undefined;
         for (const entry of mirror) {
+          if (!isQueueKey(this.name, entry)) continue;
           if (leader === undefined || entry.createRevision < leader.createRevision) leader = entry;
         }
         // A restored cluster uses revisions again.
         const identity = `${leader?.modRevision} ${leader?.key}`;
         if (identity === reported) continue;
         reported = identity;
-        this.checkLeader(leader);
         yield leader;
       }
     } finally {

@@ -120,17 +120,10 @@ test('a holder whose key is deleted loses its place and its condition, and the o
   await assert.rejects(client.withLock('pool', task, { limit: 2 }), LeaseLostError);
 });
 
-test('a key of another program blocks a lock with a limit', async (t) => {
-  const { client, warnings } = await start(t);
-  await client.put('pool/last', 'today');
-  assert.equal(await client.tryLock('pool', { limit: 3 }), undefined);
-  assert.match(warnings.join(), /"pool\/last" blocks/);
-});
-
 test('a lock rejects an invalid limit before it sends a request', async (t) => {
   const { client, requests } = await start(t);
   for (const limit of [0, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY, '3', null] as number[]) {
-    const invalid = { name: 'InvalidRequestError', message: /limit of a lock must be an integer of at least 1/ };
+    const invalid = { name: 'InvalidRequestError', message: /limit of tryLock must be an integer of at least 1/ };
     await assert.rejects(client.tryLock('pool', { limit }), invalid);
   }
   await assert.rejects(client.lock('pool', { limit: 2, etcd3: true }), { name: 'InvalidRequestError' });

@@ -1,5 +1,4 @@
 import { emptyBytes, latin1FromBytes, utf8ToBytes } from '@quorate/base';
-import { InvalidRequestError } from '../errors.ts';
 import type { KeyValue } from '../keys/key-value.ts';
 
 /** A key in the queue of a lock. Its value tells how many holders its client accepts. */
@@ -8,16 +7,6 @@ export type QueueEntry = KeyValue<Uint8Array>;
 const limitValue = /^limit=([1-9]\d*)$/;
 /** The length of the value for the largest limit. */
 const valueBytesMax = `limit=${Number.MAX_SAFE_INTEGER}`.length;
-
-/** A wrong limit might admit too many holders, so a warning is not enough. @throws InvalidRequestError */
-export function requireLimit(limit: unknown, excludesEtcd3: boolean): void {
-  if (!Number.isSafeInteger(limit) || (limit as number) < 1) {
-    const given = typeof limit === 'number' || limit === null ? limit : `a value of the type ${typeof limit}`;
-    throw new InvalidRequestError(`the option limit of a lock must be an integer of at least 1, not ${given}`);
-  }
-  if (excludesEtcd3 && limit !== 1)
-    throw new InvalidRequestError('a lock with the option etcd3 has one holder, so its limit must be 1');
-}
 
 /** Returns the value of a lock's key. A lock for one holder has the empty value, as in etcd's clients. */
 export function encodeLimit(limit: number): Uint8Array {

@@ -1,7 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { CancelSignal } from '../cancel-signal.ts';
+import { checkOptions } from '../check-options.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Condition, compare, fixedComparisons } from '../keys/compare.ts';
+import { knownOptions } from '../known-options.ts';
 import type { OwnedKey } from './owner-queue.ts';
 
 /** A lock that this client holds. */
@@ -52,9 +54,10 @@ export class Lock implements AsyncDisposable {
   }
 
   /** Releases the lock. The next client in the queue gets the lock. */
-  release(options?: CallOptions): Promise<void> {
+  async release(options?: CallOptions): Promise<void> {
+    checkOptions('release', options, knownOptions.call);
     this.isReleased ||= this.owned.lease.isAlive;
-    return this.owned.lease.revoke(options);
+    await this.owned.lease.revoke(options);
   }
 
   toJSON(): { readonly key: string; readonly token: number; readonly isHeld: boolean } {

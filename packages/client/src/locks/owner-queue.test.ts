@@ -45,7 +45,8 @@ test('a client that stops waiting leaves the queue, and the time of its grant co
   assert.deepEqual([aborted.state, store.keys.size, store.leases.size, store.watched], ['AbortError', 1, 0, []]);
   store.delaysMs.set('a', 10);
   const timed = track(store.client.lock('job', { waitMs: 100 }));
-  await store.advance(99);
+  // The removal of the key takes another 10 ms.
+  await store.advance(109);
   assert.equal(timed.state, 'pending');
   await store.advance(1);
   assert.equal(timed.message, 'the client did not get "job" in the given time: it waited for the key "job/a"');

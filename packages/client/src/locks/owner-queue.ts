@@ -1,10 +1,10 @@
 import type { etcdserverpb } from '@quorate/api';
-import { emptyBytes, messageOf } from '@quorate/base';
+import { emptyBytes, messageOf, withTimeout } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { isOutage } from '../connection/failure.ts';
-import { LeaseLostError, LockTimeoutError } from '../errors.ts';
+import { InvalidRequestError, LeaseLostError, LockTimeoutError } from '../errors.ts';
 import { bytes } from '../keys/codecs.ts';
 import { compare, compareRequests } from '../keys/compare.ts';
 import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
@@ -14,9 +14,9 @@ import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
 import { retryPause } from '../retry-pause.ts';
 import { BlockerWatches, keyWatchesMax } from './blocker-watches.ts';
-import { describeForeignKey, isForeignKey, type QueueKey } from './foreign-key.ts';
 import { guardKey } from './guard-key.ts';
-import { encodeLimit, findBlockers, type QueueEntry, requireLimit } from './holder-limit.ts';
+import { encodeLimit, findBlockers, type QueueEntry } from './holder-limit.ts';
+import { isQueueKey, readQueue, requireQueueName } from './queue-keys.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {
@@ -68,6 +68,8 @@ interface Attempt extends Admission {
 type Holder = Pick<KeyValue, 'createRevision' | 'lease'>;
 
 const defaultTtlSeconds = 10;
+/** A failed call waits this long for the removal of its key. The client goes on trying afterwards. */
+const leaveMs = 500;
 const alone: Admission = { limit: 1, excludesEtcd3: false };
 
 /**
@@ -78,24 +80,22 @@ export class OwnerQueue {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Uint8Array>;
   private readonly name: string;
-  private readonly warnsOfNested: boolean;
   /** Names the key that the client waits for, for the message of a timeout. */
   private obstacle: string | undefined;
 
-  /** @param warnsOfNested the owners of longer names may never resign, so the client warns if it waits for one */
-  constructor(parts: ClientParts, namespace: Namespace, name: string, warnsOfNested = false) {
-    this.warnsOfNested = warnsOfNested;
+  constructor(parts: ClientParts, namespace: Namespace, name: string) {
+    requireQueueName(name);
     this.parts = parts;
     this.reader = new KeyValueReader(namespace, bytes);
     this.name = name;
-    if (typeof name !== 'string') parts.warnings.once('the name of a lock or an election should be a string');
   }
 
   /** Enters the queue of a lock. */
   async lock(options: LockOptions): Promise<OwnedKey> {
     const { limit = 1 } = options;
     const excludesEtcd3 = Boolean(options.etcd3);
-    requireLimit(limit, excludesEtcd3);
+    if (excludesEtcd3 && limit !== 1)
+      throw new InvalidRequestError('a lock with the option etcd3 has one holder, so its limit must be 1');
     return await this.enter(encodeLimit(limit), options, { limit, excludesEtcd3 });
   }
 
@@ -113,7 +113,7 @@ export class OwnerQueue {
     const stops = [whenAborted(signal, (reason) => end.abort(reason))];
     // Without any waiting, the first look at the queue decides.
     if (waitMs !== undefined && waitMs > 0) {
-      const leftMs = Math.max(0, startMs + Number(waitMs) - clock.nowMs());
+      const leftMs = Math.max(0, startMs + waitMs - clock.nowMs());
       const timer = clock.setTimer(leftMs, () => end.abort(this.timeoutError()));
       stops.push(() => timer.cancel());
     }
@@ -157,9 +157,10 @@ export class OwnerQueue {
       const conditions = keys.map((one) => compare.createRevision(one.key, '=', one.createRevision));
       return { key, createRevision, lease, comparisons: compareRequests(this.reader.namespace, bytes, conditions) };
     } catch (error) {
-      // The key must leave the queue, or it would block the others until the lease expires. The caller does not wait
-      // for that.
-      this.parts.leases.abandon(lease, 'the client has left the queue');
+      // The key must leave the queue, or it would block the others until the lease expires. The program may exit
+      // as soon as the call has failed.
+      const revoked = this.parts.leases.abandon(lease, 'the client has left the queue');
+      await withTimeout(this.parts.clock, leaveMs, revoked, () => {});
       throw error;
     } finally {
       watches.close();
@@ -172,19 +173,8 @@ export class OwnerQueue {
     return new LockTimeoutError(`the client did not get ${JSON.stringify(this.name)} in the given time${reason}`);
   }
 
-  /**
-   * Warns of a foreign key at once, because `tryLock` and a wait without a limit have no error that could name the key.
-   */
-  private noteObstacle(entry: QueueKey, isForeign: boolean): void {
-    const { namespace } = this.reader;
-    this.obstacle = isForeign
-      ? describeForeignKey(namespace, this.name, entry)
-      : `it waited for the key ${quoteKey(namespace, entry.key)}`;
-    if (isForeign) this.parts.warnings.foreignKey(this.obstacle);
-    else if (this.warnsOfNested && entry.key.includes('/', this.name.length + 1)) {
-      const [own, other] = [this.name, entry.key.replace(/\/[^/]*$/, '')].map((name) => JSON.stringify(name));
-      this.parts.warnings.once(`${own} waits for ${other}, because that name begins with this one; rename one of them`);
-    }
+  private noteObstacle(key: string): void {
+    this.obstacle = `it waited for the key ${quoteKey(this.reader.namespace, key)}`;
   }
 
   private transaction(): Transaction<Uint8Array> {
@@ -206,7 +196,13 @@ export class OwnerQueue {
     for (;;) {
       const holder = await this.create(this.name, emptyBytes, lease, signal);
       if (holder.lease === lease.id) return holder.createRevision;
-      this.noteObstacle({ key: this.name, lease: holder.lease }, holder.lease === 0n);
+      if (holder.lease === 0n) {
+        const key = quoteKey(this.reader.namespace, this.name);
+        throw new InvalidRequestError(
+          `the option etcd3 needs the key ${key}, which is an ordinary key without a lease`,
+        );
+      }
+      this.noteObstacle(this.name);
       if (isTry) throw this.timeoutError();
       await watches.untilDelete([{ key: this.name }]);
     }
@@ -219,30 +215,21 @@ export class OwnerQueue {
     attempt: Attempt,
   ): Promise<void> {
     const { signal, limit, isTry } = attempt;
-    const queue = { prefix: `${this.name}/` };
-    // The ranges do not use `keysOnly`, with which a server may omit the lease.
-    const before = { sortBy: 'createRevision', limit: 1, maxCreateRevision: createRevision - 1 } as const;
+    const { name, parts, reader } = this;
+    const queue = { prefix: `${name}/` };
+    const query = { name, ownKey: key, limit, order: 'descending', maxCreateRevision: createRevision - 1 } as const;
     const isAdmitted = (entries: readonly QueueEntry[]) => {
-      const earlier = entries.filter((entry) => entry.createRevision < createRevision);
+      const earlier = entries.filter((entry) => entry.createRevision < createRevision && isQueueKey(name, entry));
       return findBlockers(earlier, limit).length === 0;
     };
     for (;;) {
-      const { results } = await this.transaction()
-        .do(
-          op.get(key),
-          op.range(queue, { ...before, order: 'descending', limit }),
-          op.range(queue, { ...before, order: 'ascending' }),
-        )
-        .commit({ signal });
-      const [own, nearest, first] = results;
+      const { own, entries } = await readQueue(parts, reader, query, { signal });
       if (own?.createRevision !== createRevision)
         throw new LeaseLostError('the lease was lost while the client waited');
-      const blockers = findBlockers(nearest?.entries ?? [], limit);
+      const blockers = findBlockers(entries, limit);
       const [previous] = blockers;
       if (previous === undefined) return;
-      // The previous client may itself wait for a foreign key at the head of the queue.
-      const foreign = [first?.entries[0] ?? previous, ...blockers].find(isForeignKey);
-      this.noteObstacle(foreign ?? previous, foreign !== undefined);
+      this.noteObstacle(previous.key);
       if (isTry) throw this.timeoutError();
       await (blockers.length <= keyWatchesMax ? watches.untilDelete(blockers) : watches.until(queue, isAdmitted));
     }

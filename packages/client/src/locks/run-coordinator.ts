@@ -1,4 +1,5 @@
-import { timeoutOr } from '../arguments.ts';
+import { describeValue } from '../arguments.ts';
+import { checkOptions } from '../check-options.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { text } from '../keys/codecs.ts';
@@ -39,15 +40,12 @@ export class RunCoordinator {
   private readonly timeoutMs: number;
 
   constructor(parts: ClientParts, namespace: Namespace, options: RunCoordinatorOptions) {
-    parts.warnings.checkOptions('runCoordinator', options, knownOptions.runCoordinator);
+    checkOptions('runCoordinator', options, knownOptions.runCoordinator);
     const { retentionSeconds = defaultRetentionSeconds, timeoutMs } = options;
-    // The cluster would grant its shortest lease, and jobs would run twice.
-    if (!(Number.isFinite(retentionSeconds) && retentionSeconds > 0))
-      throw new InvalidRequestError('the option retentionSeconds of runCoordinator must be a positive, finite number');
     this.parts = parts;
     this.reader = new KeyValueReader(namespace, text);
     this.retentionSeconds = retentionSeconds;
-    this.timeoutMs = timeoutOr(parts.caller.parts.defaultTimeoutMs, timeoutMs);
+    this.timeoutMs = timeoutMs ?? parts.caller.parts.defaultTimeoutMs;
   }
 
   /**
@@ -57,6 +55,10 @@ export class RunCoordinator {
    * @returns true for the first call with this key, and false for all others
    */
   async shouldRun(key: string, ttlMs = 0): Promise<boolean> {
+    if (!Number.isFinite(ttlMs))
+      throw new InvalidRequestError(
+        `the time to live of shouldRun must be a finite number, not ${describeValue(ttlMs)}`,
+      );
     const { parts, reader, timeoutMs } = this;
     const endMs = parts.clock.nowMs() + timeoutMs;
     const lease = await parts.leases.grantOnce(Math.max(this.retentionSeconds, ttlMs / 1000), { timeoutMs });

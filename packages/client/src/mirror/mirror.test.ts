@@ -115,6 +115,35 @@ test('all reads return the same value by default, so that programs can compare a
     assert.equal(entry?.value, mirror.get('a')?.value);
 });
 
+test('a reader can change neither a shared value nor its entry', async () => {
+  const { mirror } = setUpWith(json<number[]>(), [page(2, ['a'])]);
+  await mirror.ready;
+  const entry = mirror.get('a') ?? assert.fail();
+  assert.throws(() => entry.value.sort(), TypeError);
+  assert.throws(() => Object.assign(entry, { value: [] }), TypeError);
+  assert.deepEqual(mirror.get('a')?.value, [2, 1]);
+});
+
+test('each reader gets its own value if freezing would not protect it', async () => {
+  const decode = (bytes: Uint8Array) => ({ list: [new Set([bytes.length])] });
+  const { mirror } = setUpWith({ encode: () => value, decode }, [page(2, ['a'])]);
+  await mirror.ready;
+  mirror.get('a')?.value.list[0]?.clear();
+  assert.deepEqual(mirror.get('a')?.value, decode(value));
+});
+
+test('a loop continues after its last key when the mirror has read all keys again', async () => {
+  const { mirror, watches, settle } = setUp(page(2, ['b', 'c', 'd']), page(9, ['a', 'b', 'd', 'e']));
+  await settle();
+  const seen: string[] = [];
+  for (const { key } of mirror) {
+    if (seen.push(key) > 1) continue;
+    watches[0]?.onFailed(new CompactedError('compacted'));
+    await settle();
+  }
+  assert.deepEqual(seen, ['b', 'd', 'e']);
+});
+
 test('with copyValues, a reader that sorts its list changes the list of no other reader', async () => {
   const { mirror } = setUpWith(json<number[]>(), [page(2, ['a'])], { copyValues: true });
   await mirror.ready;

@@ -3,8 +3,9 @@
 import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
-import { requireFunction, timeoutOr } from '../arguments.ts';
+import { requireFunction, requireRevision } from '../arguments.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
+import { checkOptions } from '../check-options.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
@@ -17,14 +18,14 @@ import { rangeRequest, revisionOf } from '../keys/operations.ts';
 import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch, type WatchBatch } from '../watch/watch.ts';
-import { copyChange, copyEntry } from './own-copy.ts';
+import { type MirroredValues, mirroredValues } from './mirrored-values.ts';
 import { SortedEntries } from './sorted-entries.ts';
 
 /** The options of `mirror`. */
 export interface MirrorOptions {
   /** Ends the mirror. */
   readonly signal?: CancelSignal | undefined;
-  /** Each read and each subscriber gets its own copy of a value, and may change it. By default they share the value. */
+  /** Each read and each subscriber gets its own copy of a value, and may change it. By default the value is frozen. */
   readonly copyValues?: boolean | undefined;
 }
 
@@ -40,7 +41,7 @@ const confirmMs = 50;
 /** While the server confirms nothing, the mirror reads its range once in this number of such pauses. */
 const roundsPerRead = 10;
 
-type MirrorEvent<Value> = KeyEvent<Value> | ResetEvent;
+type MirrorEvent = KeyEvent<unknown> | ResetEvent;
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the characters that UTF-8 encodes in one byte.
 const ascii = /^[\x00-\x7f]*$/;
@@ -53,21 +54,20 @@ function orderOf(key: Key): string {
 
 /**
  * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. An iteration over the
- * mirror returns the keys in sorted order. After a failure of the mirror, every read throws the error. After the
- * program has ended the mirror, reads return the last state and cause a warning.
+ * mirror returns the keys in sorted order. After the mirror has ended or failed, every read throws.
  */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Value>;
   private readonly selector: KeySelector;
-  private readonly copiesValues: boolean;
-  private readonly watch: Watch<MirrorEvent<Value>>;
-  /** Tells for each listener whether it needs a copy of the changes. */
+  private readonly values: MirroredValues<Value>;
+  private readonly watch: Watch<MirrorEvent>;
+  /** Tells for each listener whether it reads the changes. */
   private readonly listeners = new Map<ChangeListener<Value>, boolean>();
   private readonly source = new SignalSource();
-  private entries = new SortedEntries<KeyValue<Value>>();
+  private readonly entries = new SortedEntries<KeyValue<unknown>>();
   /** The entries of a snapshot that is not complete. */
-  private loading: SortedEntries<KeyValue<Value>> | undefined;
+  private loading: SortedEntries<KeyValue<unknown>> | undefined;
   private appliedRevision = 0;
   /** The snapshot comes from a restored or new cluster. */
   private isReplaced = false;
@@ -88,8 +88,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     this.parts = parts;
     this.reader = reader;
     this.selector = selector;
-    this.copiesValues = copyValues;
-    this.watch = new Watch(parts, reader, selector, { snapshot: true, signal: this.signal });
+    this.values = mirroredValues(reader, copyValues);
+    this.watch = new Watch(parts, this.values.reader, selector, { snapshot: true, signal: this.signal });
     const stops = [
       whenAborted(signal, (reason) => this.source.abort(reason)),
       parts.closing.onCancel(() => void this.close()),
@@ -141,9 +141,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /** Returns the entries for a read of the program, which must not take an ended mirror for a current one. */
-  private readable(): SortedEntries<KeyValue<Value>> {
-    if (this.hasFailed) throw this.signal.reason;
-    if (this.signal.aborted) this.parts.warnings.once('a mirror is used after its end, so its keys may be outdated');
+  private readable(): SortedEntries<KeyValue<unknown>> {
+    if (this.signal.aborted) throw this.signal.reason;
     return this.entries;
   }
 
@@ -157,7 +156,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   get(key: Key): KeyValue<Value> | undefined {
     const entry = this.readable().get(orderOf(key));
-    return entry && this.copiesValues ? copyEntry(entry) : entry;
+    return entry && this.values.read(entry);
   }
 
   has(key: Key): boolean {
@@ -168,7 +167,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     return this.between();
   }
 
-  /** Returns the keys of a range in sorted order. The iteration must end before the program awaits something. */
+  /** Returns the keys of a range in sorted order. After a change, an iteration continues after its last key. */
   range(selector: KeySelector): IterableIterator<KeyValue<Value>> {
     const { key, rangeEnd } = rootNamespace.rangeOf(selector);
     const from = latin1FromBytes(key);
@@ -178,18 +177,25 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   private between(from?: string, end?: string): IterableIterator<KeyValue<Value>> {
-    return this.readable().range(from, end, this.copiesValues ? copyEntry : undefined);
+    return this.readEach(this.readable().range(from, end));
+  }
+
+  private *readEach(entries: Iterable<KeyValue<unknown>>): Generator<KeyValue<Value>, void, undefined> {
+    for (const entry of entries) {
+      this.readable();
+      yield this.values.read(entry);
+    }
   }
 
   /** Calls `listener` after each change of the mirror. @returns a function that removes the listener */
   subscribe(listener: ChangeListener<Value>): () => void {
     requireFunction('the argument of subscribe', listener);
     this.readable();
-    return this.listen(listener, this.copiesValues);
+    return this.listen(listener, true);
   }
 
-  private listen(listener: ChangeListener<Value>, needsCopy: boolean): () => void {
-    this.listeners.set(listener, needsCopy);
+  private listen(listener: ChangeListener<Value>, readsChanges: boolean): () => void {
+    this.listeners.set(listener, readsChanges);
     return () => this.listeners.delete(listener);
   }
 
@@ -240,13 +246,12 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
    * @throws UnavailableError if the mirror does not reach the revision before the timeout
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
-    this.parts.warnings.checkOptions('waitFor', options, knownOptions.call);
-    if (this.hasFailed) throw this.signal.reason;
+    checkOptions('waitFor', options, knownOptions.call);
+    requireRevision('waitFor', revision);
+    this.readable();
     const { clock } = this.parts;
-    if (Number.isNaN(Number(revision)))
-      this.parts.warnings.once('waitFor does not wait without a revision, such as that of a put');
     const { signal } = options;
-    const timeoutMs = timeoutOr(waitMsDefault, options.timeoutMs);
+    const timeoutMs = options.timeoutMs ?? waitMsDefault;
     const endMs = clock.nowMs() + timeoutMs;
     let idleRounds = 0;
     while (this.appliedRevision < revision || this.isRevisionUnverified()) {
@@ -317,8 +322,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     return this.close();
   }
 
-  private apply({ events, revision, isPartOfSnapshot }: WatchBatch<MirrorEvent<Value>>): void {
-    let changes: KeyEvent<Value>[] = [];
+  private apply({ events, revision, isPartOfSnapshot }: WatchBatch<MirrorEvent>): void {
+    let changes: KeyEvent<unknown>[] = [];
     for (const event of events) {
       if (event.type === 'reset') {
         this.loading = new SortedEntries();
@@ -330,21 +335,28 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     if (isPartOfSnapshot) return;
     if (this.loading !== undefined) {
       if (this.listeners.size > 0) changes = differences(this.entries, this.loading, revision, this.isReplaced);
-      this.entries = this.loading;
+      this.entries.replaceWith(this.loading);
       this.loading = undefined;
       this.appliedRevision = revision;
     }
     this.appliedRevision = Math.max(this.appliedRevision, revision);
     for (const listener of [...this.batchListeners]) listener();
     if (changes.length === 0) return;
-    for (const [listener, needsCopy] of [...this.listeners]) {
+    for (const [listener, readsChanges] of [...this.listeners]) {
       if (this.signal.aborted || !this.listeners.has(listener)) continue;
-      const own = needsCopy ? changes.map(copyChange) : changes;
+      const own = readsChanges ? changes.map((change) => this.readChange(change)) : [];
       this.parts.warnings.runCallback('a subscriber of a mirror', () => listener(own, revision));
     }
   }
 
-  private change(event: KeyEvent<Value>): KeyEvent<Value> {
+  private readChange(change: KeyEvent<unknown>): KeyEvent<Value> {
+    const { current, previous, keyBytes } = change;
+    const { read } = this.values;
+    const own = { current: current && read(current), previous: previous && read(previous) };
+    return { ...change, ...own, ...(keyBytes && { keyBytes: keyBytes.slice() }) } as KeyEvent<Value>;
+  }
+
+  private change(event: KeyEvent<unknown>): KeyEvent<unknown> {
     const order = orderOfName(event);
     const previous = event.type === 'put' ? this.entries.set(order, event.current) : this.entries.delete(order);
     return { ...event, previous };

@@ -39,3 +39,22 @@ test('sorted entries behave like a map whose keys are sorted', () => {
     assert.equal(entries.get('no such key'), undefined);
   }
 });
+
+test('an iteration beside changes always yields the next key that exists', () => {
+  const random = new SeededRandom(3);
+  const [entries, keys] = [new SortedEntries<string>(), new Set<string>()];
+  const change = (isDelete: boolean, key = String(10_000 + nextBelow(random, 2000))) => {
+    if (isDelete) void [entries.delete(key), keys.delete(key)];
+    else void [entries.set(key, key), keys.add(key)];
+  };
+  for (let i = 0; i < 2000; i++) change(false);
+  let last = '';
+  const nextKey = () => keys.values().reduce((min, key) => (key > last && key < min ? key : min), '~');
+  for (const key of entries.range()) {
+    assert.equal(key, nextKey());
+    last = key;
+    if (nextBelow(random, 4) === 0) change(true, key);
+    for (let i = nextBelow(random, 3); i > 0; i--) change(nextBelow(random, 3) === 0);
+  }
+  assert.equal(nextKey(), '~');
+});

@@ -9,8 +9,10 @@ interface Chunk<Entry> {
 
 /** A sorted map. The keys are in chunks, so that a change moves few of them, also if there are millions. */
 export class SortedEntries<Entry> {
-  private readonly chunks: Chunk<Entry>[] = [];
+  private chunks: Chunk<Entry>[] = [];
   private count = 0;
+  /** Counts the changes that may move keys. */
+  private moves = 0;
 
   get size(): number {
     return this.count;
@@ -40,6 +42,7 @@ export class SortedEntries<Entry> {
       entries[at] = entry;
       return before;
     }
+    this.moves++;
     keys.splice(at, 0, key);
     entries.splice(at, 0, entry);
     this.count++;
@@ -71,6 +74,7 @@ export class SortedEntries<Entry> {
     if (chunk === undefined) return undefined;
     const at = lowerBound(chunk.keys, key);
     if (chunk.keys[at] !== key) return undefined;
+    this.moves++;
     chunk.keys.splice(at, 1);
     const [entry] = chunk.entries.splice(at, 1);
     if (chunk.keys.length === 0) this.chunks.splice(index, 1);
@@ -78,18 +82,30 @@ export class SortedEntries<Entry> {
     return entry;
   }
 
+  /** Takes over the entries of another map, which must not be used afterwards. */
+  replaceWith(other: SortedEntries<Entry>): void {
+    [this.chunks, this.count] = [other.chunks, other.count];
+    this.moves++;
+  }
+
   /**
-   * Returns the entries from `from` on, up to `end`, which is excluded; undefined means no end. The map must not change
-   * meanwhile.
-   * @param convert gets each entry, and returns what the iteration yields
+   * Returns the entries from `from` on, up to `end`, which is excluded; undefined means no end. If the map changes, the
+   * iteration continues after its last key.
    */
-  *range(from = '', end?: string, convert = (entry: Entry) => entry): IterableIterator<Entry> {
-    for (let index = this.chunkOf(from); index < this.chunks.length; index++) {
-      const { keys, entries } = this.chunks[index] as Chunk<Entry>;
-      for (let at = lowerBound(keys, from); at < keys.length; at++) {
-        if (end !== undefined && (keys[at] as string) >= end) return;
-        yield convert(entries[at] as Entry);
+  *range(from = '', end?: string): Generator<Entry, void, undefined> {
+    let [start, moves, index, at] = [from, -1, 0, 0];
+    for (let isAfterStart = false; ; isAfterStart = true) {
+      if (moves !== this.moves) {
+        const first = isAfterStart ? `${start}\0` : start;
+        [moves, index] = [this.moves, this.chunkOf(first)];
+        at = lowerBound(this.chunks[index]?.keys ?? [], first);
       }
+      if (at === this.chunks[index]?.keys.length) [index, at] = [index + 1, 0];
+      const chunk = this.chunks[index];
+      if (chunk === undefined) return;
+      start = chunk.keys[at] as string;
+      if (end !== undefined && start >= end) return;
+      yield chunk.entries[at++] as Entry;
     }
   }
 

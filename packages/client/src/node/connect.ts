@@ -7,11 +7,10 @@ import { emitWarning, NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { createGrpcClient } from '@quorate/transport/node';
-import { requireOptions } from '../arguments.ts';
+import { checkOptions } from '../check-options.ts';
 import { Client, type ClientOptions } from '../client.ts';
 import type { ClientDeps } from '../connection/channel.ts';
 import { knownOptions } from '../known-options.ts';
-import { onForeignKey, Warnings } from '../warnings.ts';
 
 /** A batch of events fits into one HTTP/2 frame of this size, so the client needs no new memory to join its parts. */
 const frameBytesMax = 128 * 1024;
@@ -76,15 +75,10 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   for (const endpoint of list) {
     if (endpointAddress(endpoint) === undefined) throw new TypeError(endpointProblem(endpoint));
   }
-  requireOptions('connect', options);
-  const { onWarning = emitWarning } = options;
-  const warnings = new Warnings(onWarning);
-  warnings.checkOptions('connect', options, knownOptions.connect);
-  warnings.checkOptions('tls', options.tls, knownOptions.tls);
-  warnings.checkOptions('credentials', options.credentials ?? undefined, knownOptions.credentials);
-  const { credentials, timeoutMs, findMembersMs, keepaliveMs } = options;
-  const callbacks = { onWarning, [onForeignKey]: options[onForeignKey] };
-  return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, ...callbacks });
+  checkOptions('connect', options, knownOptions.connect);
+  checkOptions('tls', options.tls, knownOptions.tls);
+  const { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning = emitWarning } = options;
+  return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning });
 }
 
 function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax, lookup }: ConnectOptions): ClientDeps {

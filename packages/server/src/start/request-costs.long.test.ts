@@ -76,7 +76,7 @@ test('no count of a put, an update or a listed key has changed by more than a te
   await measure(
     'update',
     requests,
-    repeat((i) => Promise.all([client.put(podKey(i), pod, { ifRevision: revisions[i] }), events.next()])),
+    repeat((i) => Promise.all([client.put(podKey(i), pod, { ifRevision: revisions[i] ?? 0 }), events.next()])),
   );
   const { revision } = await client.put('last', '');
   await measure('compacted update', requests, () => client.compact(revision, { physical: true }));
