@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { Deferred, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { createMessage, MessageType } from '@quorate/raft';
+import { certificateOf, withCertificates } from '../services/testing/certificate-callers.ts';
 import { peerUrlOf, startTimed, TimedCluster, type TimedMember } from './testing/timed-cluster.ts';
 
 const { KV, Lease, Watch, Maintenance, Cluster, Auth } = services;
@@ -14,15 +15,16 @@ const hasLogged = ({ logger }: TimedMember, text: string) => logger.lines.some((
 test('a snapshot replaces all state of a follower, whose watchers continue and whose slow readers finish', async (t) => {
   const { cluster, clock, leader, follower } = await startTimed(t, {
     size: 3,
-    flags: [...frequentSnapshots, '--strict-reconfig-check=false'],
+    flags: [...frequentSnapshots, ...withCertificates, '--strict-reconfig-check=false'],
   });
   await follower.call(Lease.methods.LeaseGrant, { id: 1n, ttl: 600 });
   await follower.put('a', 'v'.repeat(50_000), 1n);
-  const watch = follower.server.open(Watch.methods.Watch, {
-    createRequest: WatchCreateRequest.create({ key: a, rangeEnd: z }),
-  });
+  // The snapshot enables authentication, which only a caller with a user survives.
+  const ofRoot = certificateOf('root');
+  const createRequest = WatchCreateRequest.create({ key: a, rangeEnd: z });
+  const watch = follower.server.open(Watch.methods.Watch, { createRequest }, ofRoot);
   const [reader, idler] = [1, 2].map(() =>
-    follower.server.open(KV.methods.Range, { key: a, serializable: true }, { isSlow: true }),
+    follower.server.open(KV.methods.Range, { key: a, serializable: true }, { ...ofRoot, isSlow: true }),
   );
   // A response with a second reader cannot move into memory.
   idler?.source?.reopen();

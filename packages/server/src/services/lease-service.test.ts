@@ -98,7 +98,7 @@ test('the keys of a lease stay hidden if the permissions change while the member
   await cluster.until(() => calls.every(({ status }) => status !== 'open'));
   assert.deepEqual(
     calls.map(({ status }) => status),
-    ['ErrGRPCAuthOldRevision', 'OK'],
+    ['ErrGRPCPermissionDenied', 'OK'],
   );
 });
 

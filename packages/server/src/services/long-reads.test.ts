@@ -103,7 +103,7 @@ test('a read that has ended in any way holds neither memory nor its revision', a
   assert.deepEqual([clock.nowMs() - startMs < 400, server.grpc.responseMemory.bytes], [true, 0]);
 });
 
-test('a long read fails if the permissions change before its end', async (t) => {
+test('a long read fails if its user loses the permission while the member finds the keys', async (t) => {
   const { cluster, clock, leader } = await startWith(t, times(600, 0));
   const { root, al } = await leader.enableAuth();
   const stream = leader.server.open(RangeStream, all, { ...al, isFull: true });
@@ -112,13 +112,13 @@ test('a long read fails if the permissions change before its end', async (t) => 
   const { slices } = leader.member;
   const run = slices.run.bind(slices);
   const { mock } = t.mock.method(slices, 'run', (...args: Parameters<typeof run>) => changed.then(() => run(...args)));
-  const changed = leader.call(services.Auth.methods.RoleAdd, { name: 'new' }, root);
+  const changed = leader.call(services.Auth.methods.RoleDelete, { role: 'al' }, root);
   const range = leader.server.open(Range, all, al);
   mock.restore();
   await changed;
   stream.drain();
   await cluster.until(() => range.status !== 'open' && stream.status !== 'open');
-  assert.deepEqual([range.status, stream.status], ['ErrGRPCAuthOldRevision', 'ErrGRPCAuthOldRevision']);
+  assert.deepEqual([range.status, stream.status], ['ErrGRPCPermissionDenied', 'ErrGRPCPermissionDenied']);
   assert.equal(
     stream.responses.some(({ rangeResponse }) => rangeResponse?.header !== undefined),
     false,

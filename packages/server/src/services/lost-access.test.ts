@@ -5,6 +5,7 @@ import { authpb, etcdserverpb, type Init, services } from '@quorate/api';
 import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { MessageType } from '@quorate/raft';
 import { startTimed, type TimedMember, type TimedSettings } from '../member/testing/timed-cluster.ts';
+import { certificateOf, withCertificates } from './testing/certificate-callers.ts';
 import type { CallSettings, ScriptedCall } from './testing/scripted-call.ts';
 
 const { RequestOp, RangeRequest, WatchCreateRequest } = etcdserverpb;
@@ -18,17 +19,6 @@ const watchOf = (request: Init<etcdserverpb.WatchCreateRequest>) => ({
   createRequest: WatchCreateRequest.create(request),
 });
 const denied = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
-const certificateOf = (commonName: string): CallSettings => ({
-  peer: {
-    address: 'client:1',
-    secure: true,
-    certificate: { commonName, verified: true, alternativeNames: [], serialNumber: '' },
-  },
-});
-const withCertificates = [
-  ...['--listen-client-urls=https://localhost:2379', '--advertise-client-urls=https://localhost:2379'],
-  ...['--cert-file=a.crt', '--key-file=a.key', '--trusted-ca-file=ca.crt', '--client-cert-auth'],
-];
 
 /** Returns the values and the cancellations that a watch has received, and then its status. */
 function seenBy({ responses, status }: ScriptedCall<unknown, etcdserverpb.WatchResponse>): string[] {

@@ -26,7 +26,7 @@ export const disks = [
     name: 'page of a snapshot is not checked',
     why: 'A saved snapshot has a damaged page.',
     detectedAt: 89,
-    edits: [edit('dist/image.js', 'await this.verify?.(position / pageSize, slots);', '')],
+    edits: [edit('dist/image.js', 'await source.verify(firstId, slots, used);', '')],
   },
   {
     name: 'copy of a defragmentation has no stamp',
