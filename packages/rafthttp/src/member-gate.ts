@@ -39,7 +39,8 @@ const joinPaths: readonly string[] = ['/members', '/version', '/downgrade/enable
 
 const advice =
   "If the sender is a member, give it a certificate with the usage serverAuth and its peer URL's host, or list the " +
-  'members in --peer-cert-allowed-cn or --peer-cert-allowed-hostname, or use a separate CA for peers.';
+  'names of all peer certificates, of servers too, in --peer-cert-allowed-cn or --peer-cert-allowed-hostname, or use ' +
+  'a separate CA for peers.';
 
 /** Keeps the certificates of users out of the peer port. */
 export class MemberGate {

@@ -147,6 +147,8 @@ function textOf(flag: Flag, found: FoundValue, source: FileSource): string {
   return refuseType(fieldOf(flag.fileKey, read.inList ? 'string' : fileType(flag)), read.found, { hint });
 }
 
+const oldPeerAuthKey = 'peer-transport-security.peer-client-cert-auth';
+
 /** JSON files often use the key `//` for comments, and YAML files keep reusable values under `x-` keys. */
 const isComment = (key: string): boolean => /^(?:\/\/|x-)/.test(key);
 
@@ -166,8 +168,10 @@ function checkUnknownKeys(settings: RawSettings, tree: FileMap, parents: readonl
       continue;
     }
     const hint = fileKeyHint(name);
-    // Files for etcd 3.3 have the old name beside the new one.
-    if (key !== 'ca-file' || value !== tree['trusted-ca-file'])
+    // Files for etcd 3.3 have these old keys. Beside the CA file, they would restrict nothing more.
+    const authority = tree['trusted-ca-file'];
+    const isCovered = key === 'ca-file' ? value === authority : name === oldPeerAuthKey && Boolean(authority);
+    if (!isCovered)
       refuseIfRestricting('the configuration file has no such key', hint ?? 'correct the key, or remove it');
     const line = source.at(path)?.line;
     settings.notes.push({

@@ -115,7 +115,7 @@ function checkOtherVariables(settings: RawSettings, environment: Environment, us
       };
       throw new UsageError(conflictMessage, 1, 'fatal', { 'environment-variable': name }, explanation);
     }
-    refuseUnknownRestriction(name, value);
+    refuseUnknownRestriction(name, value, settings);
     const hint = variableHint(name);
     settings.notes.push({
       level: 'warn',
@@ -129,8 +129,11 @@ function checkOtherVariables(settings: RawSettings, environment: Environment, us
 }
 
 /** @throws UsageError if the name is not that of a variable, and the value is meant to restrict access */
-export function refuseUnknownRestriction(name: string, value: string | undefined): void {
+export function refuseUnknownRestriction(name: string, value: string | undefined, used: RawSettings): void {
   if (!name.startsWith('ETCD_') || flags.some((flag) => environmentName(flag) === name)) return;
+  // Templates for etcd 3.3 have this old name beside the new one.
+  if (name === 'ETCD_PEER_CA_FILE' && value && !used.values.get('peer-trusted-ca-file'))
+    refuseMisplaced(name, 'a member has no such variable', 'use ETCD_PEER_TRUSTED_CA_FILE');
   if (seemsToRestrict(name.slice('ETCD_'.length), value))
     refuseMisplaced(name, 'a member has no such variable', variableHint(name) ?? 'correct the name, or unset it');
 }

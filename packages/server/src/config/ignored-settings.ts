@@ -54,7 +54,7 @@ export function refuseReplacedRestrictions(given: RawSettings, environment: Envi
       refuseMisplaced(setting, 'the configuration file replaces flags and variables', remedy);
     }
   }
-  for (const [name, value] of Object.entries(environment)) refuseUnknownRestriction(name, value);
+  for (const [name, value] of Object.entries(environment)) refuseUnknownRestriction(name, value, used);
 }
 
 function whyWithoutEffect(flag: Flag, settings: RawSettings): string | undefined {

@@ -16,6 +16,7 @@ test('a configuration file is refused if a key that restricts access has the wro
     [{ [`${client}.client-cert-auth`]: true }, /has no such key/],
     [{ [client]: { 'clent-crt-auth': true } }, /did you mean client-cert-auth below/],
     [{ [peer]: { 'ca-file': 'ca' } }, /use trusted-ca-file below peer-transport-security/],
+    [{ [peer]: { 'peer-client-cert-auth': true } }, /has no such key/],
     [{ ClientTLSInfo: { ClientCertAuth: true } }, /ClientTLSInfo.ClientCertAuth would not/],
     [{ 'client-transport-securty': { 'cert-file': 'c' } }, /securty would not/],
     [{ tls: { 'trusted-ca-file': 'ca' } }, /tls would not/],
@@ -28,6 +29,7 @@ test('a configuration file may have unknown keys that restrict nothing', () => {
   for (const file of [
     { 'client-cert-auth': false, 'trusted-ca-file': '', 'allowed-cn': [], 'client-crl-file': null },
     { [peer]: { 'ca-file': 'ca', 'trusted-ca-file': 'ca', 'peer-client-cert-auth': false } },
+    { [peer]: { 'trusted-ca-file': 'ca', 'peer-client-cert-auth': true } },
     { 'x-security': { 'client-cert-auth': true }, 'proxy-timeouts': { read: 1 } },
   ])
     assert.doesNotThrow(() => settingsFromFile(file));
@@ -50,12 +52,13 @@ test('a flag or a variable that restricts access is refused beside a configurati
 });
 
 test('an unknown variable is refused only if it is meant to restrict access', () => {
-  for (const name of ['ETCD_CLIENT_CERT_AUHT', 'ETCD_CLIENT_TRUSTED_CA_FILE', 'ETCD_CLIENT_CERT_ALLOWED_CN']) {
+  for (const name of ['ETCD_CLIENT_CERT_AUHT', 'ETCD_CLIENT_TRUSTED_CA_FILE', 'ETCD_CLIENT_CERT_ALLOWED_CN', 'ETCD_PEER_CA_FILE']) {
     const message = new RegExp(`^${name} would not restrict access`);
     assert.throws(() => addEnvironment(emptySettings(), { [name]: 'true' }), { message });
     addEnvironment(emptySettings(), { [name]: '' });
   }
   // Kubernetes, container images and clients set these.
   const others = ['PORT', 'SERVICE_HOST', 'CLIENT_PORT', 'CONF_FILE', 'ROOT_PASSWORD', 'CA_FILE', 'CACERT', 'HOSTS'];
+  others.push('CERTS', 'PORTS', 'CLIENT_CERT_PATH', 'CLIENT_CA_FILE', 'PEER_CA_FILE', 'PEER_TRUSTED_CA_FILE');
   addEnvironment(emptySettings(), Object.fromEntries(others.map((name) => [`ETCD_${name}`, 'x'])));
 });

@@ -1,7 +1,9 @@
 /* A setting that restricts access ends the start if the member would not read it, because of its name or its place. */
+import { distance } from 'fastest-levenshtein';
 import { type Flag, fileOnlySettings, flags } from './flag-table.ts';
 import { nearestName } from './name-hints.ts';
 import { UsageError } from './parse.ts';
+import { checkValue } from './values.ts';
 
 const certificateSetting = /cert.?auth|trusted.?ca|crl|allowed.?(?:cn|host)/;
 const otherRestrictions = [
@@ -26,10 +28,18 @@ const knownNames = [...flags.map(({ name }) => name), ...restrictingNames];
 export function seemsToRestrict(name: string, value: unknown): boolean {
   if (isOff(value)) return false;
   const spelled = name.toLowerCase().replaceAll('_', '-');
-  if (certificateSetting.test(spelled) || restrictingNames.has(nearestName(spelled, knownNames) ?? '')) return true;
+  if (certificateSetting.test(spelled) || isMisspelt(spelled, value)) return true;
   // One level is enough for a section, and an alias can make a map contain itself.
   const entries = typeof value === 'object' ? Object.entries(value as object) : [];
   return entries.some(([key, inner]) => certificateSetting.test(key.toLowerCase()) && !isOff(inner));
+}
+
+/** Scripts have variables such as `ETCD_CERTS` and `ETCD_CLIENT_CERT_PATH`, which only resemble a setting. */
+function isMisspelt(spelled: string, value: unknown): boolean {
+  const name = nearestName(spelled, knownNames) ?? '';
+  if (!restrictingNames.has(name) || distance(spelled, name) > name.length / 8) return false;
+  const flag = restrictingFlags.find((one) => one.name === name);
+  return flag?.kind !== 'bool' || 'value' in checkValue(flag, String(value));
 }
 
 /** Tells whether the last key of a path in the configuration file is meant to restrict access. */
