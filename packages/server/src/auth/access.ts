@@ -4,7 +4,7 @@ import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine
 import type { Call } from '@quorate/transport';
 import { failCall, shortRequestBytes } from '../calls/responses.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
-import { type Grant, Grants, type Holder } from './grants.ts';
+import { type Grant, Grants } from './grants.ts';
 import type { TokenProvider } from './token-provider.ts';
 
 export interface AccessDeps {
@@ -116,7 +116,7 @@ export class Access {
   }
 
   /**
-   * Guards a call that has just been admitted. The call ends when its user is deleted or gets a new password, and when
+   * Guards a call that has just been admitted. The call ends when its user is deleted, and when
    * its user loses a permission and no longer passes `check`. The calls that it makes run as the same user.
    * @returns a function that ends the guard
    */
@@ -130,7 +130,11 @@ export class Access {
 
   /** Does the same as {@link guard} for a stream whose parts can lose their permission separately. */
   guardParts(call: Caller, end: EndCall, recheck: (identity: Identity) => Steps<void>): () => void {
-    const grant: Grant = { identify: () => this.holderOf(call), recheck, end };
+    const identify = () => {
+      const identity = this.identityOfCall(call);
+      return typeof identity === 'string' ? undefined : identity.username;
+    };
+    const grant: Grant = { identify, recheck, end };
     this.grants.add(grant);
     this.grantOfCall.set(call, grant);
     return () => {
@@ -139,17 +143,8 @@ export class Access {
     };
   }
 
-  private holderOf(call: Caller): Holder | undefined {
-    const identity = this.identityOfCall(call);
-    if (typeof identity === 'string') return undefined;
-    // A JSON Web Token may be from an entry that this member has not applied yet.
-    const revision = Math.max(identity.authRevision, this.deps.auth.revision);
-    const passwordRevision = tokenOf(call) === undefined ? Number.POSITIVE_INFINITY : revision;
-    return { username: identity.username, passwordRevision };
-  }
-
   /** Returns the user of a guarded call. Its token may have expired. */
-  guardedIdentity(call: Caller | undefined): Identity | undefined {
+  private guardedIdentity(call: Caller | undefined): Identity | undefined {
     const grant = call && this.grantOfCall.get(call);
     return grant && this.grants.identityOf(grant);
   }

@@ -5,17 +5,11 @@ import type { AuthStore, Identity, UserRights } from '@quorate/state-machine';
 /** The access of a call that goes on after its permission check: a stream, or a long response. */
 export interface Grant {
   /** Returns the call's user, or undefined if the call has no valid credentials. */
-  identify(): Holder | undefined;
+  identify(): string | undefined;
   /** Checks the call again, because its user has lost a permission. It ends what the user may no longer get. */
   recheck(identity: Identity): Steps<void>;
   /** Ends the call. */
   end(symbol: ErrorSymbol): void;
-}
-
-export interface Holder {
-  readonly username: string;
-  /** The user's password was valid at this auth revision. It is Infinity if a certificate identifies the user. */
-  readonly passwordRevision: number;
 }
 
 /** The grants of one user, and the rights with which they were last checked. */
@@ -25,12 +19,12 @@ interface UserGrants {
 }
 
 /**
- * Ends the access of open calls when their users lose it. A call keeps the user that it had at first, so the expiry of
- * its token ends nothing. A change of users or roles visits only the calls of the users who lose something by it.
+ * Ends the access of open calls when their users lose it. A call keeps the user that it had at first, so an expired
+ * token or a new password ends nothing. A change of users or roles visits only the calls of the users who lose something by it.
  */
 export class Grants {
   private readonly auth: AuthStore;
-  private readonly holders = new Map<Grant, Holder>();
+  private readonly usernames = new Map<Grant, string>();
   private readonly byUser = new Map<string, UserGrants>();
   /** These calls began while authentication was off. */
   private readonly withoutUser = new Set<Grant>();
@@ -40,7 +34,7 @@ export class Grants {
   }
 
   get size(): number {
-    return this.holders.size + this.withoutUser.size;
+    return this.usernames.size + this.withoutUser.size;
   }
 
   /** Adds the grant of a call that has just passed its permission check. */
@@ -49,10 +43,10 @@ export class Grants {
   }
 
   delete(grant: Grant): void {
-    const username = this.holders.get(grant)?.username;
+    const username = this.usernames.get(grant);
     this.withoutUser.delete(grant);
     if (username === undefined) return;
-    this.holders.delete(grant);
+    this.usernames.delete(grant);
     const { grants } = this.byUser.get(username) as UserGrants;
     grants.delete(grant);
     if (grants.size === 0) this.byUser.delete(username);
@@ -60,7 +54,7 @@ export class Grants {
 
   /** Returns the user of a grant, as if it had just authenticated. */
   identityOf(grant: Grant): Identity | undefined {
-    const username = this.holders.get(grant)?.username;
+    const username = this.usernames.get(grant);
     return username === undefined ? undefined : { username, authRevision: this.auth.revision };
   }
 
@@ -81,7 +75,7 @@ export class Grants {
 
   /** While authentication is off, a stream can get access that its user lacks. */
   private *forgetUsers(): Steps<void> {
-    for (const grant of this.holders.keys()) {
+    for (const grant of this.usernames.keys()) {
       this.delete(grant);
       this.withoutUser.add(grant);
       yield;
@@ -89,36 +83,34 @@ export class Grants {
   }
 
   private *recheckUser(username: string, user: UserGrants): Steps<void> {
-    const { permissions, records } = this.auth;
+    const { permissions } = this.auth;
     const before = user.rights;
     if (permissions.isCurrent(before)) return;
-    user.rights = permissions.rightsOf(username) ?? before;
-    const password = records.password(username);
-    const hasLostRight = permissions.hasLostRead(before);
-    if (!hasLostRight && password === before.password) return;
+    const rights = permissions.rightsOf(username);
+    user.rights = rights ?? before;
+    if (rights !== undefined && !permissions.hasLostRead(before)) return;
     for (const grant of user.grants) {
-      const { passwordRevision } = this.holders.get(grant) as Holder;
-      if (password === undefined || passwordRevision < password.sinceRevision) {
+      if (rights === undefined) {
         this.delete(grant);
         grant.end('CredentialsEnded');
-      } else if (hasLostRight) yield* grant.recheck(this.identityOf(grant) as Identity);
+      } else yield* grant.recheck(this.identityOf(grant) as Identity);
       yield;
     }
   }
 
   /** @returns false if the call has no user */
   private addToUser(grant: Grant): boolean {
-    const holder = grant.identify();
-    if (holder === undefined) return false;
-    let user = this.byUser.get(holder.username);
+    const username = grant.identify();
+    if (username === undefined) return false;
+    let user = this.byUser.get(username);
     if (user === undefined) {
-      const rights = this.auth.permissions.rightsOf(holder.username);
+      const rights = this.auth.permissions.rightsOf(username);
       if (rights === undefined) return false;
       user = { rights, grants: new Set() };
-      this.byUser.set(holder.username, user);
+      this.byUser.set(username, user);
     }
     user.grants.add(grant);
-    this.holders.set(grant, holder);
+    this.usernames.set(grant, username);
     return true;
   }
 }

@@ -105,14 +105,14 @@ test('a change that takes nothing from a user checks none of its watchers', asyn
   assert.equal(checks.mock.callCount(), 1);
 });
 
-test('a new password ends the streams of tokens, and only the deletion of the user those of certificates', async (t) => {
+test('the deletion of a user ends the streams of its tokens and certificates, and a new password does not', async (t) => {
   const { leader, root, al, put } = await setUp(t, { flags: withCertificates });
   const calls = [al, certificateOf('al')].map((caller) => leader.server.open(Watch, watchOf(keys('a')), caller));
   await leader.call(Auth.UserChangePassword, { name: 'al', password: 'new' }, root);
   await put('a', 'first');
   await leader.call(Auth.UserDelete, { name: 'al' }, root);
   await put('a', 'second');
-  assert.deepEqual(calls.map(seenBy), [['CredentialsEnded'], ['first', 'CredentialsEnded']]);
+  assert.deepEqual(calls.map(seenBy), [['first', 'CredentialsEnded'], ['first', 'CredentialsEnded']]);
 });
 
 test('enabling authentication checks each stream, also one that had a user before', async (t) => {

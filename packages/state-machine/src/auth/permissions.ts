@@ -1,7 +1,7 @@
 import { authpb, type ErrorSymbol, type etcdserverpb, followsDifference } from '@quorate/api';
 import { emptyBytes, latin1ToBytes } from '@quorate/base';
 import { withNestedTxns } from '../mvcc/nested-txns.ts';
-import type { AuthRecords, CurrentPassword } from './auth-records.ts';
+import type { AuthRecords } from './auth-records.ts';
 import { type Identity, rootName } from './identity.ts';
 import type { Interval } from './interval.ts';
 import { IntervalUnion } from './interval-union.ts';
@@ -24,7 +24,6 @@ export interface PutAccess {
 export interface UserRights {
   readonly username: string;
   readonly user: authpb.User;
-  readonly password: CurrentPassword | undefined;
   readonly roles: readonly (authpb.Role | undefined)[];
   readonly readable: readonly Interval[];
 }
@@ -162,7 +161,7 @@ export class Permissions {
     if (user === undefined) return undefined;
     const roles = user.roles.map((name) => records.role(name));
     const readable = this.permissionsOf(username, user).read.intervals;
-    return { username, user, password: records.password(username), roles, readable };
+    return { username, user, roles, readable };
   }
 
   /** Tells whether the user and its roles are unchanged. */

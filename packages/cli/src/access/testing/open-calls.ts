@@ -3,7 +3,7 @@
 //     keeps      has not lost anything, but all other callers have
 //     anonymous  has opened the stream before authentication was enabled
 //     deleted    is no user any more
-//     password   has got a new password
+//     password   has got a new password, and so keeps its right
 //     role       has lost its role
 //     no role    had a role that was deleted
 //     grant      has a role that has lost its permission
@@ -25,9 +25,9 @@ const { READ, WRITE } = authpb.PermissionType;
 // biome-ignore format: Each row of the table stays on one line.
 const rows: readonly (readonly [cells: string, name: string, method: AnyMethod, request: object])[] = [
   // keeps anonymous deleted password role   no role grant  write
-  ['data   again     again   again    denied denied  denied denied', 'Watch of a key', Watch, watch({ key: queueKey })],
-  ['data   again     again   again    denied denied  denied denied', 'Watch of the prefix', Watch, watch(prefix)],
-  ['data   again     again   again    denied denied  denied denied', 'Observe', services.Election.methods.Observe, { name: queue.name }],
+  ['data   again     again   data     denied denied  denied denied', 'Watch of a key', Watch, watch({ key: queueKey })],
+  ['data   again     again   data     denied denied  denied denied', 'Watch of the prefix', Watch, watch(prefix)],
+  ['data   again     again   data     denied denied  denied denied', 'Observe', services.Election.methods.Observe, { name: queue.name }],
 ];
 
 /** Each user has a role with the same name. */
