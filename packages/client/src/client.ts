@@ -12,6 +12,7 @@ import { Beginnings } from './connection/beginnings.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
 import { Caller, callPolicies } from './connection/caller.ts';
 import type { ClientDeps } from './connection/channel.ts';
+import { PendingCalls } from './connection/pending-calls.ts';
 import { type ResponseStreamOptions, responseStream } from './connection/response-stream.ts';
 import { TokenMonitor } from './connection/token-monitor.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
@@ -93,7 +94,8 @@ export class Client extends KeySpace implements AsyncDisposable {
     const warnings = new Warnings(options.onWarning, options[onForeignKey]);
     const beginnings = new Beginnings();
     const disconnecting = new Cancellation();
-    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };
+    const calls = new PendingCalls(clock);
+    const common = { clock, random, warnings, beginnings, calls, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
     const monitor = new TokenMonitor(clock);
     disconnecting.onCancel(() => monitor.close());
@@ -215,7 +217,10 @@ export class Client extends KeySpace implements AsyncDisposable {
     return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
 
-  /** Ends the watches, revokes the leases that the client renews, and closes the connection. Active calls fail. */
+  /**
+   * Ends the watches, waits up to a second for the requests in progress, revokes the leases that the client renews, and
+   * closes the connection.
+   */
   close(): Promise<void> {
     this.closed ??= this.closeParts();
     return this.closed;
@@ -225,7 +230,11 @@ export class Client extends KeySpace implements AsyncDisposable {
     this.memberSearch?.stop();
     this.parts.watches.close();
     this.parts.closing.cancel();
-    await this.parts.leases.close(closeMs);
+    const { leases, caller } = this.parts;
+    const { calls } = caller.parts;
+    // The task of a lock or a leader may still make calls while it stops.
+    await leases.close(closeMs, leases.hasTasks ? undefined : calls.close(closeMs));
+    await calls.close(closeMs);
     this.balancer.close();
     this.disconnecting.cancel();
   }

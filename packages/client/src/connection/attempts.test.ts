@@ -153,16 +153,18 @@ test('a simple token that a new connection leaves unanswered for a second is rep
   ] as const) {
     const members = new ScriptedMembers(['a'], { credentials: { user: 'u', password: 'p' } });
     members.handle(Authenticate, () => ({ token: prefix + members.of(Authenticate).length }));
+    const controller = new AbortController();
+    const { signal } = controller;
     track(members.client.get('k'));
     await members.advance(2_000);
     members.last(Range).respond({});
     members.disconnect('a');
-    track(members.client.get('k'));
-    track(members.client.maintenance.status());
+    track(members.client.get('k', { signal }));
+    track(members.client.maintenance.status({ signal }));
     await members.advance();
     if (respondsFirst) {
       members.last(Range).respond({});
-      track(members.client.get('k'));
+      track(members.client.get('k', { signal }));
     }
     await members.advance(3_000);
     assert.deepEqual(
@@ -172,7 +174,8 @@ test('a simple token that a new connection leaves unanswered for a second is rep
     assert.equal(members.of(services.Maintenance.methods.Status).length, 1);
     members.disconnect('a');
     await members.advance(100);
-    // An active read fails after its pause, which ends long before the timer of the token.
+    // Without active calls, the client closes long before the timer of the token ends.
+    controller.abort();
     await Promise.all([members.client.close(), members.advance(500)]);
     assert.equal(await members.leftovers(), 0);
   }

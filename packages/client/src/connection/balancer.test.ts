@@ -124,7 +124,8 @@ test('a write on a replaced connection waits as long as its server sends somethi
     const write = track(members.client.put('k', 'v'));
     await members.advance(1_000);
     members.last(Check).respond({});
-    await members.advance(3_749);
+    // A client that closes waits one more second for the write.
+    await members.advance(closesEarly ? 2_749 : 3_749);
     assert.deepEqual([write.state, members.connected], ['pending', ['a', 'b']]);
     if (!closesEarly) await members.advance(1);
     assert.equal(await members.leftovers(), 0);

@@ -3,6 +3,7 @@ import type { CancelSignal } from '../cancel-signal.ts';
 import type { Warnings } from '../warnings.ts';
 import type { Balancer } from './balancer.ts';
 import type { Beginnings } from './beginnings.ts';
+import type { PendingCalls } from './pending-calls.ts';
 import type { TokenSource } from './token-source.ts';
 
 /** Options that every call has. */
@@ -54,6 +55,7 @@ export interface CallerParts {
   readonly balancer: Balancer;
   readonly tokens: TokenSource;
   readonly beginnings: Beginnings;
+  readonly calls: PendingCalls;
   readonly warnings: Warnings;
   readonly defaultTimeoutMs: number;
 }

@@ -74,7 +74,9 @@ export class UnaryCall implements Waiter, Movable {
     return this.request.policy.isWrite ? 'stays' : 'moves';
   }
 
+  /** @throws ClosedError */
   start(): void {
+    this.parts.calls.begin(this.request.path);
     const { signal } = this.request.options;
     if (signal !== undefined) this.removeAbort = whenAborted(signal, (reason) => this.fail(reason));
     if (this.isFinished) return;
@@ -289,18 +291,22 @@ export class UnaryCall implements Waiter, Movable {
   }
 
   private succeed(response: Uint8Array): void {
-    this.isFinished = true;
-    this.removeAbort?.();
+    this.finish();
     this.resolve(response);
   }
 
   private fail(error: unknown): void {
     if (this.isFinished) return;
-    this.isFinished = true;
-    this.removeAbort?.();
+    this.finish();
     this.repeatTimer?.cancel();
     if (this.attempt.name === 'sent') this.attempt.cancel();
     this.stopWaiting();
     this.reject(error);
+  }
+
+  private finish(): void {
+    this.isFinished = true;
+    this.removeAbort?.();
+    this.parts.calls.end();
   }
 }

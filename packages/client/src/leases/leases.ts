@@ -183,12 +183,23 @@ export class Leases implements LeaseOwner {
     return withJson(response.leases.map(({ id }) => id));
   }
 
-  /** Revokes the leases that the client renews. The call gives up after `timeoutMs`. */
-  async close(timeoutMs: number): Promise<void> {
+  /** @internal Tells whether `close` waits for a task. */
+  get hasTasks(): boolean {
+    return this.renewal.leases.some((lease) => this.tasks.has(lease));
+  }
+
+  /**
+   * Revokes the leases that the client renews. The call gives up after `timeoutMs`.
+   * @param earlierCalls the leases stay until this promise resolves, because these calls may depend on them
+   */
+  async close(timeoutMs: number, earlierCalls?: Promise<void>): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled([
       ...[...this.abandoned.keys()].map((id) => this.revoke(id, { timeoutMs })),
-      ...this.renewal.leases.map((lease) => this.closeLease(lease, timeoutMs)),
+      ...this.renewal.leases.map(async (lease) => {
+        await earlierCalls;
+        await this.closeLease(lease, timeoutMs);
+      }),
     ]);
   }
 

@@ -7,6 +7,7 @@ import { Beginnings } from '../connection/beginnings.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
 import { type FetchToken, TokenSource } from '../connection/token-source.ts';
+import { PendingCalls } from '../connection/pending-calls.ts';
 import { Warnings } from '../warnings.ts';
 
 /** The response of a fake server: bytes, a status, or nothing. */
@@ -62,6 +63,7 @@ export class FakeCluster {
       balancer: this.balancer,
       tokens,
       beginnings: new Beginnings(),
+      calls: new PendingCalls(clock),
       warnings: new Warnings(),
       defaultTimeoutMs: 10_000,
     });
