@@ -77,6 +77,13 @@ export class ConflictError extends EtcdError {
   }
 }
 
+/** A condition of `tx.require` was false, for example because the lock is lost. The transaction has written nothing. */
+export class ConditionError extends EtcdError {
+  constructor() {
+    super('a condition of tx.require is false', { code: GrpcStatus.FailedPrecondition });
+  }
+}
+
 /**
  * The requested revision is compacted. Read the current state, and continue a watch from `compactRevision` or later.
  */
@@ -153,6 +160,7 @@ const nameByClass = new Map<unknown, string>(
     UnavailableError,
     UnknownOutcomeError,
     ConflictError,
+    ConditionError,
     CompactedError,
     ClusterReplacedError,
     LeaseLostError,

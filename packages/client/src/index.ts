@@ -12,12 +12,15 @@ export type {
   MemberStatus,
 } from './administration/maintenance.ts';
 export type { Snapshot } from './administration/snapshot.ts';
+export type { AtomicResult } from './atomic/atomic-call.ts';
 export type { AtomicTransaction } from './atomic/atomic-transaction.ts';
+export type { AtomicOptions } from './atomic/run-atomically.ts';
+export { type Change, deleteKey, type KeyAction, keepKey, type LeaseSettings } from './atomic/update-key.ts';
 export type { CancelSignal } from './cancel-signal.ts';
 export { Client, type ClientOptions, type Credentials } from './client.ts';
 export type { CallOptions, CallPolicy } from './connection/call-types.ts';
 export { callPolicies } from './connection/caller.ts';
-export type { Channel, ClientDeps } from './connection/channel.ts';
+export type { AsyncContext, Channel, ClientDeps } from './connection/channel.ts';
 export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';
 export type { Key, KeySelector } from './key-selector.ts';

@@ -1,15 +1,18 @@
 import { services } from '@quorate/api';
-import { copyBytes, delay } from '@quorate/base';
-import { requireFunction, timeoutOr } from './arguments.ts';
+import { copyBytes } from '@quorate/base';
+import { requireFunction } from './arguments.ts';
+import type { AtomicResult } from './atomic/atomic-call.ts';
 import type { AtomicTransaction } from './atomic/atomic-transaction.ts';
-import { runAtomically } from './atomic/run-atomically.ts';
+import { type AtomicOptions, runAtomically } from './atomic/run-atomically.ts';
+import { updateInTurn } from './atomic/update-in-turn.ts';
+import type { Change, KeyAction, StoredForm } from './atomic/update-key.ts';
 import { withCallerStack } from './caller-stack.ts';
 import type { ClientParts } from './client-parts.ts';
 import type { CallOptions } from './connection/call-types.ts';
 import { callPolicies } from './connection/caller.ts';
 import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from './errors.ts';
 import { isKey, type Key, type KeySelector } from './key-selector.ts';
-import { beginUpdate, bytes, codecForValue, type JsonCodec, runUpdate, type ValueCodec } from './keys/codecs.ts';
+import { codecForValue, type JsonCodec, type ValueCodec } from './keys/codecs.ts';
 import { compare } from './keys/compare.ts';
 import { createReader } from './keys/create-reader.ts';
 import type { KeyValue, KeyValueReader } from './keys/key-value.ts';
@@ -39,18 +42,12 @@ import { RunCoordinator, type RunCoordinatorOptions } from './locks/run-coordina
 import { runLocked } from './locks/run-locked.ts';
 import { Mirror, type MirrorOptions } from './mirror/mirror.ts';
 import { type RegisterOptions, Registration } from './registration/registration.ts';
-import { conflictPause } from './retry-pause.ts';
 import type { KeyEvent } from './watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from './watch/watch.ts';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
 
 const noOptions: PutOptions = {};
-/** After this time, `Date.now()` has changed. */
-const clockTickMs = 2;
-
-/** The input of a schema, or else the type of the values. */
-type StoredForm<Value, Stored> = [Stored] extends [never] ? Value : Stored;
 
 /**
  * Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. With
@@ -144,12 +141,23 @@ export class KeySpace<Value = string, Stored = never> {
    * @throws InvalidValueError if a read might not return a changed field, or unknown fields might be lost; use
    * `updateStored`
    */
+  update(
+    key: Key,
+    change: Change<Value>,
+    options?: CallOptions & PutSettings,
+  ): Promise<PutResult<Value> & { readonly value: Value }>;
+  /** `change` may also return `deleteKey` or `keepKey`. `value` is undefined if the key does not exist afterwards. */
+  update(
+    key: Key,
+    change: Change<Value, KeyAction>,
+    options?: CallOptions & PutSettings,
+  ): Promise<PutResult<Value> & { readonly value: Value | undefined }>;
   async update(
     key: Key,
-    change: (value: Value | undefined) => Value | PromiseLike<Value>,
+    change: Change<Value, KeyAction>,
     options: CallOptions & PutSettings = {},
-  ): Promise<PutResult<Value> & { readonly value: Value }> {
-    return await this.updateInTurn('update', key, change, options);
+  ): Promise<PutResult<Value> & { readonly value: Value | undefined }> {
+    return await this.checkedUpdate('update', key, change, options);
   }
 
   /**
@@ -158,53 +166,23 @@ export class KeySpace<Value = string, Stored = never> {
    */
   async updateStored<Form extends StoredForm<Value, Stored>>(
     key: Key,
-    change: (value: Form | undefined) => Form | PromiseLike<Form>,
+    change: Change<Form, KeyAction>,
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value>> {
-    const { revision, previous } = await this.updateInTurn('updateStored', key, change as () => never, options);
+    const { revision, previous } = await this.checkedUpdate('updateStored', key, change as () => never, options);
     return { revision, previous };
   }
 
-  private async updateInTurn(
+  private async checkedUpdate(
     name: 'update' | 'updateStored',
     key: Key,
-    change: (value: Value | undefined) => Value | PromiseLike<Value>,
+    change: Change<Value, KeyAction>,
     options: CallOptions & PutSettings,
-  ): Promise<PutResult<Value> & { readonly value: Value }> {
+  ): Promise<PutResult<Value> & { readonly value: Value | undefined }> {
     requireFunction(`the second argument of ${name}`, change);
     rejectIfRevision(name, options);
     this.parts.warnings.checkOptions(name, options, knownOptions.update);
-    return await this.parts.updates.run(this.reader.namespace.keyOf(key), options, (run) =>
-      this.updateNow(key, (value) => run(() => change(value)), options, name === 'updateStored'),
-    );
-  }
-
-  private async updateNow(
-    key: Key,
-    change: (value: Value | undefined) => Promise<Value>,
-    options: CallOptions & PutSettings,
-    isStoredForm: boolean,
-  ): Promise<PutResult<Value> & { readonly value: Value }> {
-    const { clock, defaultTimeoutMs } = this.parts.caller.parts;
-    const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
-    const call = { timeoutMs, signal };
-    const { codec } = this.reader;
-    const whenClockHasTicked = () => delay(clock, clockTickMs);
-    const endMs = clock.nowMs() + timeoutOr(defaultTimeoutMs, timeoutMs);
-    const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
-    for (let conflicts = 1; ; conflicts++) {
-      const current = await this.withValues(bytes).get(key, call);
-      const update = beginUpdate(codec, current?.value, isStoredForm);
-      const { value, encoded } = await runUpdate(update, { change, whenClockHasTicked });
-      const writer = this.withValues({ encode: () => encoded, decode: (stored) => codec.decode(stored) });
-      const lease = given ?? (keepLease ? current?.lease : undefined);
-      try {
-        return { ...(await writer.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };
-      } catch (error) {
-        if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
-      }
-      await conflictPause(this.parts, conflicts);
-    }
+    return await updateInTurn(this.parts, this.reader, { name, key, change, options });
   }
 
   private async putIf(key: Key, value: Value, revision: number, options: PutOptions): Promise<PutResult<Value>> {
@@ -243,9 +221,9 @@ export class KeySpace<Value = string, Stored = never> {
   }
 
   /**
-   * Runs a function that reads and writes several keys, and commits its writes together. If a key that it has read
-   * changes before the commit, the function runs again. So it should have no other effects. The writes are never
-   * applied twice.
+   * Runs a function that reads and writes several keys, and commits its writes together. If a key or a range that it
+   * has read changes before the commit, the function runs again. So it should have no other effects, and must write
+   * only through `tx`. The writes are never applied twice.
    *
    * ```ts
    * await client.atomically(async (tx) => {
@@ -255,14 +233,24 @@ export class KeySpace<Value = string, Stored = never> {
    * ```
    * @returns the result of the function
    * @throws ConflictError if conflicts continue until the timeout
+   * @throws ConditionError if a condition of `tx.require` is false
    * @throws UnknownOutcomeError if the response to the commit is lost, and the writes may be applied
    */
+  atomically<Result>(
+    task: (tx: AtomicTransaction<Value, Stored>) => Result | PromiseLike<Result>,
+    options?: AtomicOptions & { readonly withRevision?: false | undefined },
+  ): Promise<Result>;
+  /** Also returns the revision of the commit. */
+  atomically<Result>(
+    task: (tx: AtomicTransaction<Value, Stored>) => Result | PromiseLike<Result>,
+    options: AtomicOptions & { readonly withRevision: true },
+  ): Promise<AtomicResult<Result>>;
   async atomically<Result>(
     task: (tx: AtomicTransaction<Value, Stored>) => Result | PromiseLike<Result>,
-    options: CallOptions = {},
-  ): Promise<Result> {
+    options: AtomicOptions = {},
+  ): Promise<Result | AtomicResult<Result>> {
     requireFunction('the first argument of atomically', task);
-    this.parts.warnings.checkOptions('atomically', options, knownOptions.call);
+    this.parts.warnings.checkOptions('atomically', options, knownOptions.atomically);
     return await runAtomically(this.parts, this.reader, task, options);
   }
 

@@ -7,9 +7,10 @@ import { ScriptedStore } from '../testing/scripted-store.ts';
 const { Range, Txn } = services.KV.methods;
 
 test('`atomically` repeats its function after conflicts until its timeout, and revokes the unused leases', async () => {
-  for (const [timeoutMs, endMs] of [
-    [100, 120],
-    [undefined, 240],
+  for (const [timeoutMs, endMs, commits] of [
+    [100, 100, 3],
+    [110, 110, 3],
+    [undefined, 240, 8],
   ] as const) {
     const store = new ScriptedStore({ timeoutMs: 200 });
     store.beforeWrite = () => void store.put('k');
@@ -20,7 +21,7 @@ test('`atomically` repeats its function after conflicts until its timeout, and r
     await store.advance(endMs - 1);
     assert.equal(running.state, 'pending');
     await store.advance(1);
-    assert.deepEqual([running.state, store.of(Txn).length], ['ConflictError', endMs / 30]);
+    assert.deepEqual([running.state, store.of(Txn).length], ['ConflictError', commits]);
     await store.advance(10);
     assert.equal(store.leases.size, 0);
   }
@@ -30,7 +31,7 @@ test('an aborted `atomically` neither starts its function nor returns its result
   const [store, controller] = [new ScriptedStore(), new AbortController()];
   let calls = 0;
   const run = () => store.client.atomically(() => ++calls && controller.abort(), { signal: controller.signal });
-  for (let i = 0; i < 2; i++) await assert.rejects(run(), { name: 'AbortError' });
+  for (let i = 0; i < 2; i++) await assert.rejects(store.run(run()), { name: 'AbortError' });
   assert.equal(calls, 1);
 });
 

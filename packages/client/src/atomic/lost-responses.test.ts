@@ -26,6 +26,8 @@ const applied: Readonly<Record<string, Task>> = {
   'has found its key missing': (tx) => tx.get('job'),
   'does not write the key that it reads': (tx) => tx.get('existing'),
   'writes the key that it reads': async (tx) => tx.put('existing', `${(await tx.get('existing'))?.value}+`),
+  'counts the range that it adds a key to': (tx) => tx.count({ prefix: 'job' }),
+  'deletes the range that it counts': async (tx) => (await tx.count({ prefix: 'ex' })) && tx.delete({ prefix: 'ex' }),
   'deletes the key that it reads': async (tx) => (await tx.get('existing')) && tx.delete({ prefix: 'ex' }),
 };
 

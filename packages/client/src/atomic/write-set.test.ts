@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextBelow, SeededRandom } from '@quorate/base';
-import type { KeySelector, KeySpace } from '../index.ts';
+import type { KeySelector, KeySpace, KeyValue } from '../index.ts';
 import { startClients } from '../testing/start-clients.ts';
 
 const seed = Number(process.env.QUORATE_SEED ?? 1);
 const keys = [[0], [97], [97, 0], [97, 0, 0], [97, 98], [98], [255], [255, 255]].map((key) => Uint8Array.from(key));
 
-async function contents(space: KeySpace): Promise<unknown[]> {
-  return (await space.range({ prefix: '' }).toArray()).map(({ key, keyBytes, value }) => [keyBytes ?? key, value]);
-}
+const pairsOf = (entries: readonly KeyValue[]) => entries.map(({ key, keyBytes, value }) => [keyBytes ?? key, value]);
+const contents = async (space: KeySpace) => pairsOf(await space.range({ prefix: '' }).toArray());
 
 test('random calls of `tx` have the same results as the calls of a client', async (t) => {
   const [{ client }, { client: twin }] = [await startClients(t), await startClients(t)];
@@ -29,6 +28,10 @@ test('random calls of `tx` have the same results as the calls of a client', asyn
         }
         const read = pick(keys);
         assert.equal((await ours.get(read))?.value, (await theirs.get(read))?.value, message);
+        const range = pick<KeySelector>([read, { prefix: read }, { from: read }, { from: read, to: pick(keys) }]);
+        const expected = await theirs.range(range).toArray();
+        assert.deepEqual(pairsOf(await ours.range(range)), pairsOf(expected), message);
+        assert.equal(await ours.count(range), expected.length, message);
       }
     });
     assert.deepEqual(await contents(client), await contents(twin), message);

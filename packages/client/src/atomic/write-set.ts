@@ -1,10 +1,7 @@
 import type { KeyRange } from '@quorate/api';
-import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
 import type { KeySelector } from '../key-selector.ts';
-
-/** A key with the prefix of its namespace, in latin1. These strings have the order of their bytes. */
-export type KeyId = string;
+import { contains, type Interval, intervalOf, intervalOfKey, isEmpty, type KeyId, selectorOf } from './interval.ts';
 
 /** A put that waits for the commit. */
 export interface PendingPut {
@@ -13,18 +10,6 @@ export interface PendingPut {
   readonly keepLease: boolean;
   readonly ttlSeconds: number | undefined;
 }
-
-/** The end is exclusive. */
-interface Interval {
-  readonly from: KeyId;
-  readonly to: KeyId;
-}
-
-/** This character is not in latin1, so it comes after all keys. */
-const noEnd = '\u0100';
-
-const intervalOfKey = (id: KeyId): Interval => ({ from: id, to: `${id}\0` });
-const contains = ({ from, to }: Interval, id: KeyId): boolean => from <= id && id < to;
 
 /**
  * The writes of one attempt. etcd rejects a transaction that puts a key twice, or puts a key that it deletes. So each
@@ -43,11 +28,7 @@ export class WriteSet {
   }
 
   get deletes(): KeySelector[] {
-    return this.deleted.map(({ from, to }) => {
-      const key = latin1ToBytes(from);
-      if (to === intervalOfKey(from).to) return key;
-      return to === noEnd ? { from: key } : { from: key, to: latin1ToBytes(to) };
-    });
+    return this.deleted.map(selectorOf);
   }
 
   find(id: KeyId): PendingPut | 'deleted' | undefined {
@@ -62,10 +43,9 @@ export class WriteSet {
     this.deleted = this.deletedWithout(intervalOfKey(id));
   }
 
-  delete({ key, rangeEnd }: KeyRange): void {
-    const [from, end] = [latin1FromBytes(key), latin1FromBytes(rangeEnd)];
-    const interval = end === '' ? intervalOfKey(from) : { from, to: end === '\0' ? noEnd : end };
-    if (interval.from >= interval.to) return;
+  delete(range: KeyRange): void {
+    const interval = intervalOf(range);
+    if (isEmpty(interval)) return;
     for (const id of this.pendingPuts.keys()) if (contains(interval, id)) this.pendingPuts.delete(id);
     this.deleted = [...this.deletedWithout(interval), interval];
   }
@@ -76,6 +56,6 @@ export class WriteSet {
         { from, to: to < gap.from ? to : gap.from },
         { from: from > gap.to ? from : gap.to, to },
       ])
-      .filter(({ from, to }) => from < to);
+      .filter((interval) => !isEmpty(interval));
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock, Random } from '@quorate/base';
+import type { FunctionScopes } from '../atomic/function-scopes.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { Warnings } from '../warnings.ts';
 import type { Balancer } from './balancer.ts';
@@ -24,6 +25,12 @@ export interface CallOptions {
 export interface RepeatableCallOptions extends CallOptions {
   /** The client calls this function before it resends a request that a server may already have processed. */
   readonly onRepeat?: (() => void) | undefined;
+  /**
+   * The client sends nothing after this time of its clock. A request that is sent in time still gets the whole timeout
+   * for its response, because its outcome would otherwise often be unknown.
+   * @internal
+   */
+  readonly sendByMs?: number | undefined;
 }
 
 /** How the client treats a call that fails. */
@@ -56,6 +63,7 @@ export interface CallerParts {
   readonly tokens: TokenSource;
   readonly beginnings: Beginnings;
   readonly calls: PendingCalls;
+  readonly scopes: FunctionScopes;
   readonly warnings: Warnings;
   readonly defaultTimeoutMs: number;
 }

@@ -4,7 +4,7 @@ import { withCallerStack } from '../caller-stack.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';
 import type { CallerParts, CallOptions, CallPolicy, RepeatableCallOptions } from './call-types.ts';
 import { StreamCall, type StreamHandlers } from './stream-call.ts';
-import { UnaryCall } from './unary-call.ts';
+import { UnaryCall, type UnaryRequest } from './unary-call.ts';
 
 /** How the client treats the usual kinds of requests. */
 export const callPolicies = {
@@ -31,9 +31,15 @@ export class Caller {
     policy: CallPolicy,
     options: RepeatableCallOptions = noCallOptions,
   ): Promise<Uint8Array> {
-    return new Promise((resolve, reject) => {
-      new UnaryCall(this.parts, { path, request, policy, options }, resolve, reject).start();
-    });
+    const { scopes } = this.parts;
+    const scope = scopes.current;
+    const unary = { path, request, policy, options };
+    if (scope === undefined) return this.start(unary);
+    return scope.admit(path, policy, () => scopes.outside(() => this.start(unary)));
+  }
+
+  private start(request: UnaryRequest): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => new UnaryCall(this.parts, request, resolve, reject).start());
   }
 
   /** Sends a request and returns the response. */

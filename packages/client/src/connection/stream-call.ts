@@ -52,10 +52,10 @@ export class StreamCall implements Waiter, Movable {
 
   /** Opens the stream when there is a connection. Callbacks may run before this returns. */
   start(): void {
-    const { balancer, tokens } = this.parts;
+    const { balancer, tokens, scopes } = this.parts;
     const { current } = balancer;
     if (current === undefined) {
-      this.stopWaiting = balancer.wait(this);
+      this.stopWaiting = scopes.outside(() => balancer.wait(this));
       return;
     }
     const metadata = tokens.current(this.handlers.needsLeader);

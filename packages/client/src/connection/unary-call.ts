@@ -77,11 +77,12 @@ export class UnaryCall implements Waiter, Movable {
   /** @throws ClosedError */
   start(): void {
     this.parts.calls.begin(this.request.path);
-    const { signal } = this.request.options;
+    const { signal, sendByMs } = this.request.options;
     if (signal !== undefined) this.removeAbort = whenAborted(signal, (reason) => this.fail(reason));
     if (this.isFinished) return;
-    this.deadlineMs = this.parts.clock.nowMs() + this.timeoutMs;
-    this.tryAgain(this.timeoutMs);
+    this.deadlineMs = sendByMs ?? this.parts.clock.nowMs() + this.timeoutMs;
+    if (sendByMs === undefined) this.tryAgain(this.timeoutMs);
+    else this.resume();
   }
 
   /** @param remainingMs the time until the deadline */
@@ -157,8 +158,9 @@ export class UnaryCall implements Waiter, Movable {
     );
   }
 
-  private send(connection: EndpointConnection, metadata: RequestMetadata, timeoutMs: number): void {
-    const { path, request, policy } = this.request;
+  private send(connection: EndpointConnection, metadata: RequestMetadata, remainingMs: number): void {
+    const { path, request, policy, options } = this.request;
+    const timeoutMs = options.sendByMs === undefined ? remainingMs : this.timeoutMs;
     const number = ++this.attempts;
     const sentMs = this.parts.clock.nowMs();
     connection.pendingCalls++;

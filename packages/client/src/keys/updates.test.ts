@@ -58,14 +58,16 @@ test('the updates of a key take turns as long as the queue moves, and each needs
 test('an update waits for its turn until its timeout or its signal, and a second for a stuck function', async () => {
   const [store, controller] = [new ScriptedStore(), new AbortController()];
   track(store.client.update('k', () => new Promise(() => {})));
-  const [aborted] = [{ signal: controller.signal }, { timeoutMs: 300 }, {}].map((options) =>
+  const [aborted, late] = [{ signal: controller.signal }, { timeoutMs: 300 }, {}].map((options) =>
     track(store.client.update('k', append, options)),
   );
   controller.abort();
   await store.advance();
   assert.equal(aborted?.state, 'AbortError');
-  await store.advance(1_000);
-  assert.deepEqual([store.values, store.sent(Txn)], [['++'], ['a@300', 'a@1000']]);
+  await store.advance(300);
+  assert.equal(late?.state, 'UnavailableError');
+  await store.advance(700);
+  assert.deepEqual([store.values, store.sent(Txn)], [['+'], ['a@1000']]);
 });
 
 test('each write stores an object as it was at the call, and only the commit rejects an invalid one', async () => {

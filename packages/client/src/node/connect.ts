@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
@@ -103,6 +104,7 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax, lookup }: C
   return {
     clock,
     random,
+    context: new AsyncLocalStorage(),
     openChannel(endpoint, observer) {
       const [, scheme = tls === undefined ? '' : 'https'] = /^\W*(https?|unixs?):/i.exec(endpoint) ?? [];
       const isSecure = scheme.toLowerCase().endsWith('s');

@@ -2,6 +2,7 @@ import { GrpcStatus } from '@quorate/api';
 import { SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { ClientStream, ConnectionObserver, UnaryCallback } from '@quorate/transport';
+import { FunctionScopes } from '../atomic/function-scopes.ts';
 import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Beginnings } from '../connection/beginnings.ts';
 import { Caller } from '../connection/caller.ts';
@@ -64,6 +65,7 @@ export class FakeCluster {
       tokens,
       beginnings: new Beginnings(),
       calls: new PendingCalls(clock),
+      scopes: new FunctionScopes(undefined),
       warnings: new Warnings(),
       defaultTimeoutMs: 10_000,
     });
