@@ -93,6 +93,19 @@ test('work that the function does not await prevents the commit', async (t) => {
   assert.equal(await client.count({ prefix: '' }), 0);
 });
 
+test('a function with `forEach(async …)` does not run, whatever its callback awaits', async (t) => {
+  const { client } = await startClients(t);
+  const lookUp = t.mock.fn(() => new Promise<string>(ignore));
+  const running = client.atomically((tx) => {
+    tx.put('first half', '');
+    ['a', 'b'].forEach(async (key) => {
+      tx.put(key, await lookUp());
+    });
+  });
+  await assert.rejects(running, { ...invalid, message: /forEach/ });
+  assert.deepEqual([lookUp.mock.callCount(), await client.count({ prefix: '' })], [0, 0]);
+});
+
 test('a function that leaves endless reads behind fails', async (t) => {
   const { client } = await startClients(t);
   const poll = (): Promise<unknown> => client.get('k').then(poll);

@@ -1,6 +1,7 @@
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
+import { rejectAsyncForEach } from './async-for-each.ts';
 import { AtomicCall, type AtomicResult } from './atomic-call.ts';
 import { AtomicTransaction } from './atomic-transaction.ts';
 
@@ -17,6 +18,7 @@ export async function runAtomically<Value, Stored, Result>(
   task: (tx: AtomicTransaction<Value, Stored>) => Result | PromiseLike<Result>,
   options: AtomicOptions,
 ): Promise<Result | AtomicResult<Result>> {
+  rejectAsyncForEach(Function.prototype.toString.call(task));
   const call = new AtomicCall(parts, 'atomically', options);
   const tryOnce = () =>
     call.attempt((attempt) => call.callFunction(() => task(new AtomicTransaction(parts, attempt, reader))));
