@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type Client, EtcdError, json, type Lock, op, UnknownOutcomeError } from '@quorate/client';
+import { type AtomicTransaction, type Client, EtcdError, json, type Lock, op, UnknownOutcomeError } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
 
@@ -129,6 +129,89 @@ async function transfers(cluster: ScenarioCluster): Promise<void> {
   }
 }
 
+/**
+ * The range has a number of permanent keys, and room for a few bookings. A booking stores the number of keys that its
+ * transaction has counted, so the history shows a missed removal as well as a missed addition.
+ */
+async function bookings(cluster: ScenarioCluster, permanent: number): Promise<string> {
+  const limit = permanent + 3;
+  const observer = cluster.connect();
+  await Promise.all(Array.from({ length: permanent }, (_, i) => observer.put(`seats/permanent/${i}`, '')));
+  const begin = await observer.put('begin', '');
+  let [number, refusals] = [0, 0];
+  const book = async (client: Client) => {
+    const key = `seats/booked/${number++}`;
+    const isBooked = await client.atomically(async (tx) => {
+      const count = await tx.count({ prefix: 'seats/' });
+      if (count < limit) tx.put(key, String(count));
+      return count < limit;
+    });
+    if (!isBooked) refusals++;
+  };
+  const cancel = async (client: Client) => {
+    const [first] = await client.range({ prefix: 'seats/booked/' }, { limit: 1 }).toArray();
+    if (first !== undefined) await client.delete(first.key);
+  };
+  const clients = Array.from({ length: 4 }, () => cluster.connect());
+  await runUnderFaults(cluster, [
+    ...[...clients, ...clients].map((client) => () => book(client)),
+    ...clients.slice(2).map((client) => () => cancel(client)),
+  ]);
+  const end = await observer.put('end', '');
+  const booked = new Set<string>();
+  let [count, countMax] = [permanent, permanent];
+  for await (const event of observer.watch({ prefix: '' }, { fromRevision: begin.revision + 1 })) {
+    if (event.revision === end.revision) break;
+    if (event.type === 'put') {
+      assert.equal(Number(event.current.value), count, `the count of the booking at revision ${event.revision}`);
+      assert.ok(!booked.has(event.key), `${event.key} was booked twice`);
+      booked.add(event.key);
+    }
+    count += event.type === 'put' ? 1 : -1;
+    countMax = Math.max(countMax, count);
+  }
+  assert.equal(countMax, limit, 'the bookings reach their limit, and never exceed it');
+  await assertMembersAgree(cluster);
+  return `${booked.size} bookings, ${refusals} refusals, at most ${countMax} of ${limit} keys`;
+}
+
+/** All members must reject the same commits, and not only the member that responds. */
+async function assertMembersAgree(cluster: ScenarioCluster): Promise<void> {
+  const { revision } = await cluster.connect().put('agreement', '');
+  const states = cluster.members.map(async ({ endpoint }) => {
+    const entries = await cluster.connect({ endpoints: [endpoint] }).range({ prefix: '' }, { revision }).toArray();
+    return entries.map(({ key, modRevision }) => `${key}@${modRevision}`);
+  });
+  const [first, ...others] = await Promise.all(states);
+  for (const state of others) assert.deepEqual(state, first);
+}
+
+/** The range has no end, and far more keys than a transaction has operations. */
+async function largeRange(cluster: ScenarioCluster): Promise<void> {
+  const size = 10_000;
+  const [client, other] = [cluster.connect(), cluster.connect()];
+  const keyOf = (i: number) => `range/${String(i).padStart(5, '0')}`;
+  for (let start = 0; start < size; start += 100) {
+    const puts = Array.from({ length: 100 }, (_, i) => op.put(keyOf(start + i), ''));
+    await other.transaction().do(...puts).commit();
+  }
+  const changes = [
+    ...[0, 4_321, size - 1].map((i) => () => other.delete(keyOf(i))),
+    () => other.put('z', 'added'),
+    () => other.put(keyOf(1), 'changed'),
+  ];
+  const counts: number[] = [];
+  const task = async (tx: AtomicTransaction) => {
+    counts.push(await tx.count({ from: 'range/' }));
+    await changes.shift()?.();
+    tx.put(`done/${counts.length}`, '');
+  };
+  await client.atomically(task, { timeoutMs: waitMs });
+  const done = await other.range({ prefix: 'done/' }).toArray();
+  assert.deepEqual([counts.map((count) => size - count), done.map(({ key }) => key)], [[0, 1, 2, 3, 2, 2], ['done/6']]);
+  await assertMembersAgree(cluster);
+}
+
 export const contentionScenarios: readonly Scenario[] = [
   {
     name: 'members and connections fail under contention for a lock with a limit',
@@ -139,4 +222,10 @@ export const contentionScenarios: readonly Scenario[] = [
     run: (cluster) => limitedLock(cluster, [1, 2, 3, 3, 3, 3, 3, 3]),
   },
   { name: 'members and connections fail under contention for accounts', run: transfers },
+  { name: 'members and connections fail under contention for bookings', run: (cluster) => bookings(cluster, 0) },
+  {
+    name: 'members and connections fail under contention for bookings in a range of 200 keys',
+    run: (cluster) => bookings(cluster, 200),
+  },
+  { name: 'keys change in a counted range of 10,000 keys', run: largeRange },
 ];

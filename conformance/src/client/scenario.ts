@@ -30,5 +30,6 @@ export interface Scenario<Cluster = ScenarioCluster> {
   readonly name: string;
   /** Flags of the members, by their names without dashes. */
   readonly flags?: Readonly<Record<string, number>>;
-  readonly run: (cluster: Cluster) => Promise<void>;
+  /** A text as the result becomes a part of the report. */
+  readonly run: (cluster: Cluster) => Promise<unknown>;
 }

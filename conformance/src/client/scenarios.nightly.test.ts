@@ -29,5 +29,7 @@ for (const { name, flags, run } of [
   ...contentionScenarios,
   ...tokenScenarios,
 ]) {
-  test(`the client continues when ${name}`, { timeout: 120_000 }, async (t) => run(await start(t, flags)));
+  test(`the client continues when ${name}`, { timeout: 120_000 }, async (t) => {
+    await run(await start(t, flags));
+  });
 }

@@ -47,7 +47,8 @@ async function runScenario(
   let cluster: ProcessCluster | undefined;
   try {
     cluster = await ProcessCluster.start(kind, directory, flags);
-    await run(cluster);
+    const figures = await run(cluster);
+    if (typeof figures === 'string') report.note(`${name}: ${figures}`);
     report.pass(name);
   } catch (error) {
     const stack = error instanceof Error ? error.stack : undefined;
