@@ -1,5 +1,13 @@
 import assert from 'node:assert/strict';
-import { type AtomicTransaction, type Client, EtcdError, json, type Lock, op, UnknownOutcomeError } from '@quorate/client';
+import {
+  type AtomicTransaction,
+  type Client,
+  EtcdError,
+  json,
+  type Lock,
+  op,
+  UnknownOutcomeError,
+} from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
 
@@ -179,7 +187,10 @@ async function bookings(cluster: ScenarioCluster, permanent: number): Promise<st
 async function assertMembersAgree(cluster: ScenarioCluster): Promise<void> {
   const { revision } = await cluster.connect().put('agreement', '');
   const states = cluster.members.map(async ({ endpoint }) => {
-    const entries = await cluster.connect({ endpoints: [endpoint] }).range({ prefix: '' }, { revision }).toArray();
+    const entries = await cluster
+      .connect({ endpoints: [endpoint] })
+      .range({ prefix: '' }, { revision })
+      .toArray();
     return entries.map(({ key, modRevision }) => `${key}@${modRevision}`);
   });
   const [first, ...others] = await Promise.all(states);
@@ -193,7 +204,10 @@ async function largeRange(cluster: ScenarioCluster): Promise<void> {
   const keyOf = (i: number) => `range/${String(i).padStart(5, '0')}`;
   for (let start = 0; start < size; start += 100) {
     const puts = Array.from({ length: 100 }, (_, i) => op.put(keyOf(start + i), ''));
-    await other.transaction().do(...puts).commit();
+    await other
+      .transaction()
+      .do(...puts)
+      .commit();
   }
   const changes = [
     ...[0, 4_321, size - 1].map((i) => () => other.delete(keyOf(i))),

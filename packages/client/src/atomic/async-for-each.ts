@@ -3,7 +3,7 @@ import { InvalidRequestError } from '../errors.ts';
 const asyncForEach = /\.forEach\(\s*async[\s(]/g;
 /** The `forEach` of a stream or a cursor returns a promise, which the statement may use. */
 const usesResult = /\b(?:await|return|yield)\b[^;{}]*$|(?<![=!<>])=(?![=>])[^;{}]*$/;
-const inComment = /\/\/.*$|\/\*(?:(?!\*\/)[^])*$/;
+const inComment = /\/\/.*$|\/\*(?:(?!\*\/)[\s\S])*$/;
 
 /**
  * Rejects the text of a function that drops the promises of `forEach(async …)`. Only the text shows this mistake in

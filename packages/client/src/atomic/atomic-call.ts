@@ -49,7 +49,9 @@ export class AtomicCall {
     this.scope.isOpen = false;
   }
 
-  /** Makes attempts until one is done. The time before this call, such as a wait for a turn, is no part of the default. */
+  /**
+   * Makes attempts until one is done. The time before this call, such as a wait for a turn, is no part of the default.
+   */
   async repeat<Result>(tryOnce: () => Promise<Outcome<Result>>): Promise<AtomicResult<Result>> {
     const { clock, defaultTimeoutMs } = this.parts.caller.parts;
     const endMs = this.sendByMs ?? clock.nowMs() + defaultTimeoutMs;
@@ -108,6 +110,8 @@ export class AtomicCall {
 
   private timeoutError(): unknown {
     const { timeoutMs = this.parts.caller.parts.defaultTimeoutMs } = this.options;
-    return this.lastError ?? new UnavailableError(`${this.scope.name} has not reached its commit within ${timeoutMs} ms`);
+    return (
+      this.lastError ?? new UnavailableError(`${this.scope.name} has not reached its commit within ${timeoutMs} ms`)
+    );
   }
 }

@@ -110,7 +110,9 @@ export class AtomicTransaction<Value = string, Stored = never> {
    * @returns the new value
    */
   update(key: Key, change: Change<Value>, options?: LeaseSettings): Promise<Value>;
-  /** `change` may also return `deleteKey` or `keepKey`. The result is undefined if the key does not exist afterwards. */
+  /**
+   * `change` may also return `deleteKey` or `keepKey`. The result is undefined if the key does not exist afterwards.
+   */
   update(key: Key, change: Change<Value, KeyAction>, options?: LeaseSettings): Promise<Value | undefined>;
   async update(key: Key, change: Change<Value, KeyAction>, options: LeaseSettings = {}): Promise<Value | undefined> {
     return await this.updateInOrder('tx.update', key, change, options);

@@ -83,7 +83,9 @@ export class Attempt {
     if (isEmpty(interval)) return [];
     const stored = await this.track(() => this.reads.readRange(interval, keysOnly, this.withDefaults(options)));
     const put = [...this.writes.puts.keys()].filter((id) => contains(interval, id) && !stored.has(id));
-    return [...stored.keys(), ...put].sort().flatMap((id) => afterWrite(id, stored.get(id), this.writes.find(id)) ?? []);
+    return [...stored.keys(), ...put]
+      .sort()
+      .flatMap((id) => afterWrite(id, stored.get(id), this.writes.find(id)) ?? []);
   }
 
   expectRevision(id: KeyId, name: string, revision: number): void {

@@ -29,9 +29,17 @@ test('a write through the client fails the whole `atomically` or `update`, and n
   for (const [name, write] of Object.entries(writes)) {
     const ways = [() => write(client), () => write(client).catch(ignore), async () => void write(client).catch(ignore)];
     for (const slip of ways) {
-      const task = (tx: AtomicTransaction) => tx.get('k').then(slip).then(() => tx.put('order', ''));
+      const task = (tx: AtomicTransaction) =>
+        tx
+          .get('k')
+          .then(slip)
+          .then(() => tx.put('order', ''));
       await assert.rejects(client.atomically(task), rejected, name);
-      await assert.rejects(client.update('k', () => slip().then(() => '2')), rejected, name);
+      await assert.rejects(
+        client.update('k', () => slip().then(() => '2')),
+        rejected,
+        name,
+      );
     }
   }
   assert.deepEqual([(await client.put('end', '')).revision, await client.leases.list()], [revision + 1, []]);
@@ -86,7 +94,10 @@ test('work that the function does not await prevents the commit', async (t) => {
     const running = client.atomically(async (tx) => {
       await tx.get('a');
       tx.put('first half', '');
-      wait(tx).then(() => wait(tx)).then(() => tx.put('second half', '')).catch(ignore);
+      wait(tx)
+        .then(() => wait(tx))
+        .then(() => tx.put('second half', ''))
+        .catch(ignore);
     });
     await assert.rejects(running, invalid, name);
   }

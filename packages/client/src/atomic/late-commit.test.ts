@@ -13,7 +13,14 @@ type Write = (store: ScriptedStore, work: () => Promise<void>, options: CallOpti
 const writes: Readonly<Record<string, Write>> = {
   update: ({ client }, work, options) => client.update('k', () => work().then(() => 'new'), options),
   atomically: ({ client }, work, options) =>
-    client.atomically((tx) => tx.get('k').then(work).then(() => tx.put('k', 'new')), options),
+    client.atomically(
+      (tx) =>
+        tx
+          .get('k')
+          .then(work)
+          .then(() => tx.put('k', 'new')),
+      options,
+    ),
 };
 
 for (const [name, write] of Object.entries(writes)) {

@@ -45,7 +45,10 @@ for (const [size, txnOpsMax] of [
       tx.put(`done/${counts.length}`, '');
     });
     const done = await other.range({ prefix: 'done/' }).toArray();
-    assert.deepEqual([counts, done.map(({ key }) => key)], [[size, size - 1, size, size, size, size, 0, 1], ['done/8']]);
+    assert.deepEqual(
+      [counts, done.map(({ key }) => key)],
+      [[size, size - 1, size, size, size, size, 0, 1], ['done/8']],
+    );
   });
 }
 

@@ -86,7 +86,13 @@ test('a function that forgets its `return` changes nothing, even if the codec ca
   const lenient: ValueCodec<unknown> = { encode: (value) => Buffer.from(String(value)), decode: String };
   const space = client.withValues(lenient);
   const forgotten = { name: 'InvalidValueError', message: /returned undefined/ };
-  await assert.rejects(space.update('k', () => {}), forgotten);
-  await assert.rejects(space.atomically((tx) => tx.update('k', () => {})), forgotten);
+  await assert.rejects(
+    space.update('k', () => {}),
+    forgotten,
+  );
+  await assert.rejects(
+    space.atomically((tx) => tx.update('k', () => {})),
+    forgotten,
+  );
   assert.equal((await client.get('k'))?.value, 'old');
 });

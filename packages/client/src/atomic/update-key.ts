@@ -65,7 +65,8 @@ export async function updateKey<Value>(
   if (writes.find(id) !== written)
     throw new InvalidRequestError('the transaction has written a key during the function of its tx.update');
   // The function may have changed the object that it got.
-  if (result === keepKey) return { value: previous && !isStoredForm ? codec.decode(previous.value) : undefined, previous };
+  if (result === keepKey)
+    return { value: previous && !isStoredForm ? codec.decode(previous.value) : undefined, previous };
   if (isAction(result)) {
     if (previous !== undefined) writes.delete({ key: latin1ToBytes(id), rangeEnd: emptyBytes });
     return { value: undefined, previous };

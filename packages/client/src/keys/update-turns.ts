@@ -62,7 +62,10 @@ export class UpdateTurns {
     }
   }
 
-  /** After its timeout, an update continues without a turn. The default timeout counts only while the queue stands still. */
+  /**
+   * After its timeout, an update continues without a turn. The default timeout counts only while the queue stands
+   * still.
+   */
   private async wait(queue: Queue, turn: Deferred, { timeoutMs, signal }: CallOptions): Promise<void> {
     const startMs = this.clock.nowMs();
     let timer: Timer | undefined;

@@ -7,8 +7,8 @@ import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Beginnings } from '../connection/beginnings.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
-import { type FetchToken, TokenSource } from '../connection/token-source.ts';
 import { PendingCalls } from '../connection/pending-calls.ts';
+import { type FetchToken, TokenSource } from '../connection/token-source.ts';
 import { Warnings } from '../warnings.ts';
 
 /** The response of a fake server: bytes, a status, or nothing. */
