@@ -73,12 +73,15 @@ export class UnaryCall implements Waiter, Movable {
     return this.request.policy.isWrite ? 'stays' : 'moves';
   }
 
+  /** @throws ClosedError */
   start(): void {
-    const { signal } = this.request.options;
+    this.parts.calls.begin(this.request.path);
+    const { signal, sendByMs } = this.request.options;
     if (signal !== undefined) this.removeAbort = whenAborted(signal, (reason) => this.fail(reason));
     if (this.isFinished) return;
-    this.deadlineMs = this.parts.clock.nowMs() + this.timeoutMs;
-    this.tryAgain(this.timeoutMs);
+    this.deadlineMs = sendByMs ?? this.parts.clock.nowMs() + this.timeoutMs;
+    if (sendByMs === undefined) this.tryAgain(this.timeoutMs);
+    else this.resume();
   }
 
   /** @param remainingMs the time until the deadline */
@@ -154,8 +157,9 @@ export class UnaryCall implements Waiter, Movable {
     );
   }
 
-  private send(connection: EndpointConnection, metadata: RequestMetadata, timeoutMs: number): void {
-    const { path, request, policy } = this.request;
+  private send(connection: EndpointConnection, metadata: RequestMetadata, remainingMs: number): void {
+    const { path, request, policy, options } = this.request;
+    const timeoutMs = options.sendByMs === undefined ? remainingMs : this.timeoutMs;
     const number = ++this.attempts;
     const sentMs = this.parts.clock.nowMs();
     connection.pendingCalls++;
@@ -288,18 +292,22 @@ export class UnaryCall implements Waiter, Movable {
   }
 
   private succeed(response: Uint8Array): void {
-    this.isFinished = true;
-    this.removeAbort?.();
+    this.finish();
     this.resolve(response);
   }
 
   private fail(error: unknown): void {
     if (this.isFinished) return;
-    this.isFinished = true;
-    this.removeAbort?.();
+    this.finish();
     this.repeatTimer?.cancel();
     if (this.attempt.name === 'sent') this.attempt.cancel();
     this.stopWaiting();
     this.reject(error);
+  }
+
+  private finish(): void {
+    this.isFinished = true;
+    this.removeAbort?.();
+    this.parts.calls.end();
   }
 }

@@ -2,10 +2,12 @@ import { GrpcStatus } from '@quorate/api';
 import { SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { ClientStream, ConnectionObserver, UnaryCallback } from '@quorate/transport';
+import { FunctionScopes } from '../atomic/function-scopes.ts';
 import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Beginnings } from '../connection/beginnings.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
+import { PendingCalls } from '../connection/pending-calls.ts';
 import { type FetchToken, TokenSource } from '../connection/token-source.ts';
 import { Warnings } from '../warnings.ts';
 
@@ -62,6 +64,8 @@ export class FakeCluster {
       balancer: this.balancer,
       tokens,
       beginnings: new Beginnings(),
+      calls: new PendingCalls(clock),
+      scopes: new FunctionScopes(undefined),
       warnings: new Warnings(),
       defaultTimeoutMs: 10_000,
     });
