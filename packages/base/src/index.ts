@@ -30,6 +30,7 @@ export type { InspectedFile } from './memory-disk-content.ts';
 export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { MinHeap } from './min-heap.ts';
+export * from './options.ts';
 export { flipBack, mixWord, Parity, pageChecksum, pageChecksums } from './page-checksum.ts';
 export { parentOf } from './parent-of.ts';
 export { PeriodicTask } from './periodic-task.ts';

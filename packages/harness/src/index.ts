@@ -7,6 +7,7 @@ export { incidentsDuring } from './incidents.ts';
 export * from './launch.ts';
 export * from './missing.ts';
 export * from './name-server.ts';
+export * from './option-slips.ts';
 export * from './process.ts';
 export * from './process-name.ts';
 export * from './programs.ts';
