@@ -46,8 +46,8 @@ export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown
    */
   apply(command: Command, position: number, version: number, instance: string): Result;
   /**
-   * Returns the state as one value, or as {@link Records}. The replica reads the records while it applies later
-   * commands. The records must not contain the effects of these later commands.
+   * Returns the state as one value, or as {@link Records}. Later commands may change the records of a synchronous
+   * iterator in place, because the replica copies these records first. Asynchronous records, and a generator of a machine with {@link storedPosition}, must keep the effects of later commands out themselves.
    */
   snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */
@@ -82,7 +82,7 @@ export interface CallOptions {
 
 /**
  * The options of `propose`. With `clientId`, you can propose a command again on any node, and the cluster still applies
- * the command only once.
+ * the command only once. Another command with the same `clientId` and `sequence` fails with `replica/other-command`.
  */
 export interface ProposeOptions extends CallOptions {
   /** Identifies a client. The client must have at most one command in flight at a time. */

@@ -7,6 +7,7 @@ import { peersOf, urlOf } from './testing/make-context.ts';
 import { electionMs, withNodes } from './testing/scripted-nodes.ts';
 
 const [snap, wal] = ['/data/replica/snap', '/data/replica/wal'];
+const otherCluster = { code: 'replica/other-cluster', message: /state of another cluster than the directory/ };
 const listed = async (disk: MemoryDisk, folder: string, suffix: string) =>
   (await disk.list(folder)).filter((name) => name.endsWith(suffix)).map((name) => `${folder}/${name}`);
 
@@ -153,11 +154,60 @@ test(
     assert.equal(await run('f'), 1, 'a power loss has brought the doubted state back');
     assert.equal(await run('g'), 0);
     assert.deepEqual(machine.items, [...'abcdefg']);
-    machine.restore(['foreign'], { position: 2, instance: 'other' });
-    assert.equal(await run('h'), 1);
-    assert.match(nodes.problems.join(), /the machine has the state of another cluster/);
     machine.restore(machine.items, { ...machine.storedPosition(), position: 9 });
     await assert.rejects(nodes.start(1, { machine }), { code: 'replica/stale-log' });
+  }),
+);
+
+test(
+  'a node refuses a machine with the state of another cluster, and leaves both as they are',
+  withNodes(1, async (nodes) => {
+    const run = async (dataDir: string, machine: DurableList, command: string, snapshotEvery: number) => {
+      const node = await nodes.start(1, { dataDir, machine, snapshotEvery });
+      await node.propose(command);
+      await nodes.delay(electionMs);
+      await node.stop();
+    };
+    // The directory has its instance in the snapshot, or only in the log. Both clusters have the same cluster id.
+    for (const every of [1, 100]) {
+      const [real, other] = [new DurableList(), new DurableList()];
+      await run(`/real-${every}`, real, 'a', every);
+      await run(`/other-${every}`, other, 'x', every);
+      const stored = real.storedPosition();
+      for (const state of [stored, { ...stored, position: 0 }, { position: 1, instance: 'recovery-7' }]) {
+        real.restore(['a'], state);
+        await assert.rejects(run(`/other-${every}`, real, 'y', every), otherCluster);
+        assert.deepEqual([real.items, real.storedPosition()], [['a'], state]);
+      }
+      await run(`/other-${every}`, other, 'y', every);
+      assert.deepEqual([other.items, other.calls.restore], [['x', 'y'], 1]);
+      real.restore(['a'], { position: 0, instance: '' });
+      await run(`/other-${every}`, real, 'z', every);
+      assert.deepEqual(real.items, ['x', 'y', 'z']);
+    }
+  }),
+);
+
+test(
+  'a directory that has never reached its cluster refuses a machine that has run',
+  withNodes(3, async (nodes) => {
+    await (await nodes.start(1, { machine: new DurableList() })).stop();
+    const machine = new DurableList();
+    machine.restore(['a'], { position: 1, instance: 'other' });
+    await assert.rejects(nodes.start(1, { machine }), otherCluster);
+    assert.deepEqual([machine.items, machine.storedPosition()], [['a'], { position: 1, instance: 'other' }]);
+  }),
+);
+
+test(
+  'a node that has lost its directory joins its own cluster with the state of its machine',
+  withNodes(3, async (nodes) => {
+    const machine = new DurableList();
+    const [, , three] = await nodes.startThree((id) => (id === 3 ? { machine } : {}));
+    await three.propose('a');
+    await three.stop();
+    nodes.wipe(3);
+    assert.deepEqual(await (await nodes.start(3, { machine, join: true })).list(), ['a']);
   }),
 );
 

@@ -28,7 +28,8 @@ import type { NodeContext } from './node-context.ts';
 import { changedUrlAdvice, damagedDirectoryAdvice, emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import { ClusterState } from './state/cluster-state.ts';
-import { type SnapshotDeps, SnapshotStream } from './state/snapshot-stream.ts';
+import { instanceOfSnapshot, type SnapshotDeps, SnapshotStream } from './state/snapshot-stream.ts';
+import { checkOwner, firstNonce, recoveryInstance, storedPositionOf } from './state/stored-position.ts';
 
 export interface NodeFiles {
   readonly identity: Identity;
@@ -161,6 +162,10 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   if (logStatus.kind === 'stale') throw staleLogError(settings);
   // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
   const isEmpty = isEmptyHardState(content.hardState);
+  const raftStorage = isEmpty
+    ? new PackedStorage()
+    : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
+  await checkMachineOwner(context, { identity, snapshots, raftStorage, start, isEmpty });
   if (isEmpty && identity.format === 1) {
     await saveInitialState(context.user, snapshots, Object.assign(new ClusterState(), { version: settings.version }));
   }
@@ -169,10 +174,26 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   // The removal of a large file takes a second and delays each sync, so the start does not wait for it.
   const removal = removeFiles(deps, layout.snap, leftovers, 'removed a leftover file');
   opened.add({ close: async () => void (await removal) });
-  const raftStorage = isEmpty
-    ? new PackedStorage()
-    : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
   return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied, isEmpty };
+}
+
+/** Every start may replace the state of the machine, so the state must not be that of another cluster. */
+async function checkMachineOwner(
+  { settings, user }: NodeContext,
+  {
+    identity,
+    snapshots,
+    raftStorage,
+    start,
+    isEmpty,
+  }: Pick<NodeFiles, 'identity' | 'snapshots' | 'raftStorage' | 'start' | 'isEmpty'>,
+): Promise<void> {
+  const stored = storedPositionOf(user.machine);
+  // A recovery leaves only a copy of its source in the machine, or a part of that copy.
+  if (stored.instance === '' || stored.instance === recoveryInstance) return;
+  const saved = isEmpty ? undefined : await instanceOfSnapshot(user, await snapshots.requireDatabase(start.index));
+  const instance = saved ?? firstNonce(raftStorage) ?? identity.instance;
+  checkOwner(stored, { instance, clusterId: identity.clusterId }, `the directory ${settings.dataDir}`);
 }
 
 /**

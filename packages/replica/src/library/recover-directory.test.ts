@@ -121,9 +121,12 @@ test(
       await assert.rejects(nodes.recover(1, from, { ...alone, machine }), { code, message });
       assert.deepEqual(machine.items, ['a', 'later']);
     }
+    machine.restore(['foreign'], { position: 5, instance: 'other' });
+    await assert.rejects(nodes.recover(1, '/data', { ...alone, machine }), { code: 'replica/other-cluster' });
+    assert.deepEqual(machine.items, ['foreign']);
     for (const stored of [
       { position: 1, instance },
-      { position: 5, instance: 'other' },
+      { position: 5, instance: 'recovery-7' },
     ]) {
       machine.restore(['replaced'], stored);
       await nodes.recover(1, '/data', { ...alone, dataDir: `/new-${stored.position}`, machine });

@@ -2,7 +2,7 @@ import { CleanupStack, hasCode, messageOf, noMetrics, Slice, silentLogger } from
 import { type Entry, EntryType, emptyConfState } from '@quorate/raft';
 import { DataDirectory, hasMemberData, salvageEntries, Wal } from '@quorate/storage';
 import { LogStatusFile } from '../lost-log/log-status.ts';
-import type { Machine, SnapshotInfo } from './api.ts';
+import type { Machine, SnapshotInfo, StoredPosition } from './api.ts';
 import type { Identity } from './cluster/first-start.ts';
 import { jsonBytes } from './format/items.ts';
 import type { NodeDeps } from './node-context.ts';
@@ -11,8 +11,14 @@ import { invalid, onlyMachineAdvice, ReplicaError, withCode } from './replica-er
 import type { Settings } from './settings.ts';
 import type { ClusterState } from './state/cluster-state.ts';
 import { hashOf } from './state/membership.ts';
-import { infoOf, restoreSnapshot, type SnapshotDeps, verifySnapshot } from './state/snapshot-stream.ts';
-import { recoveryInstance, storedPositionOf } from './state/stored-position.ts';
+import {
+  infoOf,
+  instanceOfSnapshot,
+  restoreSnapshot,
+  type SnapshotDeps,
+  verifySnapshot,
+} from './state/snapshot-stream.ts';
+import { checkOwner, recoveryInstance, storedPositionOf } from './state/stored-position.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { userDepsOf } from './user-deps.ts';
 
@@ -62,7 +68,13 @@ async function loadBackup(user: SnapshotDeps, path: string): Promise<ClusterStat
       cause,
     });
   });
+  checkReplaceable(storedPositionOf(user.machine), await instanceOfSnapshot(user, path), path);
   return (await restoreSnapshot(user, path, () => true)).cluster;
+}
+
+/** A recovery may be repeated, so it also replaces the state that any earlier recovery has left. */
+function checkReplaceable(stored: StoredPosition, instance: string | undefined, from: string): void {
+  if (!stored.instance.startsWith(recoveryInstance)) checkOwner(stored, { instance }, `that of ${from}`);
 }
 
 /**
@@ -92,6 +104,7 @@ async function loadDirectory(
   if (end.instance === undefined && end.position === 0)
     throw new ReplicaError('replica/storage', `${root} has no data of a cluster; recover from another node`);
   const stored = storedPositionOf(user.machine);
+  checkReplaceable(stored, end.instance, root);
   if (stored.instance === end.instance && stored.position > end.position) {
     throw new ReplicaError(
       'replica/stale-log',

@@ -10,6 +10,7 @@ export type ReplicaErrorCode =
   | 'replica/stopped'
   | 'replica/session-expired'
   | 'replica/stale-sequence'
+  | 'replica/other-command'
   | 'replica/invalid-result'
   | 'replica/membership'
   | 'replica/removed'

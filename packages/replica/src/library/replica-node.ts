@@ -15,25 +15,26 @@ import type {
 } from './api.ts';
 import { AppliedEvents } from './applied-events.ts';
 import { writeBackup } from './backup-file.ts';
+import { checkAddMemberOptions, checkCallOptions, checkProposeOptions } from './calls/call-options.ts';
 import { type Call, Calls } from './calls/calls.ts';
 import { whenReadable } from './calls/when-readable.ts';
 import { startingHandler } from './cluster/description.ts';
 import { Contacts } from './contacts.ts';
+import type { CommandKey } from './format/entries.ts';
 import { type Item, jsonItem } from './format/items.ts';
-import { encodeValue } from './format/values.ts';
+import { decodeValue, encodeValue } from './format/values.ts';
 import type { NodeContext, NodeDeps } from './node-context.ts';
 import { renamed, setStatusGauges } from './node-metrics.ts';
 import { NodeParts } from './node-parts.ts';
 import { openFiles } from './open-files.ts';
 import { invalid, ReplicaError, withCode } from './replica-error.ts';
-import { checkCallOptions, checkId, checkInteger, checkType, checkUrl, type Settings } from './settings.ts';
+import { checkId, checkType, checkUrl, type Settings } from './settings.ts';
+import { commandDigest } from './state/state-digest.ts';
 import { StatusEvents } from './status-events.ts';
 import { userDepsOf } from './user-deps.ts';
 
 const foundingPollMs = 10;
 const noOptions = {};
-const proposeOptions = ['clientId', 'sequence'];
-const clientIdLengthMax = 256;
 const addMemberTimeoutMs = 300_000;
 
 /** A node as its user sees it: checks the arguments of calls, and starts and stops the parts. */
@@ -92,8 +93,9 @@ export class ReplicaNode implements Replica {
 
   propose(value: unknown, options: ProposeOptions = noOptions): Promise<unknown> {
     try {
-      const client = options === noOptions ? undefined : clientOf(options);
+      if (options !== noOptions) checkProposeOptions(options);
       const command = this.encode(value);
+      const client = this.keyOf(command, options);
       const call = this.calls.begin(options);
       this.parts.commands.add({ call, command, client });
       return call.promise;
@@ -120,6 +122,18 @@ export class ReplicaNode implements Replica {
     );
   }
 
+  private keyOf(command: Item, { clientId, sequence = 1 }: ProposeOptions): Item | undefined {
+    if (clientId === undefined) return undefined;
+    try {
+      const digest = commandDigest(decodeValue(this.context.settings.codec, command, 'command'), command.bytes);
+      return jsonItem([clientId, sequence, digest] satisfies CommandKey);
+    } catch (cause) {
+      throw new ReplicaError('replica/invalid-argument', `the command cannot be decoded: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+  }
+
   async read<Value>(read: () => Value, options: CallOptions = noOptions): Promise<Awaited<Value>> {
     checkType('the first argument of read', read, 'function');
     return await this.call<Value>(options, (call) => this.runRead(call, read));
@@ -134,9 +148,8 @@ export class ReplicaNode implements Replica {
   }
 
   async addMember(id: NodeId, url: string, options: AddMemberOptions = noOptions): Promise<void> {
-    checkCallOptions(options, ['learner']);
+    checkAddMemberOptions(options);
     const { learner = false, timeoutMs = addMemberTimeoutMs, signal } = options;
-    checkType('learner', learner, 'boolean');
     const address = { id: checkId(id), url: checkUrl(url, this.context.settings.hasTls) };
     return this.call({ timeoutMs, signal }, (call) => this.parts.changes.add(call, address, learner));
   }
@@ -215,8 +228,9 @@ export class ReplicaNode implements Replica {
     return event === 'applied' ? this.appliedEvents.on(listener) : this.events.on(event, listener);
   }
 
-  async stop(options?: CallOptions): Promise<void> {
-    const limits = { timeoutMs: options?.timeoutMs ?? this.context.settings.electionMs, signal: options?.signal };
+  async stop(options: CallOptions = noOptions): Promise<void> {
+    checkCallOptions(options);
+    const limits = { timeoutMs: options.timeoutMs ?? this.context.settings.electionMs, signal: options.signal };
     // After a failed transfer the others hold an election.
     await this.call<void>(limits, (call) => this.parts.changes.resign(call)).catch(() => {});
     await this.halt(new ReplicaError('replica/stopped', 'the replica has stopped'));
@@ -255,15 +269,4 @@ export class ReplicaNode implements Replica {
     if (waits.restoring === undefined) releaseMachine?.();
     else void waits.restoring.then(releaseMachine);
   }
-}
-
-function clientOf(options: ProposeOptions): Item | undefined {
-  checkCallOptions(options, proposeOptions);
-  const { clientId, sequence = 1 } = options;
-  if (clientId === undefined && options.sequence === undefined) return undefined;
-  if (typeof clientId !== 'string' || clientId === '' || clientId.length > clientIdLengthMax) {
-    throw invalid(`clientId must be a string of 1 to ${clientIdLengthMax} characters`);
-  }
-  checkInteger('sequence', sequence, 1);
-  return jsonItem([clientId, sequence]);
 }

@@ -49,18 +49,22 @@ test('options at their limits are accepted', () => {
   }
   settingsWith({ logger: silentLogger, onFatal() {}, timeoutMs: 0.5, signal: new AbortController().signal });
   assert.equal(settingsWith({ tls, peers: { 1: 'a:1' } }).url, 'https://a:1');
-  const versions = [3, 0, '2', 1.5].map((version) => settingsWith({ machine: { ...methods, version } }).version);
-  assert.deepEqual(versions, [3, 1, 1, 1]);
+  assert.equal(settingsWith({ machine: { ...methods, version: 3 } }).version, 3);
+  assert.equal(settingsWith({ tls: undefined, peers: { 1: 'http://a:1' } }).hasTls, false);
 });
 
 test('each wrong option is rejected with its name', () => {
   const cases: [object, RegExp][] = [
-    [{ datadir: 'a' }, /unknown option "datadir"/],
+    [{ datadir: 'a' }, /unknown option datadir; there are id, peers, dataDir/],
     [{ timeoutMs: 0 }, /timeoutMs must be a number above 0, not 0$/],
     [{ timeoutMs: '5' }, /timeoutMs must be a number above 0, not "5"/],
     [{ signal: new AbortController() }, /signal must be/],
     [{ signal: null }, /signal must be/],
-    [{ aborted: false }, /the options must be an object/],
+    ...[0, '2', 1.5, null, Number.NaN].map((version): [object, RegExp] => [
+      { machine: { ...methods, version } },
+      /machine.version must be/,
+    ]),
+    [{ machine: { ...methods, storedPosition: { position: 1 } } }, /machine.storedPosition must be a function/],
     ...[-1, 1.5, '', 'a b', 'a'.repeat(129), true].map((id): [object, RegExp] => [{ id }, /an id must be/]),
     [{ id: 2 }, /peers must contain this node/],
     ...[null, 'a:1', ['a:1'], new Map()].map((peers): [object, RegExp] => [{ peers }, /peers must be an object/]),
@@ -69,11 +73,11 @@ test('each wrong option is rejected with its name', () => {
     ...['a:0', 'a:65536', ':1', 'a'].map((url): [object, RegExp] => [{ peers: { 1: url } }, /invalid URL/]),
     [{ peers: { 1: 'https://a:1' } }, /without the option tls/],
     [{ tls }, /with the option tls/],
-    [{ tls: { ...tls, caFile: '' }, peers: { 1: 'a:1' } }, /tls.caFile must not be empty/],
+    [{ tls: { ...tls, caFile: '' }, peers: { 1: 'a:1' } }, /tls.caFile must be a string that is not empty/],
     [{ tls: true, peers: { 1: 'a:1' } }, /tls must be an object/],
     [{ dataDir: '' }, /dataDir must be/],
     [{ dataDir: 7 }, /dataDir must be/],
-    [{ join: 'true' }, /join must be a boolean/],
+    [{ join: 'true' }, /join must be true or false/],
     [{ join: true, peers: { 1: 'a:1' } }, /with join, peers must/],
     [{ cluster: 7 }, /cluster must be a string/],
     [{ machine: null }, /machine must be an object/],

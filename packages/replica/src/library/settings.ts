@@ -1,6 +1,7 @@
-import { messageOf } from '@quorate/base';
+import { describeValue, messageOf, type OptionRules, optionRules, readOptions } from '@quorate/base';
 import { parseMemberUrl } from '@quorate/text-formats';
-import type { CallOptions, Codec, Machine, ReplicaOptions } from './api.ts';
+import type { Codec, Machine, RecoveryOptions, ReplicaOptions, TlsOptions } from './api.ts';
+import { callRules } from './calls/call-options.ts';
 import { jsonCodec } from './format/json-codec.ts';
 import { invalid } from './replica-error.ts';
 
@@ -31,55 +32,57 @@ export interface Settings extends Address {
 }
 
 const mebibyte = 1024 * 1024;
-const shown = (value: unknown): string => (typeof value === 'string' ? JSON.stringify(value) : String(value));
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
-/** @throws ReplicaError replica/invalid-argument, like all functions of this file */
-export function settingsOf(options: ReplicaOptions): Settings {
-  checkCallOptions(options, [
-    ...['id', 'peers', 'dataDir', 'machine', 'join', 'cluster', 'listen', 'tls', 'codec'],
-    ...['commandBytesMax', 'snapshotEvery', 'electionMs', 'compareStates', 'logger', 'onFatal'],
-    ...['chooseLeader', 'leaderPriority', 'quiet'],
-  ]);
-  const {
-    dataDir,
-    machine,
-    tls,
-    logger,
-    onFatal,
-    snapshotEvery,
-    join = false,
-    cluster = '',
-    codec = jsonCodec,
-  } = options;
+const { boolean, func, integer, logger, methods, object, optional, text, nonEmptyText, unchecked } = optionRules;
+
+export const codecRule = optional(methods('encode', 'decode'));
+
+const rules: OptionRules<ReplicaOptions> = {
+  id: unchecked,
+  peers: unchecked,
+  dataDir: nonEmptyText,
+  machine: methods('apply', 'snapshot', 'restore'),
+  join: optional(boolean),
+  cluster: optional(text),
+  listen: optional(text),
+  tls: optional(object<TlsOptions>({ certFile: nonEmptyText, keyFile: nonEmptyText, caFile: nonEmptyText })),
+  codec: codecRule,
+  commandBytesMax: optional(integer(1, 64 * mebibyte)),
+  snapshotEvery: optional(integer(1)),
+  electionMs: optional(integer(50, 60_000)),
+  compareStates: optional(boolean),
+  chooseLeader: optional(boolean),
+  leaderPriority: optional(integer(0)),
+  logger: optional(logger),
+  quiet: optional(boolean),
+  onFatal: optional(func),
+  ...callRules,
+};
+
+/**
+ * @param more the rules for the further options of a recovery
+ * @throws ReplicaError replica/invalid-argument, like all functions of this file
+ */
+export function settingsOf(
+  options: ReplicaOptions,
+  more?: OptionRules<Omit<RecoveryOptions, keyof ReplicaOptions>>,
+): Settings {
+  readOptions(options, { ...rules, ...more }, invalid);
+  const { dataDir, machine, snapshotEvery, join = false, cluster = '', codec = jsonCodec } = options;
   const { commandBytesMax = mebibyte, electionMs = 1_000, compareStates = true } = options;
   const { chooseLeader = false, leaderPriority = 1 } = options;
-  const hasTls = tls !== undefined;
+  const hasTls = options.tls !== undefined;
   const id = checkId(options.id);
   const peers = checkPeers(options.peers, hasTls);
   const url = peers.find((peer) => peer.id === id)?.url;
   if (url === undefined) throw invalid(`peers must contain this node, ${id}`);
-  if (typeof dataDir !== 'string' || dataDir === '') throw invalid('dataDir must be the path of a directory');
-  checkType('join', join, 'boolean');
   if (join && peers.length === 1) throw invalid('with join, peers must contain a node of the running cluster');
-  checkType('cluster', cluster, 'string');
-  checkProperties('machine', machine, ['apply', 'snapshot', 'restore'], 'function');
-  if (Object.prototype.toString.call(machine.apply) !== '[object Function]')
-    throw invalid('machine.apply must be synchronous');
-  // A machine that was written for a preview build may use this name for something else.
-  const isForPreviewBuild =
-    machine.version !== undefined && !(Number.isSafeInteger(machine.version) && machine.version >= 1);
-  const version = isForPreviewBuild ? 1 : (machine.version ?? 1);
-  checkType('compareStates', compareStates, 'boolean');
-  checkType('chooseLeader', chooseLeader, 'boolean');
-  checkInteger('leaderPriority', leaderPriority, 0);
-  checkProperties('codec', codec, ['encode', 'decode'], 'function');
-  if (hasTls) checkProperties('tls', tls, ['certFile', 'keyFile', 'caFile'], 'string');
-  if (logger !== undefined) checkProperties('logger', logger, ['debug', 'info', 'warn', 'error'], 'function');
-  if (onFatal !== undefined) checkType('onFatal', onFatal, 'function');
-  if (snapshotEvery !== undefined) checkInteger('snapshotEvery', snapshotEvery, 1);
-  checkInteger('commandBytesMax', commandBytesMax, 1, 64 * mebibyte);
-  checkInteger('electionMs', electionMs, 50, 60_000);
+  if (!hasTls && 'tls' in options && !Object.values(options.peers).every((peer) => peer.includes('://')))
+    throw invalid(
+      'tls is undefined; to run without TLS, leave the option out, or begin each URL in peers with http://',
+    );
+  const version = checkMachine(machine);
   const listen = checkUrl(options.listen ?? url, hasTls);
   const heartbeatMs = Math.floor(electionMs / 10);
   return {
@@ -104,43 +107,23 @@ export function settingsOf(options: ReplicaOptions): Settings {
   };
 }
 
-/** Checks the timeout and the signal, and that there are only these `others`. */
-export function checkCallOptions(options: CallOptions, others: readonly string[] = []): void {
-  if (!isObject(options as unknown) || 'aborted' in options)
-    throw invalid('the options must be an object, such as { timeoutMs, signal }');
-  for (const name of Object.keys(options)) {
-    if (name === 'timeoutMs' || name === 'signal' || others.includes(name)) continue;
-    throw invalid(`unknown option ${shown(name)}; there are ${[...others, 'timeoutMs', 'signal'].join(', ')}`);
-  }
-  const { timeoutMs, signal } = options;
-  if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0)) {
-    throw invalid(`timeoutMs must be a number above 0, not ${shown(timeoutMs)}`);
-  }
-  if (signal !== undefined && typeof signal?.aborted !== 'boolean') throw invalid('signal must be an AbortSignal');
+/** @returns the version of the machine */
+function checkMachine({ apply, version = 1, storedPosition }: Machine): number {
+  if (Object.prototype.toString.call(apply) !== '[object Function]') throw invalid('machine.apply must be synchronous');
+  if (storedPosition !== undefined) checkType('machine.storedPosition', storedPosition, 'function');
+  if (Number.isSafeInteger(version) && version >= 1) return version;
+  throw invalid(`machine.version must be an integer from 1 on, not ${describeValue(version)}`);
 }
 
-export function checkType(name: string, value: unknown, type: 'string' | 'boolean' | 'function'): void {
-  if (typeof value !== type) throw invalid(`${name} must be a ${type}, not ${shown(value)}`);
-}
-
-function checkProperties(name: string, value: unknown, keys: readonly string[], type: 'string' | 'function'): void {
-  if (!isObject(value)) throw invalid(`${name} must be an object with ${keys.join(', ')}`);
-  for (const key of keys) {
-    checkType(`${name}.${key}`, value[key], type);
-    if (value[key] === '') throw invalid(`${name}.${key} must not be empty`);
-  }
-}
-
-export function checkInteger(name: string, value: number, min: number, max?: number): void {
-  if (Number.isSafeInteger(value) && value >= min && value <= (max ?? value)) return;
-  throw invalid(
-    `${name} must be an integer from ${min} ${max === undefined ? 'on' : `to ${max}`}, not ${shown(value)}`,
-  );
+export function checkType(name: string, value: unknown, type: 'string' | 'function'): void {
+  if (typeof value !== type) throw invalid(`${name} must be a ${type}, not ${describeValue(value)}`);
 }
 
 export function checkId(id: unknown): string {
   if ((typeof id === 'string' || Number.isSafeInteger(id)) && /^\w[\w.:-]{0,127}$/.test(String(id))) return String(id);
-  throw invalid(`an id must be an integer from 0 on, or up to 128 letters, digits and _.:- and not ${shown(id)}`);
+  throw invalid(
+    `an id must be an integer from 0 on, or up to 128 letters, digits and _.:- and not ${describeValue(id)}`,
+  );
 }
 
 /** Returns the URL in one spelling. `host:port` is enough. */
@@ -156,7 +139,7 @@ export function checkUrl(text: string, hasTls: boolean): string {
       throw new Error('it needs a host, and a port from 1 to 65535');
     return url.href;
   } catch (error) {
-    throw invalid(`invalid URL ${shown(text)}: ${messageOf(error)}`);
+    throw invalid(`invalid URL ${JSON.stringify(text)}: ${messageOf(error)}`);
   }
 }
 

@@ -21,5 +21,6 @@ export function userDepsOf(
     instanceOf: ({ instance }) => instance ?? '',
     slices: new SliceScheduler(clock),
     waits: new MachineWaits(),
+    liveRecords: new Set(),
   };
 }

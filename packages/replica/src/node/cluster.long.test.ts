@@ -138,5 +138,6 @@ test('with TLS only nodes with a certificate of the authority take part', async 
   assert.equal(await status(authority.issue()), 200);
   await assert.rejects(status({}));
   await one.stop();
-  await assert.rejects(start(1, { tls: undefined }), /runs with the option tls/);
+  const plain = Object.fromEntries(Object.entries(peers).map(([id, url]) => [id, `http://${url}`]));
+  await assert.rejects(start(1, { tls: undefined, peers: plain }), /runs with the option tls/);
 });

@@ -127,7 +127,7 @@ test('a machine that tells its position gets neither its snapshot nor its comman
   assert.equal(machine.items.length, 6);
 });
 
-test('a machine that has run in another cluster meanwhile gets the state of its directory again', async (t) => {
+test('a machine that has run in another cluster meanwhile gets the state of its directory only after a reset', async (t) => {
   for (const snapshotEvery of [2, 100]) {
     for (const isRecovered of [false, true]) {
       const { start, pathOf, peers } = await listCluster(t, 1, { snapshotEvery });
@@ -143,6 +143,12 @@ test('a machine that has run in another cluster meanwhile gets the state of its 
       const other = await start(1, options);
       await other.propose('x');
       await other.stop();
+      const [items, code] = [[...machine.items], 'replica/other-cluster'];
+      await assert.rejects(start(1, { machine }), { code });
+      for (const from of [pathOf('backup'), pathOf(1)])
+        await assert.rejects(recoverReplica({ machine, dataDir: pathOf('new'), id: 1, peers, from }), { code });
+      assert.deepEqual(machine.items, items);
+      machine.restore(machine.items, { position: 0, instance: '' });
       const returned = await start(1, { machine });
       assert.deepEqual(await returned.read(() => machine.items), ['a', 'b', 'c']);
     }
@@ -240,7 +246,7 @@ test('an empty node does not join a cluster that would replace the commands of a
   await first.propose('new');
   const machine = new DurableList();
   machine.restore(['acknowledged'], { position: 1, instance: 'earlier' });
-  await assert.rejects(start(2, { machine, join: true }), /has 1 commands of another cluster/);
+  await assert.rejects(start(2, { machine, join: true }), /has the state of another cluster/);
   assert.deepEqual(machine.items, ['acknowledged']);
   machine.restore(machine.items, { position: 0, instance: '' });
   const second = await start(2, { machine, join: true });

@@ -105,6 +105,18 @@ const changesInPlace: Change = {
     this.items.set(key, item);
   },
 };
+const storesState = { storedPosition: () => ({ position: 0, instance: '' }) };
+const yieldsLiveItemsLater: Change = {
+  async *snapshot() {
+    yield* this.items.values();
+  },
+};
+
+test('a machine passes that changes its items in place, or yields them without a copy', async () => {
+  for (const change of [changesInPlace, { ...changesInPlace, ...yieldsLiveItems }])
+    for (const seed of [1, 2]) assert.ok((await run(change, { seed })).restores > 0);
+});
+
 const failsAtFifth: Change = { apply: (_, position) => assert.ok(position < 5, 'broken') };
 
 const faults: [string, Change, RegExp][] = [
@@ -112,8 +124,8 @@ const faults: [string, Change, RegExp][] = [
   ['state that machines share', { items: new Map() }, /outside of its machine/],
   ['a field that the snapshot omits', countsInField, /snapshot may omit/],
   ['a restore that keeps old items', { restore: Tally.prototype.addAll }, /restore must replace/],
-  ['a generator without a copy', yieldsLiveItems, /show later commands/],
-  ['items that change in place', changesInPlace, /show later commands/],
+  ['an asynchronous generator without a copy', yieldsLiveItemsLater, /the states differ|show later commands/],
+  ['a generator without a copy in a stored machine', { ...yieldsLiveItems, ...storesState }, /show later commands/],
   ['an apply that throws', failsAtFifth, /command 5, .*apply has failed: broken/],
   ['a snapshot that JSON cannot store', { snapshot: () => new Set() }, /before the first command.*type Set/],
 ];

@@ -1,12 +1,12 @@
 import { performance } from 'node:perf_hooks';
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { messageOf, shareErrorClass } from '@quorate/base';
+import { messageOf, type OptionRules, optionRules, readOptions, shareErrorClass } from '@quorate/base';
 import { between, type RunSteps, sourceOf } from '@quorate/simulated-io';
 import { runSteps } from '@quorate/simulated-io/node';
 import type { Codec, Machine } from '../library/api.ts';
 import { jsonCodec } from '../library/format/json-codec.ts';
 import { invalid } from '../library/replica-error.ts';
-import { checkInteger, checkType } from '../library/settings.ts';
+import { codecRule } from '../library/settings.ts';
 import { type Finding, MachineChecker } from '../simulation/machine-checker.ts';
 import { proposeUnderFaults } from '../simulation/propose-under-faults.ts';
 import { SimulatedReplicas } from '../simulation/simulated-replicas.ts';
@@ -64,6 +64,16 @@ export class SimulationError extends Error {
 }
 shareErrorClass(SimulationError, 'SimulationError');
 
+const { func, integer, optional } = optionRules;
+const rules: OptionRules<SimulationOptions<unknown, unknown, unknown>> = {
+  seed: integer(0),
+  machine: func,
+  command: func,
+  commands: optional(integer(1, 100_000)),
+  nodes: optional(integer(2, 9)),
+  codec: codecRule,
+};
+
 /** The real time for which the simulation waits for a promise of a machine. */
 const waitMsMax = 10_000;
 /** It changes every field of a date. */
@@ -77,14 +87,8 @@ const skewMs = ((400 * 24 + 1) * 3600 + 61) * 1000 + 1;
 export async function simulateMachine<Command, Result, Snapshot>(
   options: SimulationOptions<Command, Result, Snapshot>,
 ): Promise<SimulationSummary> {
-  const { seed, machine, command, commands = 300, nodes = 3, codec = jsonCodec, ...unknown } = { ...options };
-  for (const name of Object.keys(unknown))
-    throw invalid(`unknown option ${name}; there are seed, machine, command, commands, nodes, codec`);
-  checkInteger('seed', seed, 0);
-  checkInteger('commands', commands, 1, 100_000);
-  checkInteger('nodes', nodes, 2, 9);
-  checkType('machine', machine, 'function');
-  checkType('command', command, 'function');
+  readOptions(options, rules, invalid);
+  const { seed, machine, command, commands = 300, nodes = 3, codec = jsonCodec } = options;
   const checker = new MachineChecker({ codec, isEqual: isDeepStrictEqual, withSkew });
   const cluster = new SimulatedReplicas(
     {

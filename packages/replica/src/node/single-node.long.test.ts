@@ -135,7 +135,7 @@ test('every call ends at its timeout and by its signal, and names the cause', as
 test('mistyped options are named before anything is written', async (t) => {
   const { start, pathOf } = await listCluster(t, 1);
   for (const [options, message] of [
-    [{ datadir: 'x' }, /unknown option "datadir"/],
+    [{ datadir: 'x' }, /unknown option datadir;/],
     [{ id: Number.NaN }, /an id must be/],
     [{ id: 2 }, /peers must contain this node/],
     [{ peers: ['a:1'] }, /peers must be an object/],

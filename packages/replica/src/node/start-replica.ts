@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Logger } from '@quorate/base';
+import { type Logger, optionRules } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
 import { noTls } from '@quorate/tls';
@@ -53,9 +53,7 @@ export async function startReplica<Command, Result, Snapshot>(
 export async function recoverReplica<Command, Result, Snapshot>(
   options: RecoveryOptions<Command, Result, Snapshot>,
 ): Promise<SnapshotInfo> {
-  const { from, ...rest } = options ?? {};
-  const settings = settingsOf(rest as ReplicaOptions);
-  if (typeof from !== 'string' || from === '') throw invalid('from must be the path of a backup or of a directory');
+  const settings = settingsOf(options as ReplicaOptions, { from: optionRules.nonEmptyText });
   const deps = {
     clock: new NodeClock(),
     disk: new NodeDisk(),
@@ -64,7 +62,7 @@ export async function recoverReplica<Command, Result, Snapshot>(
   };
   takeMachine(settings.machine);
   try {
-    return await recoverDirectory(deps, { ...settings, dataDir: resolve(settings.dataDir) }, resolve(from));
+    return await recoverDirectory(deps, { ...settings, dataDir: resolve(settings.dataDir) }, resolve(options.from));
   } finally {
     runningMachines.delete(settings.machine);
   }

@@ -1,7 +1,7 @@
 import { type Clock, delay, messageOf } from '@quorate/base';
 import type { Codec, CodecUse, Machine } from '../library/api.ts';
 import { decodeValue, viewValue } from '../library/format/values.ts';
-import { isThenable, recordsOf } from '../library/state/snapshot-stream.ts';
+import { type AnyIterator, isIsolated, isThenable, recordsOf } from '../library/state/snapshot-records.ts';
 
 /** A fault of a machine. */
 export interface Finding {
@@ -88,7 +88,8 @@ export class MachineChecker {
       snapshot: (info) => {
         const snapshot = machine.snapshot(info);
         const records = recordsOf(snapshot);
-        return records === undefined ? snapshot : this.readLate(node, applied, records, clock);
+        if (records === undefined || !isIsolated(machine, snapshot as object)) return snapshot;
+        return this.readLate(node, applied, records, clock);
       },
       restore: async (snapshot) => {
         applied = undefined;
@@ -153,14 +154,14 @@ export class MachineChecker {
   private async *readLate(
     node: string,
     position: number | undefined,
-    records: Records,
+    records: AnyIterator,
     clock: Clock,
   ): AsyncGenerator<unknown> {
     const first = await this.waitFor(Promise.resolve(records.next()));
     await delay(clock, recordDelayMs);
     const state = await this.waitFor(this.drain(records, first));
     const text =
-      'the records of a snapshot show later commands; snapshot must copy the list, and apply must not change its items';
+      'the records of a snapshot show later commands; this kind of snapshot must copy the state before its first record';
     if (position !== undefined)
       this.expectEqual([this.first.get(position)?.state, state], { nodes: [node], position, text });
     yield* state;
@@ -174,7 +175,7 @@ export class MachineChecker {
     return records === undefined ? this.copy(snapshot, 'snapshot') : this.waitFor(this.drain(records));
   }
 
-  private async drain(records: Records, first = records.next()): Promise<unknown[]> {
+  private async drain(records: AnyIterator, first = records.next()): Promise<unknown[]> {
     const list: unknown[] = [];
     for (let next = first; ; next = records.next()) {
       const { done, value } = isThenable(next) ? await next : next;
@@ -196,5 +197,3 @@ export class MachineChecker {
     return promise.finally(() => this.pending--);
   }
 }
-
-type Records = NonNullable<ReturnType<typeof recordsOf>>;

@@ -3,7 +3,7 @@ import type { NodeContext } from '../node-context.ts';
 import { onlyMachineAdvice, ReplicaError } from '../replica-error.ts';
 import type { Address } from '../settings.ts';
 import { hashOf, Membership } from '../state/membership.ts';
-import { recoveredInstance, recoveryInstance, storedPositionOf } from '../state/stored-position.ts';
+import { checkOwner, recoveryInstance, storedPositionOf } from '../state/stored-position.ts';
 import { survey, surveyContacts } from './survey.ts';
 
 /** The metadata of the log, as JSON. */
@@ -12,6 +12,8 @@ export interface Identity extends Address {
   readonly format: 1 | 2;
   readonly cluster: string;
   readonly clusterId: string;
+  /** The instance of the running cluster that this node has joined. Earlier builds have not recorded it. */
+  readonly instance?: string | undefined;
   /** The members at the first start of this node. */
   readonly firstPeers: readonly Address[];
   /** The log begins with one entry for each of `firstPeers`. Otherwise the node gets all entries from the leader. */
@@ -48,18 +50,11 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
             'If this node is not one of its members, use another address',
         );
       }
-      if (
-        stored.position > 0 &&
-        !['', description.instance, recoveredInstance(description.clusterId)].includes(stored.instance)
-      ) {
-        throw otherCluster(
-          `the machine has ${stored.position} commands of another cluster than that of node ${first.id}, and joining would replace them. ` +
-            "If you do not need them, reset the machine's stored position to 0 and its instance to '', and start again.",
-        );
-      }
+      checkOwner(stored, description, `that of node ${first.id}`);
       const membership = new Membership(description.members);
       checkOwnAddress(membership, own, `the cluster of ${first.url}`);
-      return { ...own, clusterId: description.clusterId, firstPeers: membership.current, isFounder: false };
+      const { clusterId, instance } = description;
+      return { ...own, clusterId, instance, firstPeers: membership.current, isFounder: false };
     }
     if (!settings.join && !hasRun) {
       return {

@@ -14,7 +14,7 @@ import { ItemTag, itemHeaderBytes, readItem } from './items.ts';
  *     flush         nothing, or one byte if the nodes compare their states after it
  *     version       JSON: the version of the machine from here on. Preview builds of the library stop at it
  *
- * A JSON item `[clientId, sequence]` belongs to the command after it.
+ * A JSON item with a {@link CommandKey} belongs to the command after it.
  */
 export const EntryKind = { openSession: 1, commands: 2, flush: 3, version: 4 } as const;
 
@@ -31,6 +31,9 @@ export const entryEncoder: EntryEncoder<never> = {
     return data;
   },
 };
+
+/** The digest tells a repeated command from another command. Earlier builds neither write nor read the digest. */
+export type CommandKey = readonly [clientId: string, sequence: number, digest?: number];
 
 export interface OpenSession {
   readonly member: string;

@@ -1,10 +1,13 @@
 import { RecencyMap } from '@quorate/base';
+import type { CommandKey } from '../format/entries.ts';
 import { errorResult, resultBytes, type StoredResult } from '../format/values.ts';
 
 export interface ClientSession {
   readonly clientId: string;
   /** The client's last command. */
   readonly sequence: number;
+  /** It is undefined if an earlier build has proposed or stored the command. */
+  readonly digest: number | undefined;
   readonly result: StoredResult;
 }
 
@@ -40,7 +43,7 @@ export class ClientSessions {
   }
 
   /** Calls `apply` unless the command may have been applied before. */
-  applyOnce(clientId: string, sequence: number, apply: () => StoredResult): StoredResult {
+  applyOnce([clientId, sequence, digest]: CommandKey, apply: () => StoredResult): StoredResult {
     const last = this.sessions.get(clientId);
     if (last === undefined && sequence > 1) {
       return errorResult(
@@ -51,10 +54,16 @@ export class ClientSessions {
     if (last !== undefined && sequence < last.sequence) {
       return errorResult('replica/stale-sequence', `client ${clientId} is already at sequence ${last.sequence}`);
     }
-    const result = last?.sequence === sequence ? last.result : apply();
+    const session = last?.sequence === sequence ? last : { clientId, sequence, digest, result: apply() };
+    // A refused command also renews the session, because nodes of all builds must expire the same sessions.
     if (last !== undefined) this.remove(last);
-    this.add({ clientId, sequence, result });
-    return result;
+    this.add(session);
+    if (digest === undefined || digest === (session.digest ?? digest)) return session.result;
+    return errorResult(
+      'replica/other-command',
+      `client ${clientId} has used sequence ${sequence} for another command, so this command is not applied. ` +
+        'Repeat a command unchanged, and give a new command the next sequence or its own clientId.',
+    );
   }
 
   add(session: ClientSession): void {

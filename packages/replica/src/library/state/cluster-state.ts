@@ -1,3 +1,4 @@
+import type { CommandKey } from '../format/entries.ts';
 import { type Item, jsonItem, parseJson } from '../format/items.ts';
 import { resultFromItem, resultToItem, type StoredResult } from '../format/values.ts';
 import { ClientSessions } from './client-sessions.ts';
@@ -14,7 +15,7 @@ export interface Founding {
 /** `results` has the number of results in each batch. */
 type SavedSession = Omit<NodeSession, 'results'> & { readonly results: readonly number[] };
 
-/** In a snapshot the results of the nodes follow it, and then for each client `[clientId, sequence]` and its result. */
+/** In a snapshot the results of the nodes follow it, and then for each client a {@link CommandKey} and its result. */
 interface Header {
   readonly position: number;
   readonly instance: string | undefined;
@@ -64,8 +65,8 @@ export class ClusterState {
     return (function* () {
       yield jsonItem(header);
       for (const batch of batches) yield* batch.map(resultToItem);
-      for (const { clientId, sequence, result } of clients) {
-        yield jsonItem([clientId, sequence]);
+      for (const { clientId, sequence, digest, result } of clients) {
+        yield jsonItem(digest === undefined ? [clientId, sequence] : [clientId, sequence, digest]);
         yield resultToItem(result);
       }
     })();
@@ -76,6 +77,11 @@ export class ClusterState {
     const state = Object.assign(new ClusterState(), { position: this.position, version: this.version });
     for (const session of this.clients.list()) state.clients.add(session);
     return state;
+  }
+
+  /** Reads the instance from the first item of a state. */
+  static instanceIn(first: Item): string | undefined {
+    return parseJson<Header>(first.bytes).instance;
   }
 
   static async fromItems(next: () => Promise<Item>): Promise<ClusterState> {
@@ -96,8 +102,8 @@ export class ClusterState {
       state.nodes.all = [...state.nodes.all, { ...node, results }];
     }
     for (let i = 0; i < header.clients; i++) {
-      const [clientId, sequence] = parseJson<[string, number]>((await next()).bytes);
-      state.clients.add({ clientId, sequence, result: resultFromItem(await next()) });
+      const [clientId, sequence, digest] = parseJson<CommandKey>((await next()).bytes);
+      state.clients.add({ clientId, sequence, digest, result: resultFromItem(await next()) });
     }
     return state;
   }

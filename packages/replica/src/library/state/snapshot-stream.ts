@@ -6,6 +6,7 @@ import { decodeValue, encodeValue, viewValue } from '../format/values.ts';
 import type { MachineWaits } from '../machine-waits.ts';
 import { ReplicaError } from '../replica-error.ts';
 import { ClusterState } from './cluster-state.ts';
+import { type AnyIterator, isIsolated, isThenable, LiveRecords, recordsOf } from './snapshot-records.ts';
 import { StateDigest } from './state-digest.ts';
 
 export interface SnapshotDeps {
@@ -20,6 +21,8 @@ export interface SnapshotDeps {
   /** It throws once the node stops, which ends long work. */
   readonly checkRunning: () => void;
   readonly waits: MachineWaits;
+  /** These open snapshots still read the state of the machine, so the state must not change. */
+  readonly liveRecords: Set<LiveRecords>;
   /** Returns the instance that the machine stores with this state. */
   readonly instanceOf: (cluster: ClusterState) => string;
 }
@@ -27,34 +30,15 @@ export interface SnapshotDeps {
 /** The items of a snapshot are those of {@link ClusterState}, this word as JSON, and the machine's value or records. */
 type Form = 'value' | 'records';
 
-type AnyIterator = Iterator<unknown> | AsyncIterator<unknown>;
-
 /** A receiver gives up when it gets nothing for long, so the records of a slow machine do not wait for a full frame. */
 const frameDelayMs = 500;
 const slowRecordMs = 5_000;
 
 export const infoOf = ({ position, version }: ClusterState): SnapshotInfo => ({ position, version });
 
-export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
-  typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
-
 function machineError(method: string, cause: unknown): ReplicaError {
   if (cause instanceof ReplicaError) return cause;
   return new ReplicaError('replica/machine', `machine.${method} has failed: ${messageOf(cause)}`, { cause });
-}
-
-/** Returns undefined for a snapshot that is one value. */
-export function recordsOf(snapshot: unknown): AnyIterator | undefined {
-  if (isThenable(snapshot))
-    throw new TypeError('it must not return a promise; for slow work it can return an async generator');
-  if (typeof snapshot !== 'object' || snapshot === null) return undefined;
-  if (Symbol.asyncIterator in snapshot) return (snapshot as AsyncIterable<unknown>)[Symbol.asyncIterator]();
-  if (typeof (snapshot as AnyIterator).next !== 'function') return undefined;
-  // The iterators of collections would show later changes, also through `map`, `filter` and `Iterator.from`.
-  const isLive = /^\[object ((Map|Set|Array) Iterator|Iterator Helper|Iterator)]$/.test(
-    Object.prototype.toString.call(snapshot),
-  );
-  return isLive ? [...(snapshot as Iterable<unknown>)].values() : (snapshot as AnyIterator);
 }
 
 /** The state at the time of the constructor, which can be read once, while later commands are applied. */
@@ -66,6 +50,7 @@ export class SnapshotStream {
   private readonly form: Form;
   private readonly value: Item | undefined;
   private readonly records: AnyIterator | undefined;
+  private readonly live: LiveRecords | undefined;
   private waitingSinceMs = Infinity;
   private slowTimer: Timer | undefined;
   private readonly first: ReturnType<AnyIterator['next']> | undefined;
@@ -82,6 +67,9 @@ export class SnapshotStream {
       this.form = this.records === undefined ? 'value' : 'records';
       this.value = this.form === 'value' ? encodeValue(deps.codec, snapshot, 'snapshot') : undefined;
       this.headItems = cluster.toItems();
+      if (this.records === undefined || isThenable(this.first) || isIsolated(deps.machine, snapshot as object)) return;
+      this.live = new LiveRecords(deps.codec, this.records as Iterator<unknown>, this.first as IteratorResult<unknown>);
+      deps.liveRecords.add(this.live);
     } catch (error) {
       throw machineError('snapshot', error);
     }
@@ -132,10 +120,21 @@ export class SnapshotStream {
    * item would be slow.
    */
   private async *visitItems(visit: (item: Item) => boolean): AsyncGenerator<void> {
-    const { clock, slices, codec } = this.deps;
+    const { clock, slices, codec, checkRunning } = this.deps;
     try {
       if (this.value !== undefined && visit(this.value)) yield;
       let slice = new Slice(clock, 0);
+      if (this.live !== undefined) {
+        for (let item = this.live.next(); item !== undefined; item = this.live.next()) {
+          if (visit(item)) yield;
+          // The copy gets all the time, because commands wait for it.
+          for (let isOver = slice.isOver(); isOver; isOver = this.live.isDetaching) {
+            slice = await slices.next();
+            checkRunning();
+          }
+        }
+        return;
+      }
       for (let next = this.first; next !== undefined; next = this.records?.next()) {
         const { done, value } = isThenable(next) ? await this.waitFor(next) : next;
         if (done) break;
@@ -164,6 +163,8 @@ export class SnapshotStream {
   /** Lets the machine release what it holds for the records. */
   close(): void {
     this.slowTimer?.cancel();
+    if (this.live !== undefined) this.deps.liveRecords.delete(this.live);
+    this.live?.close();
     (async () => this.records?.return?.())().catch(() => {});
   }
 }
@@ -173,6 +174,17 @@ export async function verifySnapshot({ disk, checkRunning }: SnapshotDeps, path:
   const file = await disk.open(path);
   try {
     for await (const _ of readFrames(file)) checkRunning();
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns the instance of the cluster that has written a snapshot file. */
+export async function instanceOfSnapshot({ disk }: SnapshotDeps, path: string): Promise<string | undefined> {
+  const file = await disk.open(path);
+  try {
+    const { value: frame } = await readFrames(file).next();
+    return ClusterState.instanceIn(readItem(frame, 0));
   } finally {
     await file.close();
   }

@@ -44,6 +44,19 @@ function hashValue(value: unknown, known: Map<object, number>): number {
   return hash;
 }
 
+const transparentPrototypes: readonly unknown[] = [Object.prototype, Array.prototype, Map.prototype, Set.prototype];
+
+/**
+ * Returns a number that is equal for equal commands, whose bytes may differ, for example by the order of properties.
+ * The bytes decide only if the command has class instances, because those may hide their content. The number is stored.
+ */
+export function commandDigest(command: unknown, bytes: Uint8Array): number {
+  const objects = new Map<object, number>();
+  const hash = hashValue(command, objects);
+  const isTransparent = objects.keys().every((object) => transparentPrototypes.includes(Object.getPrototypeOf(object)));
+  return (isTransparent ? hash : crc32c(0, bytes)) >>> 0;
+}
+
 /**
  * Sums the hashes of the values of a snapshot. Equal states may have other bytes, and records in another order, after a
  * restore.

@@ -5,7 +5,6 @@ import { EntryKind, entryHeaderBytes, type OpenSession } from '../format/entries
 import { parseJson } from '../format/items.ts';
 import { ReplicaError } from '../replica-error.ts';
 import type { ClusterState } from './cluster-state.ts';
-import type { SnapshotDeps } from './snapshot-stream.ts';
 
 /** A machine has this instance during a recovery, which may also apply commands that no cluster has committed. */
 export const recoveryInstance = 'recovery';
@@ -21,16 +20,36 @@ export const machineInstanceOf = ({ instance, position }: ClusterState, clusterI
  * Returns the position up to which the machine has the commands of this directory, or 0 if the machine needs the
  * snapshot.
  */
-export function usablePosition({ machine, logger }: SnapshotDeps, snapshot: ClusterState, log: Storage): number {
+export function usablePosition(machine: Machine, snapshot: ClusterState, log: Storage): number {
   const { position, instance } = storedPositionOf(machine);
-  if (position === 0 || instance === '' || instance.startsWith(recoveryInstance)) return 0;
-  if (instance === (snapshot.instance ?? firstNonce(log))) return position < snapshot.position ? 0 : position;
-  logger.warn('the machine has the state of another cluster, and gets the state of this directory', { position });
-  return 0;
+  if (instance === '' || instance.startsWith(recoveryInstance)) return 0;
+  return instance === (snapshot.instance ?? firstNonce(log)) && position >= snapshot.position ? position : 0;
+}
+
+/**
+ * Lets a cluster replace the state of a machine only if no other cluster has given the machine that state. Only the
+ * random instance proves whose state it is, because clusters that were started with the same options have the same id.
+ * @param source says in the error where the other state comes from
+ * @throws ReplicaError replica/other-cluster
+ */
+export function checkOwner(
+  { position, instance }: StoredPosition,
+  cluster: { readonly instance?: string | undefined; readonly clusterId?: string },
+  source: string,
+): void {
+  const recovered = cluster.clusterId && recoveredInstance(cluster.clusterId);
+  if (instance === '' || instance === cluster.instance || instance === recovered) return;
+  throw new ReplicaError(
+    'replica/other-cluster',
+    `the machine has the state of another cluster than ${source}, and this node would replace that state. ` +
+      `The machine is at command ${position} of the instance ${instance}, and the other instance is ${cluster.instance ?? 'not known yet'}. ` +
+      'Check the paths and the volumes of both. ' +
+      "If you do not need the machine's state, reset its stored position to 0 and its instance to '', and try again.",
+  );
 }
 
 /** The first session of a cluster gives it its instance id. */
-function firstNonce(log: Storage): string | undefined {
+export function firstNonce(log: Storage): string | undefined {
   for (let index = log.firstIndex(); index <= log.lastIndex(); index++) {
     const [entry] = log.entries(index, index + 1, Number.POSITIVE_INFINITY);
     if (entry?.type === EntryType.Normal && entry.data[0] === EntryKind.openSession)

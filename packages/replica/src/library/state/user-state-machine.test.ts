@@ -13,6 +13,7 @@ import { makeContext, memberOf } from '../testing/make-context.ts';
 import { ClusterState } from './cluster-state.ts';
 import { checkFounder } from './founders.ts';
 import { confChangeOf, hashOf, type Member, raftIdOf } from './membership.ts';
+import { SnapshotStream } from './snapshot-stream.ts';
 import { storedPositionOf } from './stored-position.ts';
 import { UserStateMachine } from './user-state-machine.ts';
 
@@ -74,7 +75,8 @@ async function setUp(options: Partial<ReplicaOptions> = {}, initial = new Cluste
     log.append((contents ?? []).map((content, i) => entryOf(content, i + 1)));
     return state.load({ index: 0, term: 0 }, contents && log);
   };
-  return { state, clock, events, changes, apply, entryOf, load, machine: context.settings.machine as StoredList };
+  const { user } = context;
+  return { state, user, clock, events, changes, apply, entryOf, load, machine: context.settings.machine as StoredList };
 }
 
 test('only the next batch of the current session is applied, and its results stay until they are acknowledged', async () => {
@@ -213,5 +215,24 @@ test('a stored position of a wrong form is an error of the machine', () => {
   for (const stored of [undefined, { position: -1, instance: '' }, { position: 0.5, instance: '' }, { position: 0 }]) {
     const machine = Object.assign(new StoredList(), { storedPosition: () => stored as never });
     assert.throws(() => storedPositionOf(machine), { code: 'replica/machine' });
+  }
+});
+
+test('an open snapshot keeps its records while a command or a restore changes the state', async () => {
+  for (const change of ['command', 'restore']) {
+    const items = ['a', 'b'];
+    const machine = {
+      apply: () => items.fill('x'),
+      snapshot: () => items.values(),
+      async restore(records: unknown) {
+        for await (const _ of records as AsyncIterable<unknown>) items.fill('x');
+      },
+    };
+    const { state, user, apply, load } = await setUp({ machine });
+    const expected = await new SnapshotStream(user, state.cluster).digest();
+    const stream = new SnapshotStream(user, state.cluster);
+    if (change === 'command') apply(...beginning, batch(1, 'c'));
+    else await load();
+    assert.deepEqual([items, await stream.digest()], [['x', 'x'], expected]);
   }
 });

@@ -6,6 +6,7 @@ import type { Codec } from '../api.ts';
 import {
   type BatchHeader,
   batchHeaderBytes,
+  type CommandKey,
   EntryKind,
   entryHeaderBytes,
   type OpenSession,
@@ -19,7 +20,8 @@ import { ClusterState } from './cluster-state.ts';
 import { otherInitialStateError } from './founders.ts';
 import type { Member } from './membership.ts';
 import { type NodeSession, recordBatch } from './node-sessions.ts';
-import { checkVersion, isThenable, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
+import { detachAll, isThenable } from './snapshot-records.ts';
+import { checkVersion, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
 import { StateDigest } from './state-digest.ts';
 import { usablePosition } from './stored-position.ts';
 
@@ -143,13 +145,15 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   private applyCommands(batch: Batch, slice: Slice): AppliedRequest<true> | 'unfinished' {
     const { entry, results } = batch;
+    // No snapshot begins inside an entry, so the machine may change its records in place from here on.
+    if (!detachAll(this.deps.user.liveRecords, slice)) return 'unfinished';
     while (batch.offset < entry.data.length) {
       const item = nextItem(batch);
       if (item.tag !== ItemTag.json) results.push(this.applyCommand(item));
       else {
         const command = nextItem(batch);
-        const [clientId, sequence] = parseJson<[string, number]>(item.bytes);
-        results.push(this.cluster.clients.applyOnce(clientId, sequence, () => this.applyCommand(command)));
+        const key = parseJson<CommandKey>(item.bytes);
+        results.push(this.cluster.clients.applyOnce(key, () => this.applyCommand(command)));
       }
       if (batch.offset < entry.data.length && slice.isOver()) return 'unfinished';
     }
@@ -222,9 +226,10 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   async load({ index, term }: { readonly index: number; readonly term: number }, log?: Storage): Promise<void> {
     const { user, snapshots } = this.deps;
     this.isRestoring = true;
+    if (user.liveRecords.size > 0) await user.slices.finish((slice) => detachAll(user.liveRecords, slice), 'apply');
     let position = 0;
     const wantsRestore = (cluster: ClusterState) => {
-      position = log === undefined ? 0 : usablePosition(user, cluster, log);
+      position = log === undefined ? 0 : usablePosition(user.machine, cluster, log);
       return position === 0;
     };
     const digest = index === 0 ? new StateDigest() : undefined;
