@@ -353,11 +353,11 @@ test('an encrypted backup has no text of the cluster, is merged, and needs the r
 test('startBackup rejects options that could result in a backup without encryption, and repeats no secret', async (t) => {
   const options = { client: await startClient(t), to: 'unused' };
   const { identity } = await generateKey();
-  await assert.rejects(startBackup({ ...options, recipient: 'age1' } as typeof options), /no option recipient;/);
+  await assert.rejects(startBackup({ ...options, recipient: 'age1' } as typeof options), /unknown option recipient;/);
   await assert.rejects(startBackup({ ...options, recipients: [''] }), /no public key/);
   await assert.rejects(
     startBackup({ ...options, recipients: [identity] }),
     /^CodedError: recipient 1 is a secret key;[^1]*$/,
   );
-  await assert.rejects(startBackup({ ...options, retentionMs: 0 }), RangeError);
+  await assert.rejects(startBackup({ ...options, retentionMs: 0 }), /^TypeError: retentionMs must be/);
 });

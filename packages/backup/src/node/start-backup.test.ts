@@ -1,26 +1,69 @@
 import assert from 'node:assert/strict';
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { checkOptionSlips, harmless, needsValue, scratchDir } from '@quorate/harness';
 import { BackupSetup } from '../testing/backup-setup.ts';
 import { FakeCluster } from '../testing/fake-cluster.ts';
 import { createDecoding, createEncoding, generateKey } from './coding.ts';
-import { type BackupOptions, startBackup } from './start-backup.ts';
+import { type Backup, type BackupOptions, openBackup, startBackup } from './start-backup.ts';
 
 test('wrong options are rejected by their names before anything starts', async (t) => {
   const { client } = new FakeCluster(new BackupSetup(t).clock);
   const rows: readonly (readonly [object, RegExp])[] = [
-    [{ recipient: ['a'] }, /has no option recipient;/],
-    [{ client: {} }, /option client must be/],
-    [{ to: 1 }, /option to must be/],
-    [{ recipients: 'a' }, /option recipients must be an array/],
+    [{ client: {} }, /client.call must be a function/],
+    [{ to: '' }, /to must be a string that is not empty/],
+    [{ recipients: `AGE-SECRET-KEY-1${'Q'.repeat(58)}` }, /not a long string$/],
+    [{ recipients: [undefined] }, /recipients must be a list of strings/],
     [{ recipients: ['a'], unencrypted: true }, /not both/],
-    [{ intervalMs: 0 }, /option intervalMs must be a positive number/],
-    [{ hashIntervalMs: -1 }, /option hashIntervalMs must be/],
-    [{ retentionMs: '5' }, /option retentionMs must be/],
+    [{ intervalMs: 0 }, /intervalMs must be a number above 0/],
+    [{ hashIntervalMs: -1 }, /hashIntervalMs must be a number from 0 on/],
     [{ recipients: ['a'], hashIntervalMs: 0 }, /recipient 1 is no public key/],
     [{ recipients: ['AGE-SECRET-KEY-1'] }, /recipient 1 is a secret key; give/],
   ];
   for (const [change, message] of rows)
-    await assert.rejects(startBackup({ client, to: '', ...change } as BackupOptions), message);
+    await assert.rejects(startBackup({ client, to: 'unused', ...change } as BackupOptions), message);
+});
+
+test('a slip in any option of a backup throws, or has the effect of the default', async (t) => {
+  const setup = new BackupSetup(t);
+  const { client } = new FakeCluster(setup.clock);
+  const folder = scratchDir('slips');
+  const refusal = { name: 'TypeError' };
+  await checkOptionSlips<BackupOptions>({
+    cases: {
+      client: needsValue(),
+      to: needsValue('string'),
+      recipients: needsValue('list'),
+      unencrypted: harmless('boolean'),
+      intervalMs: harmless('number'),
+      snapshotIntervalMs: harmless('number'),
+      hashIntervalMs: harmless('number'),
+      retentionMs: needsValue('number'),
+      env: harmless('object'),
+      logger: harmless(),
+    },
+    valid: () => ({ client, to: join(folder, 'backup') }),
+    refusal,
+    state: () => readdirSync(folder),
+    async call(options) {
+      const { backup, job } = await openBackup(options, { waitsAtStart: false });
+      await job.started;
+      await backup.flush();
+      const { savedRevision } = backup.status;
+      await backup.stop();
+      rmSync(options.to, { recursive: true });
+      return savedRevision;
+    },
+  });
+  const backup = await setup.start(client);
+  await checkOptionSlips<NonNullable<Parameters<Backup['flush']>[0]>>({
+    cases: { timeoutMs: harmless('number') },
+    valid: () => ({}),
+    call: (options) => backup.flush(options),
+    refusal,
+    state: () => {},
+  });
 });
 
 test('an encrypted backup is restored only with one of its keys', async (t) => {

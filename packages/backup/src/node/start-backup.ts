@@ -1,5 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { type Clock, type Logger, silentLogger } from '@quorate/base';
+import {
+  type Clock,
+  isRecord,
+  type Logger,
+  type OptionRules,
+  optionRules,
+  readOptions,
+  silentLogger,
+} from '@quorate/base';
 import { emitWarning, NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
@@ -33,7 +41,7 @@ export interface BackupOptions {
    */
   readonly hashIntervalMs?: number | undefined;
   /** How far back a restore can go. Only time in which a backup job runs counts. The default is 7 days. */
-  readonly retentionMs?: number | undefined;
+  readonly retentionMs?: number;
   /** The environment variables that configure S3. The default is `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** By default warnings go to `process.emitWarning`, and nothing else is logged. */
@@ -62,15 +70,23 @@ const defaults = {
   hashIntervalMs: 60_000,
   retentionMs: 7 * 86_400_000,
 };
-const known: readonly string[] = [
-  'client',
-  'to',
-  'recipients',
-  'unencrypted',
-  'env',
-  'logger',
-  ...Object.keys(defaults),
-];
+
+const { boolean, methods, nonEmptyText, notNegative, omittable, optional, positive, texts, where } = optionRules;
+const rules: OptionRules<BackupOptions> = {
+  client: methods('call', 'stream'),
+  to: nonEmptyText,
+  recipients: optional(texts),
+  unencrypted: optional(boolean),
+  intervalMs: optional(positive),
+  snapshotIntervalMs: optional(positive),
+  hashIntervalMs: optional(notNegative),
+  // The default would delete the backups that a longer retention has kept.
+  retentionMs: omittable(positive),
+  env: optional(where('an object', isRecord)),
+  logger: optional(optionRules.logger),
+};
+const flushRules: OptionRules<NonNullable<Parameters<Backup['flush']>[0]>> = { timeoutMs: optional(notNegative) };
+const optionError = (message: string): TypeError => new TypeError(message);
 
 const warningLogger: Logger = {
   ...silentLogger,
@@ -125,7 +141,10 @@ export async function openBackup(options: BackupOptions, setup: Setup) {
       return job.status;
     },
     metrics: () => metrics.expose(),
-    flush: ({ timeoutMs } = {}) => job.flush(timeoutMs),
+    async flush(limits = {}) {
+      readOptions(limits, flushRules, optionError);
+      await job.flush(limits.timeoutMs);
+    },
     stop: async () => (await stop()) === undefined,
     async [Symbol.asyncDispose]() {
       if (!(await backup.stop())) logger.warn('the last changes may not be saved');
@@ -134,22 +153,16 @@ export async function openBackup(options: BackupOptions, setup: Setup) {
   return { backup, job, stop };
 }
 
-/** A mistyped `recipients` must not result in a backup without encryption. */
 function checkOptions(options: BackupOptions): typeof defaults {
-  const unknown = Object.keys(options ?? {}).find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new TypeError(`startBackup has no option ${unknown}; it has ${known.join(', ')}`);
-  if (typeof options?.client?.stream !== 'function')
-    throw new TypeError('the option client must be a client of Quorate');
-  if (typeof options.to !== 'string') throw new TypeError('the option to must be a directory or an s3:// URL');
-  if (!Array.isArray(options.recipients ?? [])) throw new TypeError('the option recipients must be an array');
-  if (options.unencrypted && options.recipients?.length)
-    throw new TypeError('give recipients or unencrypted, not both');
+  readOptions(options, rules, optionError);
+  const { recipients, unencrypted } = options;
+  if (unencrypted && recipients?.length) throw optionError('give recipients or unencrypted, not both');
+  if (!unencrypted && recipients === undefined && 'recipients' in options)
+    throw optionError(
+      'recipients is undefined; for a backup without encryption, leave it out or set unencrypted: true',
+    );
   const durations = { ...defaults };
-  for (const name of Object.keys(defaults) as (keyof typeof defaults)[]) {
-    const ms = options[name] ?? defaults[name];
-    const isValid = typeof ms === 'number' && (ms > 0 || (ms === 0 && name === 'hashIntervalMs'));
-    if (!isValid) throw new RangeError(`the option ${name} must be a positive number, not ${ms}`);
-    durations[name] = ms;
-  }
+  for (const name of Object.keys(defaults) as (keyof typeof defaults)[])
+    durations[name] = options[name] ?? defaults[name];
   return durations;
 }

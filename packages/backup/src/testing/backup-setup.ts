@@ -99,7 +99,7 @@ export class BackupSetup {
   }
 
   async open(client: BackupOptions['client'], options?: Partial<BackupOptions>, times?: Partial<JobTiming>) {
-    const all = { client, to: '', intervalMs: 5, hashIntervalMs: 0, logger: this.logger, ...options };
+    const all = { client, to: 'memory', intervalMs: 5, hashIntervalMs: 0, logger: this.logger, ...options };
     const setup = { waitsAtStart: true, timing: { ...timing, ...times }, store: this.openStore(), clock: this.clock };
     const { backup, job } = await openBackup(all, setup);
     this.t.after(() => job.stop(0));
