@@ -28,10 +28,13 @@ export interface ActionLogDeps {
 
 /** Reports what the autopilot does, and why it waits. */
 export class ActionLog {
+  /** Each message begins with this subject. */
+  readonly actor: string;
   private readonly deps: ActionLogDeps;
   private readonly warnings: RateLimitedLogger;
 
-  constructor(deps: ActionLogDeps) {
+  constructor(deps: ActionLogDeps, actor = 'autopilot') {
+    this.actor = actor;
     this.deps = deps;
     this.warnings = new RateLimitedLogger(deps.clock, deps.logger);
   }
@@ -39,7 +42,7 @@ export class ActionLog {
   record(action: Action, reason: string, fields: LogFields = {}): void {
     const { clock, logger, metrics } = this.deps;
     const [level, text] = actions[action];
-    logger[level](`autopilot ${text}`, { reason, ...fields });
+    logger[level](`${this.actor} ${text}`, { reason, ...fields });
     metrics
       .counter('quorate_autopilot_actions_total', 'The number of actions that the autopilot has taken.', { action })
       .add(1);
@@ -58,6 +61,6 @@ export class ActionLog {
 
   /** Logs a lasting condition at most every ten seconds. `text` must be a constant. */
   warn(text: string, fields: LogFields): void {
-    this.warnings.warn('', `autopilot ${text}`, fields);
+    this.warnings.warn('', `${this.actor} ${text}`, fields);
   }
 }

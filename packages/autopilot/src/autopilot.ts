@@ -1,7 +1,6 @@
-import { CodedError, delay, type LogFields, PeriodicTask } from '@quorate/base';
+import { CodedError, delay, type LogFields } from '@quorate/base';
 import { recoverAdvice } from '@quorate/recovery';
 import type { Quota } from '@quorate/state-machine';
-import { isDamagedPage } from '@quorate/storage';
 import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
 import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
@@ -15,6 +14,7 @@ import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './pro
 import type { Usage } from './space/decide-compaction.ts';
 import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
+import { StepRunner } from './step-runner.ts';
 
 const unsyncedWarning =
   'This member has writes that its disk lacks, and a stop may lose them. Run "quorate ctl doctor" before you stop it';
@@ -46,15 +46,15 @@ export class Autopilot {
   private readonly changeRequests: ChangeRequests;
   private readonly addresses: AddressKeeper | undefined;
   private readonly comparison: HashComparison;
-  private readonly tasks: PeriodicTask[] = [];
+  private readonly steps: StepRunner;
   private hasLeader = true;
   private staysLearner = false;
   private comparesRegularly = false;
-  private isStopped = false;
 
   constructor(deps: RunningAutopilotDeps, options: RunningAutopilotOptions) {
+    this.steps = new StepRunner(deps);
     const client = new AutopilotClient(deps.peerClient, deps.joinToken);
-    this.deps = { ...deps, client, log: new ActionLog(deps), isStopped: () => this.isStopped };
+    this.deps = { ...deps, client, log: new ActionLog(deps), isStopped: () => this.steps.isStopped };
     this.options = options;
     this.comparison = new HashComparison(this.deps, options);
     this.addresses = deps.address && new AddressKeeper({ ...this.deps, address: deps.address }, options);
@@ -66,28 +66,21 @@ export class Autopilot {
   }
 
   start(): void {
-    const { history } = this.deps;
     const { electionMs } = this.options;
     const space = new SpaceKeeper(this.deps, this.options);
-    if (history !== undefined) {
-      history.sample();
-      this.every(electionMs, () => history.sample());
-      this.every(electionMs / 10, () => (space.mayCompact(history) ? space.compact(history) : undefined));
-    }
+    space.startCompactions(this.steps);
     const checkAddress = () => this.addresses?.check();
-    void Promise.resolve(this.guarded(checkAddress)).then(() => this.every(2 * electionMs, checkAddress));
-    this.every(5 * electionMs, () => this.warnWithoutLeader());
-    this.every(5 * electionMs, () => this.compareIfStuck());
-    this.every(electionMs, () => space.shrink());
-    const noSpace = new NoSpaceAlarms(this.deps, this.options);
-    this.every(electionMs / 2, () => noSpace.handle());
+    void Promise.resolve(this.steps.guarded(checkAddress)).then(() => this.steps.every(2 * electionMs, checkAddress));
+    this.steps.every(5 * electionMs, () => this.warnWithoutLeader());
+    this.steps.every(5 * electionMs, () => this.compareIfStuck());
+    this.steps.every(electionMs, () => space.shrink());
+    new NoSpaceAlarms(this.deps, this.options).start(this.steps);
     const corrupt = new CorruptAlarms({ ...this.deps, compare: () => this.comparison.check() }, this.options);
-    this.every(electionMs, () => corrupt.handle());
+    this.steps.every(electionMs, () => corrupt.handle());
   }
 
   stop(): void {
-    this.isStopped = true;
-    for (const task of this.tasks) task.stop();
+    this.steps.stop();
   }
 
   /**
@@ -98,14 +91,14 @@ export class Autopilot {
     const { comparison } = this;
     this.comparesRegularly = true;
     const compare = () => comparison.runIfDue();
-    void Promise.resolve(this.guarded(compare)).then(() => this.every(this.options.electionMs, compare));
+    void Promise.resolve(this.steps.guarded(compare)).then(() => this.steps.every(this.options.electionMs, compare));
     const promotion = new Promise<void>((resolve) => {
       const onRefused = () => {
         this.staysLearner = true;
         resolve();
       };
       const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused };
-      void this.guarded(() => awaitPromotion(deps, this.options).then(resolve));
+      void this.steps.guarded(() => awaitPromotion(deps, this.options).then(resolve));
     });
     await Promise.all([comparison.passed.promise, promotion]);
   }
@@ -162,14 +155,14 @@ export class Autopilot {
     if (this.comparesRegularly) return;
     if (!(await member.catchUp())) return this.stopIfForked();
     await delay(clock, 2 * this.options.electionMs);
-    if (!this.comparesRegularly && !this.isStopped) await this.comparison.check();
+    if (!this.comparesRegularly && !this.steps.isStopped) await this.comparison.check();
   }
 
   /** Raft never replaces committed entries, so a member whose leader has other entries cannot catch up and compare. */
   private async stopIfForked(): Promise<void> {
     const { member } = this.deps;
     const urls = member.raft.isLeader ? undefined : member.cluster.member(member.raft.leader)?.peerUrls;
-    if (urls === undefined || this.isStopped || !(await member.hasForked(urls))) return;
+    if (urls === undefined || this.steps.isStopped || !(await member.hasForked(urls))) return;
     throw new CodedError('member/inconsistent', 'this member has committed entries that the leader lacks', {
       damage: { kind: 'ahead' },
     });
@@ -190,7 +183,7 @@ export class Autopilot {
     const entry = Math.min(member.appliedIndex(), member.raft.syncedIndex ?? Infinity);
     const unsynced =
       entry < member.appliedIndex() ? { 'entry-in-memory': member.appliedIndex(), warning: unsyncedWarning } : {};
-    if (!this.isStopped) log.warn('waits for a majority', { entry, evidence, advice, ...unsynced });
+    if (!this.steps.isStopped) log.warn('waits for a majority', { entry, evidence, advice, ...unsynced });
   }
 
   /** Asks at every peer URL. Each result has that URL if another cluster runs there, and is empty otherwise. */
@@ -202,29 +195,5 @@ export class Autopilot {
         () => [],
       );
     return Promise.all(member.cluster.members.flatMap(({ peerUrls }) => peerUrls.map(ask)));
-  }
-
-  private every(pauseMs: number, step: () => Promise<void> | void): void {
-    if (this.isStopped) return;
-    const task = new PeriodicTask(this.deps.clock, pauseMs, () => this.guarded(step), 'approximate');
-    this.tasks.push(task);
-    task.start();
-  }
-
-  /** Runs a step and handles its failure. A synchronous step costs no promise. */
-  private guarded(step: () => Promise<void> | void): Promise<void> | void {
-    const { member, onFatal } = this.deps;
-    const store = member.store();
-    // A step also fails when the member stops, or when a snapshot replaces the database that it uses. The member
-    // decides by itself what follows from a damaged page.
-    const fail = (error: unknown): void => {
-      if (!this.isStopped && store === member.store() && !isDamagedPage(error)) onFatal(error);
-    };
-    try {
-      const running = step();
-      if (running instanceof Promise) return running.catch(fail);
-    } catch (error) {
-      fail(error);
-    }
   }
 }

@@ -7,6 +7,7 @@ export { missingCredentials } from './members/credentials.ts';
 export { AutopilotClient, type JoinToken } from './protocol.ts';
 export { freeShare } from './space/decide-compaction.ts';
 export { HistorySize } from './space/history-size.ts';
+export { QuotaKeeper } from './space/quota-keeper.ts';
 export { MemberStart, type Unusable } from './start/member-start.ts';
 export { type Identity, restartCode } from './start/place-search.ts';
 export { objectToReplacement } from './start/prove-history.ts';

@@ -1,9 +1,9 @@
 import { humanBytes } from '@quorate/base';
 import { memberIdText } from '@quorate/state-machine';
-import type { AutopilotOptions } from '../contract.ts';
 import { isFull } from '../space/decide-compaction.ts';
 import { largestPrefixes } from '../space/largest-prefixes.ts';
-import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
+import type { SpaceKeeperDeps, SpaceKeeperOptions } from '../space/space-keeper.ts';
+import type { StepRunner } from '../step-runner.ts';
 import { disarmNoSpace } from './disarm-no-space.ts';
 
 /**
@@ -18,7 +18,7 @@ const patienceElections = 5;
  */
 export class NoSpaceAlarms {
   private readonly deps: SpaceKeeperDeps;
-  private readonly options: AutopilotOptions;
+  private readonly options: SpaceKeeperOptions;
   /**
    * Holds the other members with an alarm while this member leads, and the time since which each works or does
    * not.
@@ -26,9 +26,13 @@ export class NoSpaceAlarms {
   private others = new Map<bigint, { readonly isWorking: boolean; readonly sinceMs: number }>();
   private hasReportedPrefixes = false;
 
-  constructor(deps: SpaceKeeperDeps, options: AutopilotOptions) {
+  constructor(deps: SpaceKeeperDeps, options: SpaceKeeperOptions) {
     this.deps = deps;
     this.options = options;
+  }
+
+  start(steps: StepRunner): void {
+    steps.every(this.options.electionMs / 2, () => this.handle());
   }
 
   /** Runs one step of a periodic task. */
@@ -80,11 +84,11 @@ export class NoSpaceAlarms {
 
   /** Says once what takes the space, as soon as no compaction can help. */
   private async reportPrefixes(): Promise<void> {
-    const { member, quota, history, logger, isStopped } = this.deps;
+    const { member, quota, history, logger, log, isStopped } = this.deps;
     if (this.hasReportedPrefixes || (history?.bytes() ?? 0) > 0) return;
     this.hasReportedPrefixes = true;
     const store = member.store();
-    logger.error('autopilot cannot free enough space; delete keys, or raise --quota-backend-bytes', {
+    logger.error(`${log.actor} cannot free enough space; delete keys, or raise --quota-backend-bytes`, {
       'quota-size': humanBytes(quota.bytes),
       'largest-prefixes': await largestPrefixes(store, () => isStopped() || store !== member.store()),
     });

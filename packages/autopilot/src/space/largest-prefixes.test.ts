@@ -61,10 +61,11 @@ test('a full member names its largest prefixes once for each alarm, when no hist
     quota: { bytes: 0 },
     history: { bytes: () => state.historyBytes },
     isStopped: () => false,
+    log: { actor: 'autopilot' },
     logger: { error: (_: string, fields: LogFields) => reports.push(fields['largest-prefixes']) },
     member: { raft: {}, store: () => store, alarmedIds: () => state.ids },
   };
-  const alarms = new NoSpaceAlarms(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000, peerAccess: 'members' });
+  const alarms = new NoSpaceAlarms(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 });
   const counts: number[] = [];
   for (const change of [{}, { historyBytes: 0 }, {}, { ids: [] }, { ids: [1n] }]) {
     Object.assign(state, change);

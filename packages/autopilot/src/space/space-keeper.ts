@@ -3,7 +3,8 @@ import { delay, humanBytes } from '@quorate/base';
 import type { MvccStore, Quota } from '@quorate/state-machine';
 import { isWorthShrinking } from '@quorate/storage';
 import type { ActionLog } from '../actions.ts';
-import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract.ts';
+import type { AutopilotDeps, PilotedMember } from '../contract.ts';
+import type { StepRunner } from '../step-runner.ts';
 import {
   type Compaction,
   calmShare,
@@ -25,6 +26,12 @@ export interface SpaceKeeperDeps extends AutopilotDeps {
   readonly isStopped: () => boolean;
 }
 
+export interface SpaceKeeperOptions {
+  readonly electionMs: number;
+  /** History has no retention, and stays for as long as the quota and the memory allow. */
+  readonly keepsOldHistory?: boolean;
+}
+
 /** The pause between two compactions of history that is older than the retention. */
 const compactionPauseMs = 300_000;
 const mergePauseMs = 60_000;
@@ -35,7 +42,7 @@ const mergePauseMs = 60_000;
  */
 export class SpaceKeeper {
   private readonly deps: SpaceKeeperDeps;
-  private readonly options: AutopilotOptions;
+  private readonly options: SpaceKeeperOptions;
   private compactedMs = Number.NEGATIVE_INFINITY;
   private decidedMs = Number.NEGATIVE_INFINITY;
   /** The time since which an early compaction is due. */
@@ -45,9 +52,18 @@ export class SpaceKeeper {
   /** The compacted bytes of each store at the last attempt to shrink its file. */
   private readonly mergedBytes = new WeakMap<MvccStore, number>();
 
-  constructor(deps: SpaceKeeperDeps, options: AutopilotOptions) {
+  constructor(deps: SpaceKeeperDeps, options: SpaceKeeperOptions) {
     this.deps = deps;
     this.options = options;
+  }
+
+  startCompactions(steps: StepRunner): void {
+    const { history } = this.deps;
+    const { electionMs } = this.options;
+    if (history === undefined) return;
+    history.sample();
+    steps.every(electionMs, () => history.sample());
+    steps.every(electionMs / 10, () => (this.mayCompact(history) ? this.compact(history) : undefined));
   }
 
   /**
@@ -96,9 +112,9 @@ export class SpaceKeeper {
         ? `the key index uses ${humanBytes(index.inUseBytes)} of its ${humanBytes(index.limitBytes)} of memory`
         : `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quota.bytes)} are in use`;
       const reason = history.clientCompacts ? `${inUse}, so writes cannot wait for the compaction of a client` : inUse;
-      log.record('compact-early', reason, { revision });
+      log.record(this.options.keepsOldHistory ? 'compact' : 'compact-early', reason, { revision });
     } else {
-      if (!member.raft.isLeader || nowMs - this.compactedMs < compactionPauseMs) return;
+      if (this.options.keepsOldHistory || !member.raft.isLeader || nowMs - this.compactedMs < compactionPauseMs) return;
       log.record('compact', 'it is older than an hour', { revision });
     }
     this.compactedMs = nowMs;
@@ -113,7 +129,10 @@ export class SpaceKeeper {
     history.sample();
     // Compactions fail while the alarm CORRUPT is active.
     if (member.alarmedIds('CORRUPT').length > 0) return undefined;
-    const { samples, clientCompacts } = history;
+    const { samples } = history;
+    // A member that is alone can wait as long as for a client. Other members may count the history against their quota.
+    const clientCompacts =
+      history.clientCompacts || (this.options.keepsOldHistory === true && member.cluster.members.length === 1);
     const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes: quota.bytes };
     const view = { samples, clientCompacts, compactRevision, superseded, ...sizes };
     const forIndex = history.isCompacting ? undefined : decideIndexCompaction(view, index);

@@ -69,7 +69,7 @@ function setUp(isLeader = true) {
     shrinkSlackBytes: 10,
     isStopped: () => state.isStopped,
   };
-  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000, peerAccess: 'members' });
+  const keeper = new SpaceKeeper(deps as unknown as SpaceKeeperDeps, { electionMs: 1_000 });
   /** Lets the time pass, runs one step, and returns what it has done. */
   const step = async (name: 'compact' | 'shrink', skippedMs = 0) => {
     clock.skip(skippedMs);

@@ -109,6 +109,8 @@ export interface MemberConfig extends HttpSettings {
   readonly shutdownDelayMs?: number;
   /** The policy of automatic compaction, or undefined if it is off. */
   readonly autoCompaction: CompactionPolicy | undefined;
+  /** The member has neither a retention nor the autopilot, and compacts only to stay within its quota and its memory. */
+  readonly compactsAtQuota?: boolean;
   /**
    * The error in the retention of automatic compaction, or an empty string. A member with this error does not start.
    */
@@ -239,9 +241,14 @@ function readMemoryLimit(read: SettingReader): number | undefined {
   return bytes === 0 ? undefined : bytes;
 }
 
-function readCompaction(read: SettingReader): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem'> {
+function readCompaction(
+  read: SettingReader,
+  extra: ConfigExtra,
+): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem' | 'compactsAtQuota'> {
   const mode = read.text('auto-compaction-mode');
   if (mode !== 'periodic' && mode !== 'revision') refuse(`unknown auto-compaction-mode "${mode}"`);
+  if (extra.compactsAtQuota && !read.isSet('auto-compaction-retention') && !read.bool('autopilot'))
+    return { autoCompaction: undefined, autoCompactionProblem: '', compactsAtQuota: true };
   const policy = parseCompactionPolicy(mode, read.text('auto-compaction-retention'));
   return policy !== undefined && 'problem' in policy
     ? { autoCompaction: undefined, autoCompactionProblem: policy.problem }
@@ -262,6 +269,8 @@ export interface ConfigExtra {
   readonly inMemory?: boolean;
   readonly sharesProcess?: boolean;
   readonly withoutPeers?: boolean;
+  /** The member compacts before it reaches its quota, even without the autopilot, unless a retention is set. */
+  readonly compactsAtQuota?: boolean;
   readonly clientTls?: Partial<TlsSettings>;
   readonly peerTls?: Partial<TlsSettings>;
   /** A member that listens on all addresses advertises this address of the machine instead of the default URL. */
@@ -355,7 +364,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     requestBytesMax: read.number('max-request-bytes'),
     concurrentStreamsMax: read.number('max-concurrent-streams'),
     ...readKeepalive(read),
-    ...readCompaction(read),
+    ...readCompaction(read, extra),
     ...readCorruptionChecks(read),
     autoDisarmNoSpace: read.bool('auto-disarm-nospace'),
     auditLog: read.text('audit-log'),

@@ -81,7 +81,7 @@ export class IndexMemory implements MemberPart {
     const hint =
       this.deps.history === undefined
         ? limitRemedies['key-index']
-        : 'The autopilot compacts the history. If this warning stays, raise the memory limit, or delete keys.';
+        : 'The member compacts the history by itself. If this warning stays, raise the memory limit, or delete keys.';
     if (level === 'full') logger.error('the key index has used up its memory; refusing new keys', { ...fields, hint });
     else if (level === 'high') logger.warn('the key index uses more than half of its memory', { ...fields, hint });
     else logger.info('the key index has enough memory again', fields);

@@ -23,7 +23,7 @@ export function makeQuotas(
   const backend = () => store().backend;
   // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it
   // flap.
-  const costShareMax = autopilot ? freeShare : 1;
+  const costShareMax = autopilot || history ? freeShare : 1;
   if (history === undefined) {
     // The autopilot gives free pages back, so they do not count.
     const size = autopilot ? () => backend().sizeInUse() : () => backend().size();

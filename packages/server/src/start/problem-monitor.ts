@@ -33,7 +33,7 @@ export class ProblemMonitor {
     // The autopilot reports this wait itself.
     const waits = this.checksWithoutLeader >= checksWithoutLeaderMax && config.autopilot === undefined;
     if (this.begins(waits, majorityWarning)) void this.warnWithoutMajority();
-    const compacts = config.autopilot !== undefined || config.autoCompaction !== undefined;
+    const compacts = config.autopilot !== undefined || config.autoCompaction !== undefined || config.compactsAtQuota;
     this.report(quota.usedShare > quotaShareMax, 'the database nears its quota', () => ({
       'quota-size': humanBytes(quota.bytes),
       advice: compacts ? freeSpace : `It keeps all old values; the autopilot would compact them. ${freeSpace}`,

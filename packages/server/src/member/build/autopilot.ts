@@ -1,4 +1,4 @@
-import { Autopilot, type PilotedMember } from '@quorate/autopilot';
+import { Autopilot, type PilotedMember, QuotaKeeper } from '@quorate/autopilot';
 import { nextUint64, withTimeout } from '@quorate/base';
 import { readBarrier } from '@quorate/replica/core';
 import { autopilotIdentity, type MemberInfo } from '@quorate/state-machine';
@@ -11,21 +11,11 @@ import type { PartContext } from './part-context.ts';
 import type { ReplicationParts } from './replication.ts';
 import type { RequestParts } from './requests.ts';
 
-/** Returns undefined if the autopilot is off. */
-export function makeAutopilot(
-  context: PartContext,
-  {
-    quota,
-    historySize,
-    changes,
-    instanceMonitor,
-    compare,
-    indexMemory,
-  }: ReplicationParts & ClusterParts & RequestParts,
-): Autopilot | undefined {
+type Parts = ReplicationParts & ClusterParts & RequestParts;
+
+function pilotedMember(context: PartContext, { changes, instanceMonitor, compare }: Parts): PilotedMember {
   const { config, state, instance, replica, memberId, clusterId, cluster, appliedIndex, store } = context;
-  if (config.autopilot === undefined) return undefined;
-  const member: PilotedMember = {
+  return {
     ...{ memberId, clusterId, cluster, appliedIndex, store, raft: replica },
     isAuthEnabled: () => state.auth.isEnabled,
     isOtherCluster: (id, text) => id !== clusterId || instance.differsFrom(text),
@@ -37,6 +27,22 @@ export function makeAutopilot(
     describeMembers: async () => (await compare()).evidence,
     isWorking: (id) => replica.isWorking(id),
   };
+}
+
+/** Returns undefined unless the member compacts at its quota without the autopilot. */
+export function makeQuotaKeeper(context: PartContext, parts: Parts): QuotaKeeper | undefined {
+  const { quota, indexMemory: index, historySize: history } = parts;
+  if (!context.config.compactsAtQuota || history === undefined) return undefined;
+  const member = pilotedMember(context, parts);
+  return new QuotaKeeper({ ...context, member, quota, index, history }, context.config);
+}
+
+/** Returns undefined if the autopilot is off. */
+export function makeAutopilot(context: PartContext, parts: Parts): Autopilot | undefined {
+  const { config, replica } = context;
+  if (config.autopilot === undefined) return undefined;
+  const { quota, historySize, changes, indexMemory } = parts;
+  const member = pilotedMember(context, parts);
   const options = {
     ...autopilotOptions(config),
     learnersMax: config.learnersMax,

@@ -43,7 +43,7 @@ export function inLifecycleOrder(parts: MemberParts): MemberPart[] {
     ...[parts.leadership, parts.handover, parts.versions],
     ...[parts.copyCheck, parts.instanceMonitor, parts.speed, parts.stalls, parts.load.counter, parts.maintenance],
     ...[parts.noSpace, parts.releases, parts.remover, parts.divergences, parts.indexMemory, parts.capacity],
-    ...[parts.autopilot, parts.limits].filter((part) => part !== undefined),
+    ...[parts.autopilot, parts.quotaKeeper, parts.limits].filter((part) => part !== undefined),
   ];
   const raft = [replica, replica.network];
   // These parts stop after Raft, because Raft applies entries until it stops.

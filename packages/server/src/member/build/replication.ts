@@ -34,7 +34,8 @@ export function buildReplication(opened: OpenedMember) {
   const { clock, logger, config, storage, state, budget, notify } = opened;
   const slow = new SlowRequests(opened, config);
   const store = () => state.store;
-  const historySize = config.autopilot?.compacts === true ? new HistorySize(clock, store) : undefined;
+  const compacts = config.autopilot?.compacts ?? config.compactsAtQuota;
+  const historySize = compacts ? new HistorySize(clock, store) : undefined;
   const { quota, applyQuota } = makeQuotas(opened, config, store, historySize);
   state.roomBytes = () => quota.bytes - Math.min(quota.size(), state.backend.sizeInUse());
   const metrics = new RequestMetrics(opened.metrics);

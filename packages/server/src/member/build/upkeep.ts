@@ -5,7 +5,7 @@ import type { MemberPart } from '../../contracts/member-part.ts';
 import { Maintenance } from '../../maintenance/maintenance.ts';
 import { Leadership } from '../leadership.ts';
 import { StallMonitor } from '../stall-monitor.ts';
-import { makeAutopilot } from './autopilot.ts';
+import { makeAutopilot, makeQuotaKeeper } from './autopilot.ts';
 import type { ClusterParts } from './cluster.ts';
 import { makeDamageMonitor, makeScrubber } from './healing.ts';
 import type { PartContext } from './part-context.ts';
@@ -27,6 +27,7 @@ export function buildUpkeep(context: PartContext, parts: ReplicationParts & Clus
   };
   return {
     ...{ maintenance, autopilot, leadership, spaceChecks },
+    quotaKeeper: makeQuotaKeeper(context, parts),
     speed: makeSpeedMonitor(context, leadership, autopilot),
     stalls: new StallMonitor(
       { ...context, streams: parts.streams, moveLeader, isDiskFull: () => space.isFull },
