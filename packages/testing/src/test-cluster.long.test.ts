@@ -115,3 +115,12 @@ test('a cluster in another thread leaves the ports of a killed member alone', { 
   for (const worker of workers) worker.postMessage('start');
   assert.deepEqual(await answers(), [['started'], ['started']]);
 });
+
+test('a cluster with a small quota keeps its history and raises NOSPACE, as a server does', async () => {
+  await using cluster = await startTestCluster({ flags: { 'quota-backend-bytes': 1_000_000 } });
+  const client = cluster.connect();
+  const rewrite = async () => {
+    for (let i = 0; i < 15; i++) await client.put('key', 'x'.repeat(100_000));
+  };
+  await assert.rejects(rewrite(), { name: 'NoSpaceError' });
+});

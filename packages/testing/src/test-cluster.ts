@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import { CodedError, describeValue, isRecord, type OptionRules, optionRules, readOptions } from '@quorate/base';
 import { type Client, type ConnectOptions, connect } from '@quorate/client';
-import { MemoryDisk, type RunningMember, startQuorate } from 'quorate';
+import { goBooleans, MemoryDisk, type RunningMember, startQuorate } from 'quorate';
 import { MemberProcess, MemberStarts } from './member-starts.ts';
 import { ClientProxy } from './network/client-proxy.ts';
 import { PeerNetwork } from './network/peer-network.ts';
@@ -20,6 +21,34 @@ export interface TestClusterOptions {
 /** Short intervals, because a test should not wait long for a new leader. */
 const defaultFlags = { 'heartbeat-interval': 20, 'election-timeout': 200 } as const;
 const leaderWaitMs = 10_000;
+
+/** The cluster sets these flags for each member. */
+const ownFlags = [
+  'name',
+  'initial-cluster',
+  'initial-advertise-peer-urls',
+  'advertise-client-urls',
+  'listen-client-urls',
+  'listen-peer-urls',
+];
+
+const { integer, optional, where } = optionRules;
+const rules: OptionRules<TestClusterOptions> = {
+  members: optional(integer(1)),
+  flags: optional(where('an object', isRecord)),
+};
+const optionError = (message: string): CodedError => new CodedError('embed/option', message);
+
+/** Checks the options, and returns the flags that all members have. */
+function commonFlags(options: TestClusterOptions): NonNullable<TestClusterOptions['flags']> {
+  readOptions(options, rules, optionError);
+  const { flags = {} } = options;
+  const own = ownFlags.find((name) => name in flags);
+  if (own !== undefined) throw optionError(`a test cluster sets the flag ${own} itself`);
+  // The cluster stands for a server, which compacts only if its flags say so. A test must see the same NOSPACE.
+  const hasAutopilot = goBooleans[String(flags.autopilot)] === true;
+  return { ...defaultFlags, ...(!hasAutopilot && { 'auto-compaction-retention': 0 }), ...flags };
+}
 
 interface MemberPorts {
   readonly client: number;
@@ -184,6 +213,8 @@ export class TestCluster implements AsyncDisposable {
 
   /** Transfers the leadership to the member `to`, or to any other member if `to` is omitted. */
   async moveLeader(to?: TestMember): Promise<TestMember> {
+    if (to !== undefined && !this.members.includes(to))
+      throw optionError(`the argument of moveLeader must be a member of this cluster, not ${describeValue(to)}`);
     const leader = await this.leader();
     const target = to ?? this.members.find((member) => member !== leader && member.isRunning);
     if (target === undefined) throw new Error('no other member is running');
@@ -220,6 +251,7 @@ export class TestCluster implements AsyncDisposable {
  * ```
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  const flags = commonFlags(options);
   const network = new PeerNetwork();
   const count = options.members ?? 1;
   const reserved = await reservePorts(2 * count);
@@ -246,8 +278,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
           // After a kill, calls that were active may still fail.
           onFatal: () => {},
           flags: {
-            ...defaultFlags,
-            ...options.flags,
+            ...flags,
             name,
             'initial-cluster': initialCluster,
             'initial-advertise-peer-urls': peerUrl,

@@ -16,7 +16,10 @@ const rangeOf = (prefix: string) => ({ key: utf8ToBytes(`${prefix}/`), rangeEnd:
 async function start(t: TestContext, quota = quotaBytes) {
   const warnings: (readonly [string, LogFields | undefined])[] = [];
   const logger = { ...silentLogger, warn: (text: string, fields?: LogFields) => void warnings.push([text, fields]) };
-  const { member, client } = await startWithClient(t, { logger, flags: { 'quota-backend-bytes': quota } });
+  const { member, client } = await startWithClient(t, {
+    logger,
+    flags: { 'quota-backend-bytes': quota, 'auto-compaction-retention': 0 },
+  });
   const fill = async (prefix: string, batches: number, valueBytes: number) => {
     for (let batch = 0; batch < batches; batch++) {
       const putOf = (i: number) => ({ key: utf8ToBytes(`${prefix}/${batch}-${i}`), value: new Uint8Array(valueBytes) });

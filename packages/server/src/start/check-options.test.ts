@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
-import { silentLogger } from '@quorate/base';
+import { MemoryDisk } from '@quorate/base';
 import { checkOptions } from './check-options.ts';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -27,21 +27,20 @@ test('a program that configures TLS never serves plain text', async () => {
   });
 });
 
-test('a value of the wrong type rejects the promise with the name of the option', async () => {
+test('an invalid value rejects the promise with the name of the option', async () => {
   for (const [options, message] of [
-    [5, 'the argument of startQuorate must be an object, not a value of type number'],
-    [
-      { clientUrls: 'http://a:1' },
-      `clientUrls must be a list of URLs, such as ['http://127.0.0.1:2379'], not "http://a:1"`,
-    ],
-    [{ peerUrls: [1] }, 'each of peerUrls must be a URL, not a value of type number'],
-    [{ dataDir: 5 }, 'dataDir must be a path, not a value of type number'],
-    [{ inMemory: 'no' }, 'inMemory must be true or false, not "no"'],
-    [{ flags: ['a'] }, "flags must be an object, such as { 'snapshot-count': '5000' }, not a list"],
-    [{ flags: { name: {} } }, 'the flag name must be a text, not a value of type object'],
+    [5, 'the options must be an object, not 5'],
+    [{ clientUrls: 5 }, "clientUrls must be a list of URLs, such as ['http://127.0.0.1:2379'], not 5"],
+    [{ peerUrls: [1] }, 'each of peerUrls must be a URL, not 1'],
+    [{ peerUrls: [] }, 'peerUrls must not be an empty list'],
+    [{ dataDir: new URL('http://a') }, 'dataDir must be a path, not an object of type URL'],
+    [{ predecessorWaitMs: -1 }, 'predecessorWaitMs must be a number from 0 on, not -1'],
+    [{ signal: {} }, 'signal must be an AbortSignal, not an object'],
+    [{ logger: { info() {} } }, 'logger.debug must be a function, not undefined'],
+    [{ flags: new Map() }, "flags must be an object, such as { 'snapshot-count': '5000' }, not an object of type Map"],
+    [{ flags: { name: Number.NaN } }, 'the flag name must be a string, a number or a boolean, not NaN'],
+    [{ flags: { name: undefined } }, 'the flag name must be a string, a number or a boolean, not undefined'],
     [{ clientTls: { certFile: '-----BEGIN' } }, 'clientTls.certFile must be the path of a file, not its content'],
-    [{ clientTls: { clientCertAuth: 'yes' } }, 'clientTls.clientCertAuth must be a boolean, not "yes"'],
-    [{ onFatal: true }, 'onFatal must be a function, not a value of type boolean'],
   ] as const) {
     await assert.rejects(startQuorate(untyped(options)), { code: 'embed/option', message });
   }
@@ -54,35 +53,27 @@ test('URL objects are accepted as addresses and paths', () => {
     clientTls: untyped({ certFile: pathToFileURL('/tls/a.crt') }) as object,
   });
   assert.deepEqual(clientUrls, ['http://127.0.0.1:2379', 'https://[::1]:443', 'unix:/run/x']);
+  assert.deepEqual(checkOptions(untyped({ peerUrls: 'http://a:1' })).peerUrls, ['http://a:1']);
   assert.equal(dataDir, '/data/a b');
   assert.deepEqual(clientTls, { certFile: '/tls/a.crt' });
 });
 
-test('an option without effect gets a warning with the nearest known option', async () => {
-  const warnings: string[] = [];
-  const logger = { ...silentLogger, warn: (message: string) => warnings.push(message) };
-  const options = {
-    inMemory: true,
-    dataDir: '/no/such',
-    datadir: 'x',
-    quotaBackendBytes: 8e9,
-    peerTls: { certfile: 'x' },
-    flags: { 'config-file': 'x' },
-    onFatal: null,
-    logger,
-  };
-  await (await startQuorate(untyped(options))).stop();
-  const expected = [
-    'the option datadir is unknown and has no effect; did you mean dataDir?',
-    "the option quotaBackendBytes is unknown and has no effect; did you mean flags: { 'quota-backend-bytes': … }?",
-    'the option peerTls.certfile is unknown and has no effect; did you mean certFile?',
-    'the flag config-file has no effect here: only the command quorate reads it',
-    'dataDir has no effect beside inMemory: nothing is written to the disk',
-  ];
-  assert.deepEqual(
-    warnings.filter((message) => message.includes('has no effect')),
-    expected,
-  );
+test('an option that would have no effect is rejected, with the nearest known option', () => {
+  for (const [options, message] of [
+    [{ datadir: 'x' }, 'unknown option datadir; did you mean dataDir?'],
+    [{ quotaBackendBytes: 8e9 }, /; did you mean flags: { 'quota-backend-bytes': … }\?$/],
+    [{ peerTls: { certfile: 'x' } }, 'unknown option peerTls.certfile; did you mean certFile?'],
+    [{ flags: { 'config-file': 'x' } }, /^only the command quorate reads the flag config-file/],
+    [{ inMemory: true, dataDir: '/d' }, /^inMemory writes nothing to a directory/],
+    [{ inMemory: true, flags: { 'data-dir': '/d' } }, /^inMemory writes nothing to a directory/],
+    [{ inMemory: true, flags: { 'wal-dir': '/d' } }, /^inMemory writes nothing to a directory/],
+    [{ dataDir: '/d', flags: { 'data-dir': '/e' } }, /^dataDir and the flag data-dir differ/],
+    [{ dataDir: '' }, /must not be an empty string/],
+    [{ dataDir: undefined, inMemory: false }, /^dataDir is undefined/],
+    [{ worker: true, disk: new MemoryDisk() }, /^a worker cannot use the disk/],
+  ] as const) {
+    assert.throws(() => checkOptions(untyped(options)), { code: 'embed/option', message });
+  }
 });
 
 test('peer URLs work without a name and an initial cluster', async () => {
@@ -91,38 +82,15 @@ test('peer URLs work without a name and an initial cluster', async () => {
   await member.stop();
 });
 
-test('each option accepts its own type, and null counts as unset', () => {
-  const signal = new AbortController().signal;
-  const options = {
-    memoryLimit: 1,
-    predecessorWaitMs: 0,
-    signal,
-    inMemory: false,
-    dataDir: '/d',
-    disk: {},
-    worker: false,
-  };
-  const clientTls = { certFile: undefined, keyFile: null, cipherSuites: ['a'], minVersion: 'TLS1.3' };
-  assert.deepEqual(checkOptions(untyped({ ...options, clientTls, quiet: null, logger: undefined })), {
-    ...options,
-    clientTls: { cipherSuites: ['a'], minVersion: 'TLS1.3' },
-    flags: {},
-    warnings: [],
-  });
-  for (const [wrong, message] of [
-    [null, /^the argument of startQuorate must be an object/],
-    [{ memoryLimit: true }, /^memoryLimit must be a number or a size/],
-    [{ predecessorWaitMs: -1 }, /^predecessorWaitMs must be a number/],
-    [{ predecessorWaitMs: '5' }, /^predecessorWaitMs must be a number/],
-    [{ signal: {} }, /^signal must be an AbortSignal/],
-    [{ flags: 'a' }, /^flags must be an object/],
-    [{ peerTls: [] }, /^peerTls must be an object/],
-    [{ peerTls: 'a' }, /^peerTls must be an object/],
-    [{ peerTls: { cipherSuites: 'a' } }, /^peerTls.cipherSuites must be a list/],
-    [{ dataDir: new URL('http://a') }, /^dataDir must be a path/],
-    [{ worker: true, disk: {} }, /^a worker cannot use the disk/],
-  ] as const) {
-    assert.throws(() => checkOptions(untyped(wrong)), { code: 'embed/option', message });
+test('an option may be undefined if another option says what the program wants', () => {
+  for (const options of [
+    { dataDir: undefined, inMemory: true },
+    { dataDir: '/d', inMemory: undefined, disk: undefined },
+    { dataDir: undefined, flags: { 'data-dir': '/d' } },
+    { clientTls: undefined, clientUrls: ['http://127.0.0.1:0'] },
+  ]) {
+    const defined = Object.entries(options).filter(([, value]) => value !== undefined);
+    assert.deepEqual(checkOptions(untyped(options)), { flags: {}, ...Object.fromEntries(defined) });
   }
 });
 

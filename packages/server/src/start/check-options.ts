@@ -1,9 +1,18 @@
 import { fileURLToPath } from 'node:url';
-import { CodedError } from '@quorate/base';
-import { noTls } from '@quorate/tls';
+import {
+  CodedError,
+  isRecord,
+  OptionProblem,
+  type OptionRules,
+  optionRules,
+  readOptions,
+  refuseOption,
+} from '@quorate/base';
+import type { TlsSettings } from '@quorate/tls';
 import { flags } from '../config/flag-table.ts';
 import { nearestName } from '../config/name-hints.ts';
-import type { QuorateOptions } from './quorate-options.ts';
+import type { QuorateOptions, QuorateWorkerOptions } from './quorate-options.ts';
+import type { StopOptions } from './running-member.ts';
 
 /** The options have been checked. They have texts instead of URL objects and other values. */
 export interface CheckedOptions extends Omit<QuorateOptions, 'dataDir' | 'clientUrls' | 'peerUrls' | 'flags'> {
@@ -12,103 +21,133 @@ export interface CheckedOptions extends Omit<QuorateOptions, 'dataDir' | 'client
   readonly clientUrls?: readonly string[];
   readonly peerUrls?: readonly string[];
   readonly flags: Readonly<Record<string, string>>;
-  /** Options with a warning are most likely mistakes. */
-  readonly warnings: readonly string[];
 }
 
-type Reader = (name: string, value: unknown) => unknown;
+const { boolean, func, logger, methods, notNegative, object, omittable, optional, signal, text, texts, where } =
+  optionRules;
 
-const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
-  dataDir: readPath,
-  inMemory: ofType('boolean', 'true or false'),
-  sharesProcess: ofType('boolean', 'true or false'),
-  memoryLimit: (name, value) =>
-    typeof value === 'number' || typeof value === 'string' ? value : refuse(name, 'a number or a size', value),
-  predecessorWaitMs: (name, value) =>
-    typeof value === 'number' && value >= 0 ? value : refuse(name, 'a number of milliseconds', value),
-  autopilot: ofType('boolean', 'true or false'),
-  disk: ofType('object', 'a disk, for example a MemoryDisk'),
-  clientUrls: readUrls,
-  peerUrls: readUrls,
-  clientTls: readTls,
-  peerTls: readTls,
-  flags: readFlags,
-  logger: ofType('object', 'an object with the methods debug, info, warn and error'),
-  quiet: ofType('boolean', 'true or false'),
-  onFatal: ofType('function', 'a function'),
-  worker: ofType('boolean', 'true or false'),
-  signal: (name, value) =>
-    typeof (value as AbortSignal).throwIfAborted === 'function' ? value : refuse(name, 'an AbortSignal', value),
+const tlsFile = omittable((value, name) => {
+  const path = readPath(value, name);
+  if (path.includes('-----BEGIN')) throw new OptionProblem(`${name} must be the path of a file, not its content`);
+  return path;
+});
+
+/** No setting may be `undefined`, because most defaults check less than the program has asked for. */
+const tls = object<TlsSettings>(
+  {
+    certFile: tlsFile,
+    keyFile: tlsFile,
+    clientCertFile: tlsFile,
+    clientKeyFile: tlsFile,
+    trustedCaFile: tlsFile,
+    clientCertAuth: omittable(boolean),
+    crlFile: tlsFile,
+    allowedCommonNames: omittable(texts),
+    allowedHostnames: omittable(texts),
+    serverName: omittable(text),
+    skipClientSanVerification: omittable(boolean),
+    autoTls: omittable(boolean),
+    cipherSuites: omittable(texts),
+    minVersion: omittable(text),
+    maxVersion: omittable(text),
+  },
+  nearestHint,
+);
+
+const isSize = (value: unknown) => (typeof value === 'number' ? value >= 0 : typeof value === 'string');
+
+const rules: OptionRules<QuorateOptions & QuorateWorkerOptions> = {
+  dataDir: optional(readPath),
+  inMemory: optional(boolean),
+  disk: optional(methods('open', 'list', 'makeDirectory')),
+  sharesProcess: optional(boolean),
+  memoryLimit: optional(where('a number or a size', isSize)),
+  predecessorWaitMs: optional(notNegative),
+  autopilot: optional(boolean),
+  clientUrls: optional(readUrls),
+  // Without peers the member would form a cluster of its own.
+  peerUrls: omittable(readUrls),
+  clientTls: optional(tls),
+  peerTls: optional(tls),
+  flags: optional(readFlags),
+  logger: optional(logger),
+  quiet: optional(boolean),
+  onFatal: optional(func),
+  worker: optional(boolean),
+  signal: optional(signal),
 };
+
+const stopRules: OptionRules<StopOptions> = { graceful: optional(boolean) };
 
 const flagNames: ReadonlySet<string> = new Set(flags.map(({ name }) => name));
 
-function refuse(name: string, expected: string, value: unknown): never {
-  const found = Array.isArray(value)
-    ? 'a list'
-    : typeof value === 'string'
-      ? JSON.stringify(value)
-      : `a value of type ${typeof value}`;
-  throw new CodedError('embed/option', `${name} must be ${expected}, not ${found}`);
-}
+const optionError = (message: string): CodedError => new CodedError('embed/option', message);
 
-/**
- * Checks the options, since the program may not have type checks. Null counts as unset.
- * @throws CodedError `embed/option` with the name of the option and the expected value
- */
+/** @throws CodedError `embed/option` with the name of the option and the expected value */
 export function checkOptions(options: QuorateOptions): CheckedOptions {
-  if (typeof options !== 'object' || options === null) refuse('the argument of startQuorate', 'an object', options);
-  const warnings: string[] = [];
-  const read: Record<string, unknown> & Pick<CheckedOptions, 'flags'> = { flags: {} };
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || value === null) continue;
-    const reader = Object.hasOwn(readers, name) ? readers[name as keyof QuorateOptions] : undefined;
-    if (reader === undefined) warnings.push(unknownOption(name));
-    else read[name] = reader(name, value);
-  }
-  for (const option of ['clientTls', 'peerTls']) {
-    for (const name of Object.keys(read[option] ?? {})) {
-      if (!Object.hasOwn(noTls, name))
-        warnings.push(unknownName(`${option}.${name}`, nearestName(name, Object.keys(noTls))));
-    }
-  }
-  for (const name of ['config-file', 'version']) {
-    if (name in read.flags) warnings.push(`the flag ${name} has no effect here: only the command quorate reads it`);
-  }
-  if (read.inMemory === true && read.dataDir !== undefined) {
-    warnings.push('dataDir has no effect beside inMemory: nothing is written to the disk');
-  }
-  if (read.worker === true && read.disk !== undefined) {
-    throw new CodedError('embed/option', 'a worker cannot use the disk of another thread: use dataDir or inMemory');
-  }
-  return { ...(read as Omit<CheckedOptions, 'warnings'>), warnings };
+  const checked: CheckedOptions = { flags: {}, ...readOptions(options, rules, optionError, optionHint) };
+  const problem = problemWithPlace(options, checked) ?? problemWithUnsetTls(options, checked);
+  if (problem !== undefined) throw optionError(problem);
+  return checked;
 }
 
-function unknownName(name: string, nearest: string | undefined): string {
-  return `the option ${name} is unknown and has no effect${nearest === undefined ? '' : `; did you mean ${nearest}?`}`;
+/** `process.once('SIGTERM', member.stop)` passes the name of the signal, which stands for no options. */
+export function checkStopOptions(options: StopOptions | string = {}): StopOptions {
+  return typeof options === 'string' && options.startsWith('SIG') ? {} : readOptions(options, stopRules, optionError);
 }
 
-function unknownOption(name: string): string {
+/** The data must be where the options seem to put it. */
+function problemWithPlace(
+  given: QuorateOptions,
+  { dataDir, inMemory, disk, worker, flags }: CheckedOptions,
+): string | undefined {
+  const directory = flags['data-dir'] ?? dataDir;
+  if (directory === '') return 'the data directory must not be an empty string';
+  if (directory !== (dataDir ?? directory)) return 'dataDir and the flag data-dir differ: set only one of them';
+  if (disk !== undefined)
+    return worker ? 'a worker cannot use the disk of another thread: use dataDir or inMemory' : undefined;
+  if (inMemory) {
+    if (directory === undefined && !flags['wal-dir']) return undefined;
+    return 'inMemory writes nothing to a directory: set either inMemory or the directory';
+  }
+  const unset = (['dataDir', 'inMemory', 'disk'] as const).find((name) => name in given && given[name] === undefined);
+  if (directory !== undefined || unset === undefined) return undefined;
+  return `${unset} is undefined, so the member has no place for its data: set dataDir, or inMemory: true`;
+}
+
+/** Without URLs, only `clientTls` decides whether the member serves plain text. */
+function problemWithUnsetTls(
+  given: QuorateOptions,
+  { clientTls, clientUrls, flags }: CheckedOptions,
+): string | undefined {
+  if (!('clientTls' in given) || (clientTls ?? clientUrls ?? flags['listen-client-urls']) !== undefined)
+    return undefined;
+  return 'clientTls is undefined; to serve without TLS, leave the option out, or set clientUrls';
+}
+
+function nearestHint(name: string, known: readonly string[]): string | undefined {
+  const nearest = nearestName(name, known);
+  return nearest && `did you mean ${nearest}?`;
+}
+
+function optionHint(name: string, known: readonly string[]): string | undefined {
   const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  if (flagNames.has(flag)) return unknownName(name, `flags: { '${flag}': … }`);
-  return unknownName(name, nearestName(name, Object.keys(readers)));
+  return flagNames.has(flag) ? `did you mean flags: { '${flag}': … }?` : nearestHint(name, known);
 }
 
-function ofType(type: 'boolean' | 'function' | 'object', expected: string): Reader {
-  return (name, value) => (typeof value === type ? value : refuse(name, expected, value));
-}
-
-function readPath(name: string, value: unknown): string {
+function readPath(value: unknown, name: string): string {
   if (value instanceof URL && value.protocol === 'file:') return fileURLToPath(value);
-  return typeof value === 'string' ? value : refuse(name, 'a path', value);
+  return typeof value === 'string' ? value : refuseOption(name, 'a path', value);
 }
 
-function readUrls(name: string, value: unknown): readonly string[] {
-  const expected = "a list of URLs, such as ['http://127.0.0.1:2379']";
-  if (!Array.isArray(value)) refuse(name, expected, value);
-  return value.map((url) => {
-    if (typeof url === 'string') return url;
-    return url instanceof URL ? textOfUrl(url) : refuse(`each of ${name}`, 'a URL', url);
+/** One URL stands for a list with that URL. */
+function readUrls(value: unknown, name: string): readonly string[] {
+  const urls: unknown = typeof value === 'string' || value instanceof URL ? [value] : value;
+  if (!Array.isArray(urls)) refuseOption(name, "a list of URLs, such as ['http://127.0.0.1:2379']", value);
+  if (urls.length === 0) throw new OptionProblem(`${name} must not be an empty list`);
+  return Array.from(urls, (url) => {
+    if (typeof url === 'string' && url !== '') return url;
+    return url instanceof URL ? textOfUrl(url) : refuseOption(`each of ${name}`, 'a URL', url);
   });
 }
 
@@ -118,34 +157,14 @@ function textOfUrl({ protocol, hostname, port, pathname, href }: URL): string {
   return `${protocol}//${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
 }
 
-function readFlags(name: string, value: unknown): Readonly<Record<string, string>> {
-  if (typeof value !== 'object' || Array.isArray(value))
-    refuse(name, "an object, such as { 'snapshot-count': '5000' }", value);
-  return Object.fromEntries(
-    Object.entries(value as object).map(([flag, setting]) =>
-      ['string', 'number', 'boolean'].includes(typeof setting)
-        ? [flag, String(setting)]
-        : refuse(`the flag ${flag}`, 'a text', setting),
-    ),
-  );
+function readFlags(value: unknown, name: string): Readonly<Record<string, string>> {
+  if (!isRecord(value)) refuseOption(name, "an object, such as { 'snapshot-count': '5000' }", value);
+  return Object.fromEntries(Object.entries(value).map(([flag, setting]) => [flag, readFlag(flag, setting)]));
 }
 
-function readTls(name: string, value: unknown): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || Array.isArray(value))
-    refuse(name, 'an object, such as { certFile, keyFile }', value);
-  const read = Object.entries(value as object).filter(([, setting]) => setting !== undefined && setting !== null);
-  return Object.fromEntries(read.map(([key, setting]) => [key, readTlsSetting(`${name}.${key}`, key, setting)]));
-}
-
-function readTlsSetting(name: string, key: string, value: unknown): unknown {
-  if (!Object.hasOwn(noTls, key)) return value;
-  const standard: unknown = noTls[key as keyof typeof noTls];
-  if (key.endsWith('File')) {
-    const path = readPath(name, value);
-    if (path.includes('-----BEGIN'))
-      throw new CodedError('embed/option', `${name} must be the path of a file, not its content`);
-    return path;
-  }
-  const isRight = Array.isArray(standard) ? Array.isArray(value) : typeof value === typeof standard;
-  return isRight ? value : refuse(name, Array.isArray(standard) ? 'a list' : `a ${typeof standard}`, value);
+function readFlag(flag: string, value: unknown): string {
+  if (flag === 'config-file' || flag === 'version')
+    throw new OptionProblem(`only the command quorate reads the flag ${flag}: set each setting as an option or a flag`);
+  if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return String(value);
+  return refuseOption(`the flag ${flag}`, 'a string, a number or a boolean', value);
 }

@@ -34,11 +34,11 @@ for (const worker of [false, true]) {
 
 test('a program continues if nobody reads the problems of its member', async () => {
   const child = runProgram(`
-    const member = await startQuorate({ inMemory: true, flags: { 'quota-backend-bytes': 1e6 }, typo: 1 });
+    const member = await startQuorate({ inMemory: true, flags: { 'quota-backend-bytes': 1e6 } });
     await new Promise((resolve) => process.stdin.once('data', resolve));
     for (const message of ['one', 'two', 'three']) {
       member.member.logger.error(message);
-      await member.client({ [message]: 1 }).put('a', '');
+      await member.client().put('a', '');
     }
     await member.stop();`);
   await once(child.stderr.destroy(), 'close');
@@ -61,7 +61,8 @@ test('a logger like Pino gets the fields first, and advised commands name this m
   const [lines, dataDir] = [[] as [{ advice?: string }, string][], scratchDir('advice')];
   const warn = (...line: (typeof lines)[0]) => void lines.push(line);
   const logger = { ...silentLogger, warn, [Symbol.for('pino.serializers')]: {} } as unknown as Logger;
-  await using running = await startQuorate({ dataDir, logger, flags: { ...timing, 'quota-backend-bytes': 1e6 } });
+  const flags = { ...timing, 'quota-backend-bytes': 1e6, 'auto-compaction-retention': 0 };
+  await using running = await startQuorate({ dataDir, logger, flags });
   await assert.rejects(running.client().put('a', 'x'.repeat(1_100_000)), { name: 'NoSpaceError' });
   const adviceFor = (text: string) => lines.find(([, message]) => message.includes(text))?.[0].advice ?? '';
   await waitUntil('the alarm', 60_000, () => adviceFor('NOSPACE') !== '');

@@ -59,7 +59,8 @@ test('both sides of two clusters print that, unless they are quiet or have a log
 
 test('a member prints that its history nears the quota while it still accepts puts, and then the alarm', async (t) => {
   const { printed } = captureStderr(t);
-  await using running = await startQuorate({ inMemory: true, flags: { ...timing, 'quota-backend-bytes': 4_000_000 } });
+  const flags = { ...timing, 'quota-backend-bytes': 4_000_000, 'auto-compaction-retention': 0 };
+  await using running = await startQuorate({ inMemory: true, flags });
   const client = running.client();
   const put = async () => {
     await client.put('key', 'x'.repeat(100_000));

@@ -5,12 +5,14 @@ import { utf8ToBytes } from '@quorate/base';
 import { call, startWithClient } from '../testing/member-client.ts';
 
 const { RequestOp, PutRequest } = etcdserverpb;
+import type { QuorateOptions } from './quorate-options.ts';
+
 const { DeleteRange, Txn, Compact } = services.KV.methods;
 const full = { details: errors.MemoryFull.message };
 
 /** The index has memory for about 55 batches. */
-async function start(t: TestContext, autopilot: boolean) {
-  const { member, client } = await startWithClient(t, { memoryLimit: '128MiB', flags: { autopilot } });
+async function start(t: TestContext, flags: NonNullable<QuorateOptions['flags']>) {
+  const { member, client } = await startWithClient(t, { memoryLimit: '128MiB', flags });
   let batches = 0;
   const create = async () => {
     const batch = batches++;
@@ -32,8 +34,12 @@ async function start(t: TestContext, autopilot: boolean) {
   return { client, store, create, remove, churn, usedShare };
 }
 
-test('without the autopilot, deleted keys fill the index, and a compaction frees it', async (t) => {
-  const { client, store, create, churn, usedShare } = await start(t, false);
+test('an embedded member makes room for keys that come and go', async (t) => {
+  await (await start(t, {})).churn();
+});
+
+test('without compactions, deleted keys fill the index, and a compaction frees it', async (t) => {
+  const { client, store, create, churn, usedShare } = await start(t, { 'auto-compaction-retention': 0 });
   await assert.rejects(churn(), full);
   await call(client, Compact, { revision: store.currentRevision, physical: true });
   assert.ok(usedShare() < 0.03);
@@ -42,7 +48,7 @@ test('without the autopilot, deleted keys fill the index, and a compaction frees
 
 for (const clientCompacts of [false, true]) {
   test(`the autopilot makes room for keys that come and go${clientCompacts ? ', also if a client compacts' : ''}`, async (t) => {
-    const { client, store, churn } = await start(t, true);
+    const { client, store, churn } = await start(t, { autopilot: true });
     if (clientCompacts) await call(client, Compact, { revision: 1 });
     await churn();
     assert.ok(store.compactRevision < store.currentRevision - 10, 'the newest history stays');
@@ -50,7 +56,7 @@ for (const clientCompacts of [false, true]) {
 }
 
 test('with the autopilot, only live keys fill the index, and a delete makes room without another write', async (t) => {
-  const { client, create } = await start(t, true);
+  const { client, create } = await start(t, { autopilot: true });
   await assert.rejects(async () => {
     for (let i = 0; i < 100; i++) await create();
   }, full);

@@ -3,9 +3,9 @@ import type { TlsSettings } from '@quorate/tls';
 
 /** Configures an embedded member. */
 export interface QuorateOptions {
-  /** The member stores its data in this directory. With `inMemory` the member needs no directory. */
+  /** The member stores its data in this directory. The default is `NAME.etcd` in the working directory, but a `dataDir` that is set to `undefined` is an error unless the options name another place. */
   readonly dataDir?: string | URL;
-  /** Keeps all data in memory. The data is lost when the process ends. */
+  /** Keeps all data in memory. The data is lost when the process ends. You cannot also set `dataDir`. */
   readonly inMemory?: boolean;
   /**
    * Stores the data on this disk. A test can pass a {@link MemoryDisk}, and later restart a member with the same disk.
@@ -47,7 +47,7 @@ export interface QuorateOptions {
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /**
    * Receives the whole log. Pino's logger works too. Without a logger, the member prints each problem that needs a
-   * person to standard error, and warnings about these options go to `process.emitWarning`.
+   * person to standard error.
    */
   readonly logger?: Logger;
   /** Without a logger, the member then prints no problems. */

@@ -1,5 +1,5 @@
 import { CodedError, delay, hasCode, reasonOf, silentLogger } from '@quorate/base';
-import { emitWarning, NodeClock } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
 import { openStandardError } from '@quorate/telemetry/node';
 import { isSecure, ProblemLog, printable } from '@quorate/text-formats';
 import type { TlsSettings } from '@quorate/tls';
@@ -32,7 +32,7 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
  * await member.stop();
  * ```
  *
- * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag. Rejects with a UsageError for
+ * Rejects with a CodedError `embed/option` or `embed/flag` for an unknown or invalid option or flag. Rejects with a UsageError for
  * contradictory settings. Disk errors also reject the call.
  */
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
@@ -45,14 +45,10 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Embedd
   const { disk, inMemory = disk !== undefined, sharesProcess = false } = checked;
   const { clientTls = {}, peerTls = {} } = checked;
   const withoutPeers = !settings.values.has('listen-peer-urls');
-  const embedding = { inMemory, sharesProcess, withoutPeers, clientTls, peerTls };
+  const embedding = { inMemory, sharesProcess, withoutPeers, clientTls, peerTls, compactsAtQuota: true };
   const config = makeConfig(settings, embedding);
   refuseUnusedTls(config, checked);
   const logger = checked.logger ?? (checked.quiet ? silentLogger : problemLogOf(config));
-  for (const warning of checked.warnings) {
-    if (checked.logger === undefined) emitWarning(warning);
-    else hostLogger(logger, String).warn(warning);
-  }
   const commands = new AdvisedCommands(config);
   let isStarted = false;
   const onFatal = (error: unknown) => {

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Client, type ConnectOptions, connect, type TlsOptions } from '@quorate/client';
 import type { TlsSettings } from '@quorate/tls';
+import { checkStopOptions } from './check-options.ts';
 import type { RunningMember, StopOptions } from './start-member.ts';
 
 /** A member inside a program. The member runs in the program's thread or in a worker thread. */
@@ -20,10 +21,11 @@ export function endpointsOf({ clientUrls }: Pick<RunningMember, 'clientUrls'>): 
 export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSettings): EmbeddedMember {
   const clients = new Set<Client>();
   const endpoints = endpointsOf(running);
-  const stop = async (options?: StopOptions) => {
+  const stop = async (given?: StopOptions) => {
+    const options = checkStopOptions(given);
     const closing = [...clients].map((client) => client.close());
     // Clients revoke their leases while the member still serves them.
-    if (closing.length > 0 && options?.graceful !== false) await Promise.allSettled(closing);
+    if (closing.length > 0 && options.graceful !== false) await Promise.allSettled(closing);
     await Promise.all([running.stop(options), ...closing]);
   };
   const added: Omit<EmbeddedMember, keyof typeof running> & Pick<EmbeddedMember, 'stop'> = {
