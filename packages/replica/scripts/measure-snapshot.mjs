@@ -1,5 +1,5 @@
-// Measures how long a snapshot of a large state blocks the event loop, and how long commands wait for it.
-// The times are processor times of the main thread, so other programs do not count. The argument is the number of records.
+// Measures how long a snapshot of a large state blocks the event loop, and how long commands wait for it. The times are
+// processor times of the main thread, so other programs do not count. The argument is the number of records.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -47,7 +47,8 @@ export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown
   apply(command: Command, position: number, version: number, instance: string): Result;
   /**
    * Returns the state as one value, or as {@link Records}. Later commands may change the records of a synchronous
-   * iterator in place, because the replica copies these records first. Asynchronous records, and a generator of a machine with {@link storedPosition}, must keep the effects of later commands out themselves.
+   * iterator in place, because the replica copies these records first. Asynchronous records, and a generator of a
+   * machine with {@link storedPosition}, must keep the effects of later commands out themselves.
    */
   snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */

@@ -109,7 +109,9 @@ export interface MemberConfig extends HttpSettings {
   readonly shutdownDelayMs?: number;
   /** The policy of automatic compaction, or undefined if it is off. */
   readonly autoCompaction: CompactionPolicy | undefined;
-  /** The member has neither a retention nor the autopilot, and compacts only to stay within its quota and its memory. */
+  /**
+   * The member has neither a retention nor the autopilot, and compacts only to stay within its quota and its memory.
+   */
   readonly compactsAtQuota?: boolean;
   /**
    * The error in the retention of automatic compaction, or an empty string. A member with this error does not start.

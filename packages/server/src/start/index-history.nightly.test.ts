@@ -3,10 +3,9 @@ import { type TestContext, test } from 'node:test';
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { call, startWithClient } from '../testing/member-client.ts';
-
-const { RequestOp, PutRequest } = etcdserverpb;
 import type { QuorateOptions } from './quorate-options.ts';
 
+const { RequestOp, PutRequest } = etcdserverpb;
 const { DeleteRange, Txn, Compact } = services.KV.methods;
 const full = { details: errors.MemoryFull.message };
 

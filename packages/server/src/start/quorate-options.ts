@@ -3,7 +3,10 @@ import type { TlsSettings } from '@quorate/tls';
 
 /** Configures an embedded member. */
 export interface QuorateOptions {
-  /** The member stores its data in this directory. The default is `NAME.etcd` in the working directory, but a `dataDir` that is set to `undefined` is an error unless the options name another place. */
+  /**
+   * The member stores its data in this directory. The default is `NAME.etcd` in the working directory, but a `dataDir`
+   * that is set to `undefined` is an error unless the options name another place.
+   */
   readonly dataDir?: string | URL;
   /** Keeps all data in memory. The data is lost when the process ends. You cannot also set `dataDir`. */
   readonly inMemory?: boolean;

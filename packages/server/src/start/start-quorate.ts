@@ -32,8 +32,8 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
  * await member.stop();
  * ```
  *
- * Rejects with a CodedError `embed/option` or `embed/flag` for an unknown or invalid option or flag. Rejects with a UsageError for
- * contradictory settings. Disk errors also reject the call.
+ * Rejects with a CodedError `embed/option` or `embed/flag` for an unknown or invalid option or flag. Rejects with a
+ * UsageError for contradictory settings. Disk errors also reject the call.
  */
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {
