@@ -102,7 +102,8 @@ test('a member warns of a large key index, refuses new keys at its limit, and ac
   const lines: string[] = [];
   const record = (message: string) => void (message.includes('key index') && lines.push(message));
   const logger = { ...silentLogger, info: record, warn: record, error: record };
-  const { client } = await startWithClient(t, { memoryLimit: 128 * mebibyte, logger });
+  const flags = { 'auto-compaction-retention': 0 };
+  const { client } = await startWithClient(t, { memoryLimit: 128 * mebibyte, logger, flags });
   const put = (i: number) => call(client, Put, { key: new Uint8Array(1_400_000).fill(i + 1) });
   let stored = 0;
   const fill = async () => {
