@@ -15,7 +15,7 @@ import type {
 } from './api.ts';
 import { AppliedEvents } from './applied-events.ts';
 import { writeBackup } from './backup-file.ts';
-import { checkAddMemberOptions, checkCallOptions, checkProposeOptions } from './calls/call-options.ts';
+import { checkAddMemberOptions, checkCallOptions, checkProposeOptions } from './call-options.ts';
 import { type Call, Calls } from './calls/calls.ts';
 import { whenReadable } from './calls/when-readable.ts';
 import { startingHandler } from './cluster/description.ts';

@@ -1,7 +1,7 @@
 import { describeValue, messageOf, type OptionRules, optionRules, readOptions } from '@quorate/base';
 import { parseMemberUrl } from '@quorate/text-formats';
 import type { Codec, Machine, RecoveryOptions, ReplicaOptions, TlsOptions } from './api.ts';
-import { callRules } from './calls/call-options.ts';
+import { callRules } from './call-options.ts';
 import { jsonCodec } from './format/json-codec.ts';
 import { invalid } from './replica-error.ts';
 

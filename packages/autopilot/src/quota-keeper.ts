@@ -1,7 +1,7 @@
-import { ActionLog } from '../actions.ts';
-import { NoSpaceAlarms } from '../alarms/no-space-alarms.ts';
-import { StepRunner } from '../step-runner.ts';
-import { SpaceKeeper, type SpaceKeeperDeps, type SpaceKeeperOptions } from './space-keeper.ts';
+import { ActionLog } from './actions.ts';
+import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
+import { SpaceKeeper, type SpaceKeeperDeps, type SpaceKeeperOptions } from './space/space-keeper.ts';
+import { StepRunner } from './step-runner.ts';
 
 /**
  * Keeps history from stopping the writes of a member that has no autopilot. It compacts only near the quota or the

@@ -1,6 +1,6 @@
 import { type OptionRules, optionRules, readOptions } from '@quorate/base';
-import type { AddMemberOptions, CallOptions, ProposeOptions } from '../api.ts';
-import { invalid } from '../replica-error.ts';
+import type { AddMemberOptions, CallOptions, ProposeOptions } from './api.ts';
+import { invalid } from './replica-error.ts';
 
 const { boolean, integer, optional, positive, signal, where } = optionRules;
 const clientIdLengthMax = 256;
