@@ -5,6 +5,7 @@ export type { AutopilotOptions, PilotedMember } from './contract.ts';
 export { copyError } from './members/address-keeper.ts';
 export { missingCredentials } from './members/credentials.ts';
 export { AutopilotClient, type JoinToken } from './protocol.ts';
+export { QuotaKeeper } from './quota-keeper.ts';
 export { freeShare } from './space/decide-compaction.ts';
 export { HistorySize } from './space/history-size.ts';
 export { MemberStart, type Unusable } from './start/member-start.ts';
