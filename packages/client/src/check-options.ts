@@ -1,3 +1,4 @@
+import { isRecord } from '@quorate/base';
 import { describeValue } from './arguments.ts';
 import { InvalidRequestError } from './errors.ts';
 import type { KnownOptions } from './known-options.ts';
@@ -8,11 +9,10 @@ import type { KnownOptions } from './known-options.ts';
  */
 export function checkOptions(call: string, options: unknown, known: KnownOptions): void {
   if (options === undefined) return;
-  // In Jest, an object may have the prototype of another realm.
-  if (Object.prototype.toString.call(options) !== '[object Object]')
+  if (!isRecord(options))
     throw new InvalidRequestError(`the options of ${call} must be an object, not ${describeValue(options)}`);
   for (const name in options) {
-    const value = (options as Record<string, unknown>)[name];
+    const value = options[name];
     const type = Object.hasOwn(known, name) ? known[name] : undefined;
     if (type === undefined)
       throw new InvalidRequestError(`${call} has no option ${name}; it has ${Object.keys(known).join(', ') || 'none'}`);
@@ -21,7 +21,7 @@ export function checkOptions(call: string, options: unknown, known: KnownOptions
       throw new InvalidRequestError(
         `the option ${name} of ${call} must be ${type.expected}, not ${describeValue(value)}`,
       );
-    const other = value === false ? undefined : type.excludes?.find((one) => (options as never)[one]);
+    const other = value === false ? undefined : type.excludes?.find((one) => options[one]);
     if (other !== undefined) throw new InvalidRequestError(`${call} cannot have both ${name} and ${other}`);
   }
 }

@@ -41,7 +41,7 @@ test('a put rejects two leases, a missing key has the revision 0, and a read has
     store.client.atomically(
       async (tx) => {
         for (const other of [{ lease: 1n }, { ttlSeconds: 1 }])
-          assert.throws(() => tx.put('k', '', { keepLease: true, ...other }), /cannot both keep the lease/);
+          assert.throws(() => tx.put('k', '', { keepLease: true, ...other }), /cannot have both keepLease/);
         await tx.get('other', { timeoutMs: 7 });
         tx.put('k', 'new', { ifRevision: 0 });
       },

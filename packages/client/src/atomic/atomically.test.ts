@@ -174,8 +174,8 @@ test('`tx.put` with a wrong `ifRevision` fails the whole call', async (t) => {
   assert.deepEqual(await contents(client), { a: '1', b: '1' });
 });
 
-test('`atomically` rejects wrong arguments, and warns of options without an effect', async (t) => {
-  const { client, warnings } = await startClients(t);
+test('`atomically` rejects wrong arguments', async (t) => {
+  const { client } = await startClients(t);
   await assert.rejects(client.atomically(undefined as never), invalid);
   await client.atomically(async (tx) => {
     await assert.rejects(tx.get('a', { revision: 1 } as never), invalid);
@@ -183,10 +183,8 @@ test('`atomically` rejects wrong arguments, and warns of options without an effe
     assert.throws(() => tx.put('a', 1 as never), InvalidValueError);
     assert.throws(() => tx.delete({ prefix: 'a', to: 'b' }), invalid);
     assert.throws(() => tx.withValues({} as never), invalid);
-    tx.put('a', '1', { previous: true } as never);
-    Reflect.apply(tx.delete, tx, ['b', { previous: true }]);
+    assert.throws(() => tx.put('a', '1', { previous: true } as never), invalid);
   });
-  assert.match(warnings.join(), /^tx.put ignores the option previous.*tx.delete ignores its options/);
 });
 
 test('a commit beyond the limit of 128 operations fails as a whole', async (t) => {
