@@ -27,6 +27,7 @@ import { Leases } from './leases/leases.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { onForeignKey, Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
+import { requireWellFormedFields } from './well-formed.ts';
 import { withJson } from './with-json.ts';
 
 /** A user name with its password, or a token that the program gets elsewhere. */
@@ -245,6 +246,7 @@ function fetcherOf(credentials: Credentials, caller: Caller, closing: Cancellati
   }
   const { Authenticate } = services.Auth.methods;
   const request = { name: credentials.user, password: credentials.password };
+  requireWellFormedFields(request);
   return async () => {
     try {
       return (await caller.call(Authenticate, request, callPolicies.read)).token;

@@ -2,6 +2,7 @@ import type { Method } from '@quorate/api';
 import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';
+import { requireWellFormedFields } from '../well-formed.ts';
 import type { CallerParts, CallOptions, CallPolicy, RepeatableCallOptions } from './call-types.ts';
 import { StreamCall, type StreamHandlers } from './stream-call.ts';
 import { UnaryCall } from './unary-call.ts';
@@ -59,6 +60,7 @@ export class Caller {
     known: KnownOptions = knownOptions.call,
   ): Promise<Response> {
     this.parts.warnings.checkOptions(method.name, options, known);
+    requireWellFormedFields(request);
     return this.call(method, request, policy, options);
   }
 

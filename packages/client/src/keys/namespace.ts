@@ -2,6 +2,7 @@ import { decodeUtf8Lossy, encodeUtf8Shared, type KeyRange, prefixRangeEnd } from
 import { concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
 import { isKey, type Key, type KeySelector } from '../key-selector.ts';
+import { requireWellFormed } from '../well-formed.ts';
 import { decodeText } from './decode-text.ts';
 
 /** The name of a key in results. */
@@ -19,6 +20,7 @@ const noEnd = firstKey;
 /** @throws InvalidRequestError */
 export function bytesOf(key: Key): Uint8Array {
   if (!isKey(key)) throw new InvalidRequestError('a key must be a string or a Uint8Array');
+  requireWellFormed('the key', key);
   return typeof key === 'string' ? encodeUtf8Shared(key) : key;
 }
 

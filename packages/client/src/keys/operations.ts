@@ -134,7 +134,8 @@ export function putRequest<Value>(
 ): etcdserverpb.PutRequest {
   const request = PutRequest.create();
   request.key = namespace.keyOf(key);
-  request.value = codec === text && typeof value === 'string' ? encodeUtf8Shared(value) : codec.encode(value);
+  const isText = codec === text && typeof value === 'string' && value.isWellFormed();
+  request.value = isText ? encodeUtf8Shared(value) : codec.encode(value);
   request.lease = typeof lease === 'bigint' ? lease : leaseIdOf(lease);
   request.ignoreLease = keepLease === true;
   request.prevKv = previous === true;

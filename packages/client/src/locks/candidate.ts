@@ -6,6 +6,7 @@ import { isOutage } from '../connection/failure.ts';
 import { ClosedError } from '../errors.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
 import { retryPause } from '../retry-pause.ts';
+import { requireWellFormed } from '../well-formed.ts';
 import type { Leadership } from './election.ts';
 import { GuardedLeadership } from './guarded-leadership.ts';
 import { type OwnedKey, OwnerQueue } from './owner-queue.ts';
@@ -47,6 +48,7 @@ export class Candidate<Value = string> implements AsyncDisposable {
   ) {
     this.parts = parts;
     this.reader = reader;
+    requireWellFormed('the name', name);
     this.name = name;
     this.task = task;
     const encoded = value === undefined ? emptyBytes : copyBytes(reader.codec.encode(value));

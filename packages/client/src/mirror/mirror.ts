@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { services } from '@quorate/api';
-import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import { latin1FromBytes } from '@quorate/base';
 import type { Cancellation } from '@quorate/transport';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
@@ -48,7 +48,7 @@ const ascii = /^[\x00-\x7f]*$/;
 /** Entries are sorted by the bytes of their keys, as in etcd. One character stands for one byte. */
 function orderOf(key: Key): string {
   if (typeof key !== 'string') return latin1FromBytes(bytesOf(key));
-  return ascii.test(key) ? key : latin1FromBytes(utf8ToBytes(key));
+  return ascii.test(key) ? key : latin1FromBytes(bytesOf(key));
 }
 
 /**
