@@ -22,7 +22,7 @@ export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';
 export type { Key, KeySelector } from './key-selector.ts';
 export type { KeySpace } from './key-space.ts';
-export { bytes, type JsonCodec, json, type StandardSchema, text, type ValueCodec } from './keys/codecs.ts';
+export { bytes, type JsonCodec, json, storedJson, text, type ValueCodec } from './keys/codecs.ts';
 export { type Condition, compare, type Operator } from './keys/compare.ts';
 export type { KeyValue } from './keys/key-value.ts';
 export type { KeyName } from './keys/namespace.ts';
@@ -36,6 +36,7 @@ export type {
   RangeResult,
 } from './keys/operations.ts';
 export type { RangeOptions, RangeQuery, ReadOptions } from './keys/range-query.ts';
+export type { StandardSchema } from './keys/schema.ts';
 export {
   type CommitOptions,
   type Operation,

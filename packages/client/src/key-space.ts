@@ -62,7 +62,7 @@ export class KeySpace<Value = string, Stored = never> {
 
   constructor(parts: ClientParts, namespace: Namespace, codec: ValueCodec<Value>) {
     this.parts = parts;
-    this.reader = createReader(parts, namespace, codec);
+    this.reader = createReader(namespace, codec);
   }
 
   /** Returns a key space for the keys that begin with a prefix. Key names in the new key space omit the prefix. */
@@ -119,7 +119,7 @@ export class KeySpace<Value = string, Stored = never> {
     return (await this.parts.caller.call(Range, request, policy, options)).count;
   }
 
-  /** Writes a key. With `json(schema)`, the value is stored as it is, so pass the input of the schema. */
+  /** Writes a key. @throws InvalidValueError if a read with `json(schema)` might convert the value a second time */
   async put(key: Key, input: Value | Stored, options: PutOptions = noOptions): Promise<PutResult<Value>> {
     const value = input as Value;
     if (options !== noOptions) this.parts.warnings.checkPut('put', options, knownOptions.put);
@@ -137,11 +137,10 @@ export class KeySpace<Value = string, Stored = never> {
   /**
    * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
    * another client writes the key in between, `change` runs again. The updates of this client take turns. The key keeps
-   * its lease unless the options say otherwise. With `json(schema)`, only the fields that `change` has changed are
-   * written. If `change` copies an inner object with fields that the schema does not know, it runs again to show which
-   * copy owns them.
+   * its lease unless the options say otherwise. With `json(schema)`, a read then returns what `change` has returned,
+   * and unchanged and unknown fields keep their stored form.
    * @throws ConflictError if conflicts continue until the timeout
-   * @throws InvalidValueError if a read might not return a changed field, or unknown fields might be lost; use
+   * @throws InvalidValueError if a read would return another value, or unknown fields might be lost; use
    * `updateStored`
    */
   async update(

@@ -84,7 +84,7 @@ test('update stores neither the output of a transform nor a value without its un
   const schema: StandardSchema<Settings> = { '~standard': { version: 1, vendor: 'test', validate } };
   const typed = client.withValues(json(schema));
   const create = () => ({ timeout: 2, retries: 1, owner: 'ann' });
-  await typed.update('settings', create);
+  await typed.updateStored('settings', create);
   await assert.rejects(typed.updateStored('settings', () => null as never));
   const result = await typed.update('settings', (old) => ({ ...(old as Settings), retries: 2 }), { previous: true });
   assert.deepEqual([result.value, result.previous?.value.timeout], [{ timeout: 2000, retries: 2 }, 2000]);

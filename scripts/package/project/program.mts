@@ -10,6 +10,7 @@ import {
   type Lock,
   op,
   type StandardSchema,
+  storedJson,
 } from '@quorate/client';
 import type { RawNode } from '@quorate/raft';
 import { startTestCluster } from '@quorate/testing';
@@ -51,6 +52,7 @@ declare const price: StandardSchema<
 >;
 const prices = client.namespace('prices/', json(price));
 await prices.put('tea', { cents: 150 });
+await prices.withValues(storedJson(price)).put('tea', { cents: 150, tax: 'low' });
 await prices.updateStored('tea', (stored = { cents: 0 }) => ({ cents: stored.cents + 1 }));
 await prices.updateStored('tea', (stored = { cents: 0 }) => ({ ...stored, tax: 'low' }));
 await prices

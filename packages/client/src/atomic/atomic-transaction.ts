@@ -35,7 +35,7 @@ export class AtomicTransaction<Value = string, Stored = never> {
   namespace<Other>(prefix: Key, codec: ValueCodec<Other>): AtomicTransaction<Other>;
   namespace(prefix: Key, codec: ValueCodec<unknown> = this.reader.codec): AtomicTransaction<unknown> {
     const { parts, attempt, reader } = this;
-    return new AtomicTransaction(parts, attempt, createReader(parts, reader.namespace.child(prefix), codec));
+    return new AtomicTransaction(parts, attempt, createReader(reader.namespace.child(prefix), codec));
   }
 
   /** Returns the same transaction with another type of values. */
@@ -43,7 +43,7 @@ export class AtomicTransaction<Value = string, Stored = never> {
   /** With one type argument, `put` takes only values of that type. */
   withValues<Other>(codec: ValueCodec<Other>): AtomicTransaction<Other>;
   withValues<Other>(codec: ValueCodec<Other>): AtomicTransaction<Other> {
-    return new AtomicTransaction(this.parts, this.attempt, createReader(this.parts, this.reader.namespace, codec));
+    return new AtomicTransaction(this.parts, this.attempt, createReader(this.reader.namespace, codec));
   }
 
   /**

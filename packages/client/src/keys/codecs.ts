@@ -1,10 +1,11 @@
 import { decodeUtf8 } from '@quorate/api';
-import { copyBytes, describeLoss, findJsonLoss, utf8ToBytes } from '@quorate/base';
-import { isThenable } from '../arguments.ts';
-import { InvalidRequestError, InvalidValueError } from '../errors.ts';
-import type { Warnings } from '../warnings.ts';
-import { SchemaUpdate, type UpdateCalls } from './schema-update.ts';
-import { hasRoundedInteger, keepNumbers } from './stored-numbers.ts';
+import { copyBytes, utf8ToBytes } from '@quorate/base';
+import { InvalidValueError } from '../errors.ts';
+import { parseJson, stringifyJson } from './json-text.ts';
+import { checkWrite } from './repeated-conversion.ts';
+import { readWith, requireSchema, type StandardSchema } from './schema.ts';
+import { beginSchemaUpdate } from './schema-update.ts';
+import { keepNumbers } from './stored-numbers.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
 export interface ValueCodec<Value> {
@@ -13,14 +14,12 @@ export interface ValueCodec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
-const loneSurrogate = /\p{Surrogate}/u;
-
 /** Values are text in UTF-8. This is the default. */
 export const text: ValueCodec<string> = {
   encode(value) {
     if (typeof value !== 'string')
       throw new InvalidValueError('the value is not a string; write other values with the codec `json()` or `bytes`');
-    if (loneSurrogate.test(value))
+    if (!value.isWellFormed())
       throw new InvalidValueError(
         'the text has half of a surrogate pair, which UTF-8 cannot store; use toWellFormed()',
       );
@@ -44,25 +43,6 @@ export const bytes: ValueCodec<Uint8Array> = {
   decode: (value) => copyBytes(value),
 };
 
-/** A problem that a schema reports. */
-interface SchemaIssue {
-  readonly message: string;
-  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
-}
-
-type SchemaResult<Output> =
-  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
-
-/** The interface of Standard Schema (standardschema.dev), which Zod, Valibot, ArkType and others implement. */
-export interface StandardSchema<Output, Input = unknown> {
-  readonly '~standard': {
-    readonly version: 1;
-    readonly vendor: string;
-    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
-    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
-  };
-}
-
 /** The codec of a schema whose output is `Value`, and whose input is `Stored`. */
 export interface JsonCodec<Value, Stored> extends ValueCodec<Value> {
   /** This property exists only for the compiler. */
@@ -71,7 +51,7 @@ export interface JsonCodec<Value, Stored> extends ValueCodec<Value> {
 
 /**
  * Values are JSON. With a schema, the codec checks every value after a read and before a write. So every value that the
- * codec writes can also be read.
+ * codec writes can also be read. A write throws if a read might convert the value a second time.
  *
  * ```ts
  * const users = client.namespace('users/', json(z.object({ name: z.string() })));
@@ -80,43 +60,82 @@ export interface JsonCodec<Value, Stored> extends ValueCodec<Value> {
 export function json<Value = unknown, Input = unknown>(
   schema?: StandardSchema<Value, Input>,
 ): JsonCodec<Value, unknown extends Input ? never : Input> {
-  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-    throw new InvalidRequestError('the schema of json must implement Standard Schema');
-  const parse = (source: string): Value => {
-    const value: unknown = JSON.parse(source);
-    return schema === undefined ? (value as Value) : validate(schema, value);
-  };
-  const read = (source: string): Value => {
-    try {
-      return parse(source);
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-      throw new InvalidValueError(`the value is not JSON: ${error.message}`, { cause: error });
-    }
-  };
-  const check = (source: string): string => {
-    if (schema !== undefined) parse(source);
-    return source;
-  };
+  if (schema === undefined) return storedFormCodec(undefined) as ValueCodec<Value>;
+  requireSchema('json', schema);
   const codec: ValueCodec<Value> = {
-    encode: (value) => utf8ToBytes(check(stringify(value))),
-    decode: (source) => read(text.decode(source)),
+    encode(value) {
+      const source = stringifyJson(value, true);
+      checkWrite(schema, value, source);
+      return utf8ToBytes(source);
+    },
+    decode: (stored) => readWith(schema, text.decode(stored)),
   };
-  const update = (source: string | undefined, isStoredForm: boolean): Update<unknown> => {
-    const write = (changed: string) => utf8ToBytes(source === undefined ? changed : keepNumbers(source, changed));
-    // For a missing key, the function has no output to change. Its result is stored as `put` stores it.
-    if (schema !== undefined && source !== undefined && !isStoredForm) {
-      const update = new SchemaUpdate({ parse, stringify }, source);
-      const run = (calls: UpdateCalls<unknown>) =>
-        update.run(calls).then((result) => ({ value: result.value, encoded: write(result.source) }));
-      return { given: update.given, encode: (value) => write(update.apply(value)), run };
-    }
-    return {
-      given: source === undefined ? undefined : json().decode(utf8ToBytes(source)),
-      encode: (value) => write(check(stringify(value))),
+  return withUpdate(codec, (source, isStoredForm) =>
+    isStoredForm ? beginStoredUpdate(schema, source) : beginSchemaUpdate(schema, source),
+  );
+}
+
+/**
+ * Values are JSON in the form in which it is stored: the input of the schema, with its unknown fields. The schema only
+ * checks each value. Use this codec to write values that `json(schema)` converts when it reads them.
+ *
+ * ```ts
+ * await prices.withValues(storedJson(price)).put('tea', { cents: 1500 });
+ * ```
+ */
+export function storedJson<Input = unknown>(schema: StandardSchema<unknown, Input>): ValueCodec<Input> {
+  requireSchema('storedJson', schema);
+  return storedFormCodec(schema) as ValueCodec<Input>;
+}
+
+type OptionalSchema = StandardSchema<unknown> | undefined;
+
+function storedFormCodec(schema: OptionalSchema): ValueCodec<unknown> {
+  const codec: ValueCodec<unknown> = {
+    encode: (value) => utf8ToBytes(writeStoredForm(schema, value)),
+    decode: (stored) => parseJson(checked(schema, text.decode(stored))),
+  };
+  return withUpdate(codec, (source, isStoredForm) =>
+    beginStoredUpdate(schema, source === undefined || isStoredForm ? source : checked(schema, source)),
+  );
+}
+
+function checked(schema: OptionalSchema, source: string): string {
+  if (schema !== undefined) readWith(schema, source);
+  return source;
+}
+
+const writeStoredForm = (schema: OptionalSchema, value: unknown): string =>
+  checked(schema, stringifyJson(value, schema !== undefined));
+
+/** The function also gets a value that does not fit the schema, so that it can repair the value. */
+const beginStoredUpdate = (schema: OptionalSchema, source: string | undefined): JsonUpdate => ({
+  given: source === undefined ? undefined : parseJson(source),
+  write: (value) => writeStoredForm(schema, value),
+});
+
+interface JsonUpdate extends Omit<Update<unknown>, 'encode'> {
+  /** Returns the JSON to store. */
+  write(value: unknown): string;
+}
+
+function withUpdate<Value>(
+  codec: ValueCodec<Value>,
+  begin: (source: string | undefined, isStoredForm: boolean) => JsonUpdate,
+): ValueCodec<Value> {
+  const update: JsonInternals['update'] = (source, isStoredForm) => {
+    const { write, ...begun } = begin(source, isStoredForm);
+    const encode = (value: unknown) => {
+      try {
+        return utf8ToBytes(source === undefined ? write(value) : keepNumbers(source, write(value)));
+      } catch (cause) {
+        if (!(cause instanceof RangeError && cause.message.includes('stack'))) throw cause;
+        throw new InvalidValueError('the value contains itself', { cause });
+      }
     };
+    return { ...begun, encode };
   };
-  Object.assign(codec.decode, { [internals]: { ...codec, read, update } });
+  Object.assign(codec.decode, { [internals]: { ...codec, update } });
   return codec;
 }
 
@@ -129,13 +148,19 @@ interface Updated<Value> {
 interface Update<Value> {
   /** The program's function gets this value. */
   readonly given: Value | undefined;
+  /** If a default is the current time, a check of the result in the same millisecond does not show this. */
+  mayHaveCurrentTime?(value: Value): boolean;
   encode(value: Value): Uint8Array;
-  /** Replaces both of these for a codec that may need several calls of the function. */
-  run?(calls: UpdateCalls<Value>): Promise<Updated<Value>>;
+}
+
+interface UpdateCalls<Value> {
+  /** The program's function. */
+  readonly change: (value: Value | undefined) => Promise<Value>;
+  /** Resolves when `Date.now()` has changed. */
+  readonly whenClockHasTicked: () => Promise<void>;
 }
 
 interface JsonInternals extends ValueCodec<unknown> {
-  readonly read: (source: string) => unknown;
   readonly update: (source: string | undefined, isStoredForm: boolean) => Update<unknown>;
 }
 
@@ -155,16 +180,20 @@ export function beginUpdate<Value>(
   isStoredForm = false,
 ): Update<Value> {
   const own = internalsOf(codec);
-  // The stored form of an invalid value can be repaired.
-  const given = stored && !(own && isStoredForm) ? codec.decode(stored) : undefined;
+  // A program's own `decode` may reject the value. The stored form of an invalid value can be repaired.
+  const isDecoded = own === undefined || (own.decode !== codec.decode && !isStoredForm);
+  const given = stored && isDecoded ? codec.decode(stored) : undefined;
   const update = own?.update(stored && text.decode(stored), isStoredForm) as Update<Value> | undefined;
   return update ?? { given, encode: (value) => codec.encode(value) };
 }
 
 /** Calls the program's function, and returns its result with the bytes to store. */
 export async function runUpdate<Value>(update: Update<Value>, calls: UpdateCalls<Value>): Promise<Updated<Value>> {
-  if (update.run !== undefined) return await update.run(calls);
   const value = await calls.change(update.given);
+  const encoded = copyBytes(update.encode(value));
+  if (!update.mayHaveCurrentTime?.(value)) return { value, encoded };
+  // The second check reads such a default with another value.
+  await calls.whenClockHasTicked();
   return { value, encoded: copyBytes(update.encode(value)) };
 }
 
@@ -172,43 +201,4 @@ export async function runUpdate<Value>(update: Update<Value>, calls: UpdateCalls
 export function codecForValue<Value>(codec: ValueCodec<Value>, value: Value): ValueCodec<Value> {
   const encoded = copyBytes(codec.encode(value));
   return { encode: () => encoded, decode: (stored) => codec.decode(stored) };
-}
-
-/** Returns a codec that warns if it rounds an integer. An error would stop programs that do not use that field. */
-export function codecWithWarnings<Value>(codec: ValueCodec<Value>, warnings: Warnings): ValueCodec<Value> {
-  const own = internalsOf(codec);
-  if (own === undefined || own.decode !== codec.decode) return codec;
-  const decode = (stored: Uint8Array) => {
-    const source = text.decode(stored);
-    const value = own.read(source) as Value;
-    if (hasRoundedInteger(source))
-      warnings.once('json() has rounded an integer above 2^53; update keeps its stored digits, but put does not');
-    return value;
-  };
-  return { encode: codec.encode, decode: Object.assign(decode, { [internals]: own }) };
-}
-
-function stringify(value: unknown): string {
-  if (isThenable(value)) throw new InvalidValueError('the value is a promise; await it');
-  try {
-    const source: string | undefined = JSON.stringify(value);
-    if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
-    const loss = findJsonLoss(value, true);
-    if (loss !== undefined) throw new InvalidValueError(`${describeLoss(loss)}, which JSON cannot store`);
-    return source;
-  } catch (cause) {
-    if (!(cause instanceof TypeError)) throw cause;
-    throw new InvalidValueError(`the value has no form in JSON: ${cause.message}`, { cause });
-  }
-}
-
-function validate<Value>(schema: StandardSchema<Value>, value: unknown): Value {
-  const result = schema['~standard'].validate(value);
-  if (isThenable(result)) throw new TypeError('the schema is asynchronous; only synchronous ones can be used');
-  if (result.issues === undefined) return result.value;
-  const problems = result.issues.map(({ message, path = [] }) => {
-    const names = path.map((part) => String(typeof part === 'object' ? part.key : part));
-    return names.length === 0 ? message : `${names.join('.')}: ${message}`;
-  });
-  throw new InvalidValueError(`the value does not fit the schema: ${problems.join('; ')}`, { cause: result.issues });
 }

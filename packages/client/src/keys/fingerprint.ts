@@ -1,43 +1,50 @@
+// Compares the values that a schema returns, which may also contain dates, sets and instances of classes.
 import { hasToJson, isTaggedData, typeOf } from '@quorate/base';
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Record<string, unknown>;
 /** The names and indexes that lead to a part of a value. */
 export type Path = readonly string[];
 
-/** Returns whether a value is an object whose content is its fields, unlike an array, a date or a promise. */
+/** Tells whether a value is an object whose content is its fields, unlike an array, a date or a promise. */
 export function hasFields(value: unknown): value is Fields {
-  if (typeof value !== 'object' || value === null) return false;
-  const isData = typeOf(value) === 'Object' || isTaggedData(value);
-  return isData && !(Symbol.iterator in value || hasToJson(value));
+  if (typeof value !== 'object' || value === null || Symbol.iterator in value || hasToJson(value)) return false;
+  if (Object.keys(value).length > 0) return typeOf(value) === 'Object' || isTaggedData(value);
+  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
 }
 
 export const isContainer = (value: unknown): value is Fields => hasFields(value) || Array.isArray(value);
 
-/** Returns a text that is equal for the same field of all items of a list. */
-export const columnOf = (path: Path): string => JSON.stringify(path.map((name) => (/^\d+$/.test(name) ? 0 : name)));
+/** As in JSON, an inherited property or a method is no field. */
+export const fieldOf = (value: unknown, name: string): unknown =>
+  isContainer(value) && Object.hasOwn(value, name) && typeof value[name] !== 'function' ? value[name] : undefined;
+export const namesOf = (value: unknown): string[] =>
+  isContainer(value) ? Object.keys(value).filter((name) => fieldOf(value, name) !== undefined) : [];
+export const partAt = (value: unknown, path: Path): unknown => path.reduce(fieldOf, value);
+export const setAt = (value: unknown, path: Path, part: unknown): boolean =>
+  Reflect.set(partAt(value, path.slice(0, -1)) as Fields, path.at(-1) as string, part);
+export const startsWith = (path: Path, start: Path): boolean => start.every((name, i) => name === path[i]);
 
-/** Reads a field, but not an inherited property such as `constructor`. */
-export const fieldOf = (fields: Fields, name: string): unknown =>
-  Object.hasOwn(fields, name) ? fields[name] : undefined;
-
-export const partAt = (value: unknown, path: Path): unknown =>
-  path.reduce((part, name) => fieldOf(Object(part), name), value);
-
-/**
- * Returns a text that is equal for values with equal content, whatever the order of their fields. Unlike JSON, the text
- * also covers the sets, maps and bigints that a schema may return.
- */
+/** Returns a text that is equal for values with equal content, whatever the order of their fields. */
 export function fingerprint(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
-  if (typeof value !== 'object' || value === null || value instanceof RegExp) return `${typeof value} ${String(value)}`;
-  if (hasToJson(value)) return fingerprint(value.toJSON());
-  if (Symbol.iterator in value) return `[${Array.from(value as Iterable<unknown>, fingerprint).join()}]`;
-  if (!hasFields(value)) return typeOf(value);
-  const names = Object.keys(value).filter((name) => value[name] !== undefined);
-  return `{${names
-    .sort()
-    .map((name) => `${JSON.stringify(name)}:${fingerprint(value[name])}`)
-    .join()}}`;
+  if (typeof value !== 'object' || value === null) return `${typeof value} ${String(value)}`;
+  if (Symbol.iterator in value) return `${typeOf(value)}[${Array.from(value as Iterable<unknown>, fingerprint)}]`;
+  const printField = (name: string) => JSON.stringify(name) + fingerprint((value as Fields)[name]);
+  if (hasFields(value)) return `{${namesOf(value).sort().map(printField)}}`;
+  // A `toJSON` may hide a field, such as a secret. Fields with objects are often caches.
+  const shown = Object.entries(value).flatMap(([name, field]) =>
+    field === null || Object(field) === field ? [] : [name],
+  );
+  return `${typeOf(value)}(${fingerprint(hasToJson(value) ? value.toJSON() : String(value))}${shown.map(printField)})`;
 }
 
-export const isSame = (a: unknown, b: unknown): boolean => a === b || fingerprint(a) === fingerprint(b);
+export const isSame = (a: unknown, b: unknown): boolean =>
+  a === b || (typeof a === typeof b && fingerprint(a) === fingerprint(b));
+
+/** Returns the innermost places where two values differ. */
+export function differences(a: unknown, b: unknown, path: Path = []): Path[] {
+  const isAlike = Array.isArray(a) ? Array.isArray(b) && a.length === b.length : hasFields(a) && hasFields(b);
+  if (!isAlike) return isSame(a, b) ? [] : [path];
+  const names = [...new Set([...namesOf(a), ...namesOf(b)])];
+  return names.flatMap((name) => differences(fieldOf(a, name), fieldOf(b, name), [...path, name]));
+}

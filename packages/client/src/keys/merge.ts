@@ -1,193 +1,75 @@
-import { columnOf, type Fields, fieldOf, fingerprint, isContainer, isSame, type Path } from './fingerprint.ts';
-import type { Call } from './marks.ts';
-import { hasPart, idOf, isTracedObject, namesOf, type Origin } from './origins.ts';
-import type { Owners } from './owners.ts';
-import { another, type ReadBack, refusal, type Written } from './read-back.ts';
-import { indexesIn } from './stored-form.ts';
+// Applies the result of an update's function to the stored form.
+import { InvalidValueError } from '../errors.ts';
+import { type Fields, fieldOf, fingerprint, hasFields, isSame, namesOf, type Path } from './fingerprint.ts';
+import { type Origin, withParts } from './origins.ts';
 
-/** Applies the changes of a call to the stored forms of their owners. */
-export class Merge {
-  /** An object has moved to another kind of place, and could be stored there as the function has returned it. */
-  hasMoves = false;
-  /** The columns in which new objects leave out a field. */
-  readonly omitted = new Set<string>();
-  private readonly call: Call;
-  private readonly owners: Owners;
-  private readonly readBack: ReadBack;
-  private readonly movesForms: boolean;
+export const advice = '; use a loose schema that converts no values, or updateStored';
+export const refusal = (path: Path, problem: string): InvalidValueError =>
+  new InvalidValueError(`update stores nothing, because ${path.join('.') || 'the value'} ${problem}${advice}`);
 
-  /** @param movesForms an object that moves to another kind of place takes its stored form along */
-  constructor(call: Call, owners: Owners, readBack: ReadBack, movesForms: boolean) {
-    this.call = call;
-    this.owners = owners;
-    this.readBack = readBack;
-    this.movesForms = movesForms;
+/** Returns the value to store. It lacks the unchanged fields that the schema had supplied, which `omitted` lists. */
+export function merge(root: Origin, result: unknown): { form: unknown; omitted: Path[] } {
+  const all = withParts(root);
+  const byIdentity = new Map(all.filter(({ value }) => Object(value) === value).map((one) => [one.value, one]));
+  const [used, omitted, changes] = [new Set<Origin>(), [] as Path[], new Set<string>()];
+  let hasNewObject = false;
+
+  /** @param inPlace the part that had this field name, or an equal item */
+  function formOf(value: unknown, inPlace: Origin | undefined, path: Path): unknown {
+    const origin = inPlace?.value === value ? inPlace : (byIdentity.get(value) ?? inPlace);
+    const isAlike = Array.isArray(origin?.value) ? Array.isArray(value) : hasFields(value);
+    const old = isAlike && origin?.parts !== undefined ? origin : undefined;
+    const isKept = origin?.print === fingerprint(value) && (old === undefined || typeof old.stored !== 'object');
+    // An object that is in two places may stand for an object that is gone.
+    hasNewObject ||= !isKept && hasFields(value) && (old === undefined || used.has(old));
+    if (isKept || old !== undefined) used.add(origin as Origin);
+    else if (origin?.hidesData && Object(value) === value)
+      throw refusal(path, 'has hidden data that the change would lose');
+    if (isKept) return origin.stored;
+    if (!Array.isArray(value)) return hasFields(value) ? formOfObject(value, old, path) : value;
+    const olds = matchItems(value, [...(old?.parts?.values() ?? [])], path);
+    const forms = Array.from(value, (item, i) => formOf(item, olds[i], [...path, String(i)]));
+    return forms.map((form, i) => (form === undefined ? value[i] : form));
   }
 
-  run(): Written {
-    return this.merge(this.call.result, [], this.call.origins.root);
-  }
-
-  /** @param place the part that the owner of the enclosing object had here */
-  private merge(wanted: unknown, path: Path, place?: Origin): Written {
-    const { origins } = this.call;
-    if (place !== undefined && !place.isTraced) {
-      if (origins.isUnchanged(place, wanted)) return this.keep(wanted, path, place);
-      // Equal objects have changed their places, or `toJSON` hides a change.
-      const isInvisible = place.print === fingerprint(wanted) && (isContainer(wanted) || place.innerPrint !== '');
-      if (isInvisible || (place.hidesData && isContainer(place.stored))) throw refusal(path);
+  function formOfObject(value: Fields, old: Origin | undefined, path: Path): Fields {
+    const [names, parts] = [namesOf(value), old?.parts ?? new Map<string, Origin>()];
+    const form: Fields = Object.create(null);
+    const keepsOrder = [...parts.keys()].every((name, i) => name === names[i]);
+    for (const name of new Set([...(keepsOrder ? [] : names), ...namesOf(old?.stored), ...names])) {
+      const [field, part] = [fieldOf(value, name), parts.get(name)];
+      if (field === undefined) form[name] = part === undefined ? fieldOf(old?.stored, name) : undefined;
+      else form[name] = formOf(field, part, [...path, name]);
+      if (field !== undefined && form[name] === undefined) omitted.push([...path, name]);
+      if (part?.print !== fingerprint(field)) changes.add(name + fingerprint(field));
     }
-    if (!isContainer(wanted)) return { kind: 'changed', wanted, form: wanted, place };
-    const owner =
-      this.owners.of(wanted, path) ?? (Array.isArray(wanted) && Array.isArray(place?.value) ? place : undefined);
-    if (owner?.isTraced === false && owner !== place && owner.stored !== undefined) {
-      if (origins.isUnchanged(owner, wanted)) return this.keep(wanted, path, owner);
-      if (owner.hidesData && isContainer(owner.stored)) throw refusal(owner.path);
-    }
-    let traced = owner?.isTraced ? owner : undefined;
-    if (traced !== undefined && this.isMoved(traced, path)) {
-      const isUnchanged = traced.print === fingerprint(wanted);
-      const mayBeNew = isUnchanged ? this.mayDropForm(traced) : !hasPart(traced, ({ hidesData }) => hidesData);
-      this.hasMoves ||= mayBeNew;
-      if (mayBeNew && !this.movesForms) {
-        if (isUnchanged) return { kind: 'changed', wanted, form: wanted, place };
-        traced = undefined;
-      }
-    }
-    const written = Array.isArray(wanted)
-      ? this.mergeItems(wanted, path, traced)
-      : this.mergeFields(wanted, path, traced);
-    return { ...written, place };
+    return form;
   }
 
-  private isMoved(origin: Origin, path: Path): boolean {
-    return columnOf(origin.path) !== columnOf(path);
-  }
-
-  /** No unknown field is lost if the object also stays in its old place. */
-  private mayDropForm(origin: Origin): boolean {
-    const hasUnknown = ({ stored, parts, isTraced }: Origin): boolean =>
-      isTraced &&
-      Object.keys(stored as object).some((name) => !parts.has(name) || hasUnknown(parts.get(name) as Origin));
-    const stays = origin.path.reduce((part, name) => fieldOf(Object(part), name), this.call.result) === origin.value;
-    return stays || !hasUnknown(origin);
-  }
-
-  private keep(wanted: unknown, path: Path, place: Origin): Written {
-    // A default such as a random id would be another at the next read.
-    if (place.isUnstable && this.readBack.isInput(place.path, wanted)) return { kind: 'changed', wanted, form: wanted };
-    return { kind: this.isMoved(place, path) && !place.isUnstable ? 'same' : 'kept', wanted, form: place.stored };
-  }
-
-  private mergeFields(wanted: Fields, path: Path, owner?: Origin): Written {
-    const stored = (owner?.stored ?? {}) as Fields;
-    const parts = new Map<string, Written>();
-    const former = owner === undefined ? this.call.origins.objects.get(idOf(path)) : undefined;
-    const isEditedSibling = owner?.path.length === path.length && owner.print !== fingerprint(wanted);
-    const names = [
-      ...(owner?.hidesData ? Object.keys(stored) : []),
-      ...namesOf(wanted),
-      ...(owner?.parts.keys() ?? []),
-    ];
-    for (const name of new Set(names)) {
-      const [place, value, old] = [owner?.parts.get(name), fieldOf(wanted, name), fieldOf(stored, name)];
-      const repeated = this.owners.repeated.get(wanted)?.get(name);
-      const column = repeated && columnOf([...path, name]);
-      if (column && !this.readBack.needed.has(column)) {
-        this.omitted.add(column);
-        parts.set(name, { kind: 'omitted', wanted: value, form: repeated.former.parts.get(name)?.stored, repeated });
-      } else if (value === undefined && place === undefined)
-        parts.set(name, { kind: 'hidden', wanted: value, form: old });
-      // The schema knows this field, and has hidden its stored content.
-      else if (owner && !place && isContainer(old) && this.readBack.isInput([...owner.path, name], value))
-        throw refusal([...path, name]);
-      else {
-        const written = this.merge(value, [...path, name], place);
-        // The schema may compute a field from those that have changed, also under a new key of a record.
-        const mayFollow = written.kind === 'same' && old === undefined && isEditedSibling;
-        // The former object in this place shows which fields the schema may compute, and so ignore.
-        const supplied = former?.parts.get(name);
-        const isSupplied = supplied !== undefined && supplied.stored === undefined && written.kind === 'changed';
-        parts.set(
-          name,
-          mayFollow ? { ...written, kind: 'kept' } : isSupplied ? { ...written, place: supplied } : written,
-        );
-      }
-    }
-    const form = Object.fromEntries([...parts].map(([name, part]) => [name, part.form]));
-    return { kind: 'object', wanted, form, parts };
-  }
-
-  private mergeItems(wanted: readonly unknown[], path: Path, list?: Origin): Written {
-    const places = [...(list?.parts.values() ?? [])];
-    if (list !== undefined) this.checkOrder(list, places, wanted);
-    const isUnchanged = list !== undefined && !this.isMoved(list, path) && list.print === fingerprint(wanted);
-    const leaves = Map.groupBy(places.filter(({ isTraced }) => !isTraced).reverse(), ({ print }) => print);
-    const counts = new Map([...leaves].map(([print, all]) => [print, all.length]));
-    const sources: (Origin | undefined)[] = [];
-    let isEdited = false;
-    const merged = Array.from(wanted, (item, index): Written => {
-      const itemPath = [...path, `${index}`];
-      const leaf = isUnchanged ? list.parts.get(`${index}`) : leaves.get(fingerprint(item))?.pop();
-      const source = leaf ?? (isContainer(item) ? this.owners.of(item, itemPath) : undefined);
-      sources.push(source);
-      isEdited ||= source !== undefined && source.print !== fingerprint(item);
-      if (leaf === undefined || leaf.isTraced) return this.merge(item, itemPath, leaf);
-      const written = this.merge(item, itemPath, leaf);
-      return written.kind === 'kept' && !isUnchanged ? { ...written, kind: 'same' } : written;
-    });
-    for (const [print, removed] of isUnchanged ? [] : leaves) {
-      const twins =
-        removed.length > 0 && removed.length < (counts.get(print) ?? 0)
-          ? places.filter((one) => one.print === print)
-          : [];
-      if (twins.some((one) => one.hidesData) && twins.some(({ stored }) => !isSame(stored, twins[0]?.stored)))
-        throw refusal(path);
-    }
-    // A list within a list has no mark, so its converted values cannot follow it into a copy.
-    const isLost = (one: Origin) => one.hidesData && Array.isArray(one.value) && !wanted.includes(one.value);
-    if (
-      !isUnchanged &&
-      places.some(isLost) &&
-      wanted.some((item) => Array.isArray(item) && !this.call.origins.of(item))
-    )
-      throw refusal(path);
-    const items =
-      list === undefined || isEdited || this.isMoved(list, path) ? merged : inStoredOrder(list, sources, merged);
-    return {
-      kind: 'list',
-      wanted,
-      form: items.map(({ form }) => form),
-      parts: new Map(items.map((item, i) => [`${i}`, item])),
-    };
-  }
-
-  /** If all objects of a list look equal, only a changed one shows whether the schema reorders them. */
-  private checkOrder(list: Origin, places: readonly Origin[], wanted: readonly unknown[]): void {
-    const [first] = places;
-    if (first === undefined || !isTracedObject(first) || wanted.length === 0 || wanted.length >= places.length) return;
-    if (places.some(({ print }) => print !== first.print) || places.every(({ stored }) => isSame(stored, first.stored)))
-      return;
-    if (![...first.parts.values()].some(({ path, value }) => this.readBack.isInput(path, another(value))))
-      throw refusal(list.path);
-  }
+  const form = formOf(result, root, []);
+  // An object that has taken a value from the gone object may be its copy, under another name.
+  const isCopied = ({ parts = new Map() }: Origin) => [...parts].some(([name, { print }]) => changes.has(name + print));
+  const lost = all.find((one) => one.hidesData && !used.has(one) && (hasNewObject || isCopied(one)));
+  if (lost !== undefined) throw refusal(lost.path, 'has hidden data and is gone, and a new object may be its copy');
+  return { form: form === undefined ? result : form, omitted };
 }
 
-/**
- * A schema may sort a list. The stored order stays if the function has only removed or appended items. An edited item
- * may tie with another one, and then only the order of the result reads as the function has returned it.
- * @param sources the old part for each item; undefined for a new item
- */
-function inStoredOrder(list: Origin, sources: readonly (Origin | undefined)[], items: Written[]): Written[] {
-  const places = [...list.parts.values()];
-  const stored = list.stored as readonly unknown[];
-  const storedIndexes = indexesIn(
-    stored,
-    places.map((place) => place.stored),
-  );
-  const readIndexes = new Map(places.map((place, index) => [place, index]));
-  const indexes = sources.map((source, i) => (source && readIndexes.get(source)) ?? stored.length + i);
-  if (indexes.some((index, i) => index <= (indexes[i - 1] ?? -1))) return items;
-  const ranked = items.map((item, i) => ({ item, rank: storedIndexes[indexes[i] as number] ?? stored.length + i }));
-  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
+/** Finds the old item for each item: the same object, or else an equal item. */
+function matchItems(items: readonly unknown[], olds: readonly Origin[], path: Path): (Origin | undefined)[] {
+  const objects = new Set(items.filter((item) => Object(item) === item));
+  const kept = new Map(olds.filter(({ value }) => objects.has(value)).map((one) => [one.value, one]));
+  const free = Map.groupBy(olds.filter(({ value }) => !kept.has(value)).reverse(), ({ print }) => print);
+  const matches = items.map((item) => kept.get(item) ?? free.get(fingerprint(item))?.pop());
+  const found = matches.filter((one) => one !== undefined);
+  // Copies that have changed places look the same as items that have exchanged their values.
+  const isReordered = found.some((one, i) => Number(one.path.at(-1)) < Number(found[i - 1]?.path.at(-1)));
+  const hides = (one: Origin) => withParts(one).some(({ hidesData }) => hidesData);
+  // A changed copy of a gone item may equal another item by chance.
+  const isAnyGone = free.values().some((gone) => gone.some(hides));
+  const isInDoubt = (copy: Origin) =>
+    (isReordered && hides(copy)) ||
+    (isAnyGone && copy.parts !== undefined) ||
+    free.get(copy.print)?.some(({ stored }) => !isSame(stored, copy.stored));
+  if (!found.some((one) => !kept.has(one.value) && isInDoubt(one))) return matches;
+  throw refusal(path, 'has items with hidden data, and their copies do not show which item is which');
 }

@@ -1,19 +1,18 @@
-// Programs in other languages store numbers that JavaScript rounds or writes differently, such as 64-bit ids and 1.0.
+// Programs in other languages store numbers that JavaScript rounds or writes differently, such as long decimals and
+// 1.0.
 import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quorate/api';
 import { InvalidValueError } from '../errors.ts';
 import { type Fields, fieldOf, hasFields, isSame } from './fingerprint.ts';
+import { isBigintText, numberText, parseJson } from './json-text.ts';
 
-/** Returns the numbers of valid JSON, as they are written. */
+/** Returns the numbers of valid JSON, as they are written. Bigints keep their digits by themselves. */
 const numbersOf = (source: string): string[] =>
   source
     .replace(/\\./g, '')
     .replace(/"[^"]*"/g, '')
-    .match(/-?\d[\d.eE+-]*/g) ?? [];
-const isRewritten = (text: string): boolean => String(Number(text)) !== text;
-const isLongInteger = (text: string): boolean => /^-?\d{16,}$/.test(text);
-
-export const hasRoundedInteger = (source: string): boolean =>
-  /\d{16}/.test(source) && numbersOf(source).some((text) => isLongInteger(text) && isRewritten(text));
+    .match(/-?\d[\d.eE+-]*/g)
+    ?.filter((text) => !isBigintText(text)) ?? [];
+const isRewritten = (text: string): boolean => numberText(Number(text)) !== text;
 
 /** Returns the significant digits of a number. */
 const digitsOf = (text: string): string => /[1-9](\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '';
@@ -21,8 +20,7 @@ const digitsOf = (text: string): string => /[1-9](\d*[1-9])?/.exec(text.replace(
 /** Some libraries write each fraction with 17 digits, which say no more than the shortest form. */
 function isRounded(text: string): boolean {
   const value = Number(text);
-  const forms = isLongInteger(text) ? [String(value)] : [String(value), value.toPrecision(17)];
-  return !forms.map(digitsOf).includes(digitsOf(text));
+  return ![String(value), value.toPrecision(17)].map(digitsOf).includes(digitsOf(text));
 }
 
 /** A program does not compute a stored number of this many digits by chance, so an equal one is a copy. */
@@ -33,7 +31,8 @@ const doubt = (one: string, other: unknown) =>
 
 /** Finds how each field spells its exact numbers, so that `1.0` stays when an item moves. */
 function findSpellings(part: JsonValue, column: string, found: Map<string, string>): Map<string, string> {
-  if (part instanceof JsonNumber && !isRounded(part.text)) found.set(`${column} ${Number(part.text)}`, part.text);
+  if (part instanceof JsonNumber && !isBigintText(part.text) && !isRounded(part.text))
+    found.set(`${column} ${Number(part.text)}`, part.text);
   else if (Array.isArray(part)) for (const item of part) findSpellings(item, column, found);
   else if (part instanceof JsonObject)
     for (const [name, field] of part.members) findSpellings(field, `${column}.${name}`, found);
@@ -57,7 +56,7 @@ export function keepNumbers(storedSource: string, changedSource: string): string
   function writeNumber(value: number, inPlace: string | undefined, mayHaveShifted: boolean): string {
     const equals = texts.get(value) ?? [];
     const rounded = equals.find(isRounded);
-    if (rounded === undefined) return inPlace ?? String(value);
+    if (rounded === undefined) return inPlace ?? numberText(value);
     const isCopy = digitsOf(String(value)).length >= copiedDigitsMin;
     const isCommon = !isCopy && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
     const rival = equals.find(
@@ -67,7 +66,7 @@ export function keepNumbers(storedSource: string, changedSource: string): string
     if (inPlace !== undefined) kept.add(inPlace);
     else if (isCommon) equalled.add(rounded);
     else if (!isCopy) throw doubt(rounded, value);
-    return inPlace ?? (isCopy ? rounded : String(value));
+    return inPlace ?? (isCopy ? rounded : numberText(value));
   }
 
   /** @param column the path without the indexes of arrays */
@@ -82,6 +81,7 @@ export function keepNumbers(storedSource: string, changedSource: string): string
       const isInPlace = stored instanceof JsonNumber && before === after;
       return writeNumber(after, isInPlace ? stored.text : spellings.get(`${column} ${after}`), mayHaveShifted);
     }
+    if (typeof after === 'bigint') return String(after);
     if (Array.isArray(after)) {
       const [items, old] = Array.isArray(stored) ? [stored, before as unknown[]] : [[], []];
       const isChanged = mayHaveShifted || !isSame(old, after);
@@ -94,7 +94,7 @@ export function keepNumbers(storedSource: string, changedSource: string): string
     return `{${Object.keys(after).map(field)}}`;
   }
 
-  const result = write(document, JSON.parse(storedSource), JSON.parse(changedSource), '', false);
+  const result = write(document, parseJson(storedSource), parseJson(changedSource), '', false);
   for (const text of equalled) if (!kept.has(text)) throw doubt(text, Number(text));
   return result;
 }

@@ -1,5 +1,4 @@
-// Ordinary edits with the result that their authors expect. scripts/count-edits.mjs counts the results of any build.
-import { isDeepStrictEqual } from 'node:util';
+// Ordinary edits with the value that `update` stores.
 import { computedEdits } from './edits/computed.ts';
 import { conversionEdits } from './edits/conversions.ts';
 import { defaultEdits } from './edits/defaults.ts';
@@ -16,11 +15,3 @@ export const edits: readonly Edit[] = [
   ...computedEdits,
   ...defaultEdits,
 ];
-
-export type Outcome = 'right' | 'refused' | 'wrong';
-
-/** @param stored is undefined after a refusal */
-export function outcomeOf({ expected, shorter }: Edit, stored: unknown): Outcome {
-  if (stored === undefined) return expected === undefined ? 'right' : 'refused';
-  return [expected, shorter].some((one) => isDeepStrictEqual(stored, one)) ? 'right' : 'wrong';
-}

@@ -47,22 +47,15 @@ export const conversionEdits: readonly Edit[] = [
   ...rows(
     grants.transform((list) => lodash.sortBy(list, 'user')),
     [bob, ann],
-    ['remove from a sorted list', (list) => list.slice(1), [bob]],
+    ['remove from a sorted list', (list) => list.slice(1)],
     ['leave a sorted list alone', (list) => list, [bob, ann]],
-    ['spread an item of a sorted list', ([a, b]) => [{ ...a, role: 'x' }, b], [{ ...ann, role: 'x' }, bob]],
-    ['append to a sorted list', (list) => [...list, eve], [bob, ann, eve]],
+    ['spread an item of a sorted list', ([a, b]) => [{ ...a, role: 'x' }, b]],
+    ['append to a sorted list', (list) => [...list, eve]],
   ),
   ...rows(
     z.array(z.object({ at: z.coerce.date(), done: z.boolean() })).transform((list) => lodash.sortBy(list, 'at')),
     days.toReversed().map((at, job) => ({ at, done: false, job })),
-    [
-      'spread an item of a list that is sorted by date',
-      ([first, second]) => [{ ...first, done: true }, second],
-      [
-        { at: days[0], done: true, job: 1 },
-        { at: days[1], done: false, job: 0 },
-      ],
-    ],
+    ['spread an item of a list that is sorted by date', ([first, second]) => [{ ...first, done: true }, second]],
   ),
   ...rows(
     z
@@ -70,23 +63,21 @@ export const conversionEdits: readonly Edit[] = [
       .transform((one) => ({ ...one, primary: one.hosts[0], hosts: one.hosts.toSorted() })),
     { port: 1, hosts: ['c', 'b', 'a'] },
     ['spread beside a sorted list', (one) => ({ ...one, port: 2 }), { port: 2, hosts: ['c', 'b', 'a'] }],
-    ['remove a sorted text', (one) => ({ ...one, hosts: one.hosts.slice(1) }), { port: 1, hosts: ['c', 'b'] }],
+    ['remove a sorted text', (one) => ({ ...one, hosts: one.hosts.slice(1) })],
   ),
   ...rows(
     z.object({ count: z.number(), log: grants.transform((list) => list.toReversed()) }),
     { count: 1, log: [ann, bob, eve] },
     ['spread beside a reversed list', (one) => ({ ...one, count: 2 }), { count: 2, log: [ann, bob, eve] }],
-    ['shorten a reversed list', (one) => ({ ...one, log: one.log.slice(0, 2) }), { count: 1, log: [bob, eve] }],
+    ['shorten a reversed list', (one) => ({ ...one, log: one.log.slice(0, 2) })],
   ),
   ...rows(z.object({ tags: z.array(z.string().toLowerCase()) }), { tags: ['A'] }, [
     'append a normalized text',
     ({ tags }) => ({ tags: [...tags, 'B'] }),
-    { tags: ['A', 'B'] },
   ]),
   ...rows(z.object({ level: z.number().transform((n) => Math.min(n, 9)) }), { level: 1 }, [
     'exceed a clamp',
     () => ({ level: 12 }),
-    { level: 12 },
   ]),
   ...rows(
     z.array(
@@ -112,18 +103,12 @@ export const conversionEdits: readonly Edit[] = [
         [1, 2],
         [3, 2],
       ],
-      'the schema may have reordered the lists',
     ],
   ),
   ...rows(
     z.array(z.string()).transform(lodash.compact),
     ['a', ''],
-    [
-      'append to a list that the schema filters',
-      (list) => [...list, 'b'],
-      ['a', 'b'],
-      'the hidden items would be lost',
-    ],
+    ['append to a list that the schema filters', (list) => [...list, 'b']],
   ),
   ...rows(
     z.array(priced).transform((list) => lodash.sortBy(list, 'name')),

@@ -6,9 +6,6 @@ import type { Any } from '../random-schemas.ts';
 import { type Edit, rows } from './edit.ts';
 import { database, replicas, setHost } from './fixtures.ts';
 
-/** A new object may leave out the default. Only the item `b` is the same object in any result. */
-const withoutDefault = (item: Any) => (item.name === 'b' ? item : { name: item.name });
-
 export const defaultEdits: readonly Edit[] = [
   ...rows(
     z.array(z.object({ name: z.string(), on: z.boolean().default(true) })),
@@ -21,18 +18,9 @@ export const defaultEdits: readonly Edit[] = [
     [
       'spread items of which only one stores its default',
       (list) => list.map((x: Any) => ({ ...x, name: `${x.name}2` })),
-      [{ name: 'a2' }, { name: 'b2', on: true }, { name: 'c2' }],
+      ['a2', 'b2', 'c2'].map((name) => ({ name, on: true })),
     ],
-    [
-      'spread and reverse such items',
-      (list) =>
-        list
-          .slice(1)
-          .reverse()
-          .map((x: Any) => ({ ...x, name: `${x.name}2` })),
-      [{ name: 'c2' }, { name: 'b2', on: true }],
-    ],
-  ).map((edit) => ({ ...edit, shorter: (edit.expected as Any[]).map(withoutDefault) })),
+  ),
   ...rows(
     z.array(database),
     [{ host: 'a' }],
@@ -41,7 +29,11 @@ export const defaultEdits: readonly Edit[] = [
       (list) => [...structuredClone(list), { host: 'b', port: 5432 }],
       [{ host: 'a' }, { host: 'b', port: 5432 }],
     ],
-    ['copy an item twice', ([item]) => [structuredClone(item), structuredClone(item)], [{ host: 'a' }, { host: 'a' }]],
+    [
+      'copy an item twice',
+      ([item]) => [structuredClone(item), structuredClone(item)],
+      [{ host: 'a' }, { host: 'a', port: 5432 }],
+    ],
   ),
   ...rows(
     z.object({ open: z.array(database), done: z.array(z.object({ host: z.string(), port: z.number() })) }),
@@ -60,12 +52,12 @@ export const defaultEdits: readonly Edit[] = [
     [
       'edit the source of a computed field in a default section',
       (one) => lodash.set(one, 'main.db.primary', 'b'),
-      { main: { db: { primary: 'b' } } },
+      { main: { db: { primary: 'b', reader: 'a' } } },
     ],
     [
       'spread the source of a computed field in a default section',
       ({ main }) => ({ main: { ...main, db: { ...main.db, primary: 'b' } } }),
-      { main: { db: { primary: 'b' } } },
+      { main: { db: { primary: 'b', reader: 'a' } } },
     ],
   ),
   ...rows(z.object({ db: database.default({ host: 'a', port: 1 }) }), {}, [
@@ -90,6 +82,6 @@ export const defaultEdits: readonly Edit[] = [
   ...rows(z.object({ all: z.array(replicas).prefault([{ primary: 'a' }]) }), {}, [
     'edit an item of a default list',
     (one) => lodash.set(one, 'all.0.primary', 'b'),
-    { all: [{ primary: 'b' }] },
+    { all: [{ primary: 'b', reader: 'a' }] },
   ]),
 ];

@@ -17,7 +17,6 @@ export const database = z.object({ host: z.string(), port: z.number().default(54
 export const replicas = z
   .object({ primary: z.string(), reader: z.string().optional() })
   .transform((one) => ({ ...one, reader: one.reader ?? one.primary }));
-export const rebuilt = 'the new object may be the old one, rebuilt';
 export const setHost = (value: Any) => ({ ...value, db: { ...value.db, host: 'b' } });
 export const editing = (copy: (value: Any) => Any, edit: (value: Any) => unknown) => (value: Any) => {
   const result = copy(value);

@@ -7,19 +7,7 @@ import * as v from 'valibot';
 import { z } from 'zod';
 import type { Any } from '../random-schemas.ts';
 import { type Edit, rows } from './edit.ts';
-import {
-  ann,
-  bob,
-  bobSeen,
-  counted,
-  counter,
-  database,
-  editing,
-  grants,
-  rebuilt,
-  setHost,
-  throughJson,
-} from './fixtures.ts';
+import { ann, bob, bobSeen, counted, counter, database, editing, grants, setHost, throughJson } from './fixtures.ts';
 
 const config = z.object({ name: z.string(), db: database, grants: grants.default([]) });
 const db = { host: 'a', password: 'secret' };
@@ -49,13 +37,8 @@ export const objectEdits: readonly Edit[] = [
       editing(throughJson, (one) => lodash.set(one, 'name', 'b')),
       { ...app, name: 'b' },
     ],
-    [
-      'edit an inner object of a JSON copy',
-      editing(throughJson, (one) => lodash.set(one, 'db.host', 'b')),
-      withHost,
-      rebuilt,
-    ],
-    ['rebuild an inner object', (one) => ({ ...one, db: { host: 'b', port: one.db.port } }), withHost, rebuilt],
+    ['edit an inner object of a JSON copy', editing(throughJson, (one) => lodash.set(one, 'db.host', 'b')), withHost],
+    ['rebuild an inner object', (one) => ({ ...one, db: { host: 'b', port: one.db.port } }), withHost],
     ['edit with immer', (one) => produce(one, (draft: Any) => void lodash.set(draft, 'db.host', 'b')), withHost],
     ['merge with lodash', (one) => lodash.merge({}, one, { db: { host: 'b' } }), withHost],
     ['set in a deep copy of lodash', (one) => lodash.set(lodash.cloneDeep(one), 'db.host', 'b'), withHost],
@@ -80,7 +63,7 @@ export const objectEdits: readonly Edit[] = [
   ...rows(
     config,
     app,
-    ['parse the result', (one) => config.parse(setHost(one)), withHost, rebuilt],
+    ['parse the result', (one) => config.parse(setHost(one)), withHost],
     [
       'list the fields of an inner object of a clone',
       editing(structuredClone, (one) => {
@@ -88,7 +71,6 @@ export const objectEdits: readonly Edit[] = [
         one.db.host = 'b';
       }),
       withHost,
-      'the marks disturb the function',
     ],
   ),
   ...rows(z.looseObject({ db: z.looseObject({ host: z.string() }) }), { db }, [
@@ -99,19 +81,17 @@ export const objectEdits: readonly Edit[] = [
   ...rows(z.object({ open: counter, closed: z.array(counter) }), { open: counted, closed: [] }, [
     'archive a changed copy, and start with equal values',
     (one) => ({ open: { count: 1 }, closed: [{ ...one.open, count: 9 }] }),
-    { open: { count: 1 }, closed: [{ ...counted, count: 9 }] },
+    { open: counted, closed: [{ count: 9 }] },
   ]),
   ...rows(z.object({ db: database.partial() }), { db }, [
     'reset an inner object',
     () => ({ db: {} }),
-    { db: {} },
-    rebuilt,
+    { db: { password: 'secret' } },
   ]),
   ...rows(z.object({ db: z.union([database, z.object({ file: z.string() })]) }), { db }, [
     'switch to another member of a union',
     () => ({ db: { file: 'f' } }),
-    { db: { file: 'f' } },
-    rebuilt,
+    { db: { file: 'f', password: 'secret' } },
   ]),
   ...rows(ark, app, ['spread with ArkType', setHost, withHost]),
   ...rows(vali, app, ['spread with Valibot', setHost, withHost]),
