@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeByteText } from '@quorate/api';
 import { compare, json, op } from './index.ts';
 import { ScriptedStore } from './testing/scripted-store.ts';
+import { requireWellFormedFields } from './well-formed.ts';
 
 const half = 'a😀'.slice(0, 2);
 type Client = ScriptedStore['client'];
@@ -49,4 +51,8 @@ test('the client rejects half of a surrogate pair in its credentials', () => {
 
 test('json keeps half of a surrogate pair', () => {
   assert.equal(json().decode(json().encode(half)), half);
+});
+
+test('a name that a server has returned for bytes that are not UTF-8 stays usable', () => {
+  assert.doesNotThrow(() => requireWellFormedFields({ name: decodeByteText(Uint8Array.of(0x61, 0xe9)) }));
 });

@@ -1,3 +1,4 @@
+import { decodeByteText, encodeByteText } from '@quorate/api';
 import { InvalidRequestError } from './errors.ts';
 
 /**
@@ -9,8 +10,14 @@ export function requireWellFormed(what: string, text: unknown): void {
     throw new InvalidRequestError(`${what} has half of a surrogate pair, which UTF-8 cannot store; use toWellFormed()`);
 }
 
-/** Checks the names, passwords and addresses of a request. @throws InvalidRequestError */
+/**
+ * Checks the names, passwords and addresses of a request. A name that is not UTF-8 has surrogates in the place of its
+ * bytes, and stays usable.
+ * @throws InvalidRequestError
+ */
 export function requireWellFormedFields(request: unknown): void {
-  for (const [name, field] of Object.entries(request ?? {}))
+  for (const [name, field] of Object.entries(request ?? {})) {
+    if (typeof field === 'string' && decodeByteText(encodeByteText(field)) === field) continue;
     for (const text of Array.isArray(field) ? field : [field]) requireWellFormed(`the argument ${name}`, text);
+  }
 }
