@@ -22,7 +22,7 @@ stage_random() {
   need_etcd
   QUORATE_ROUNDS=30 node scripts/test.mjs packages/playground/src/cluster packages/playground/src/model
   QUORATE_ROUNDS=1500 node scripts/test.mjs packages/raft/src/testing/cluster
-  QUORATE_ROUNDS=500 node scripts/test.mjs packages/client/src/keys/update-rule
+  QUORATE_ROUNDS=400 node scripts/test.mjs packages/client/src/keys/update-rule
   QUORATE_ROUNDS=30 node scripts/test.mjs packages/state-machine/src/mvcc/store
   QUORATE_ROUNDS=8 node scripts/test.mjs packages/simulator/src/determinism
   QUORATE_ALL_INPUTS=1 node scripts/test.mjs fuzz packages/server/src/recovery/member-recovery

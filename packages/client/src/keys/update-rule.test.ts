@@ -19,10 +19,10 @@ import {
 import { ScriptedStore } from '../testing/scripted-store.ts';
 import { json } from './codecs.ts';
 
-const rounds = Number(process.env.QUORATE_ROUNDS ?? 12);
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 6);
 const firstSeed = Number(process.env.QUORATE_SEED ?? 1);
 /** ArkType takes much longer to build a schema than to use it. */
-const editsPerSchema = 20;
+const editsPerSchema = 50;
 const libraries = [zodSchema, valibotSchema, arkSchema];
 
 /** Calls `visit` for each object of an output, with its stored form. */
@@ -60,7 +60,8 @@ async function runRound(seed: number): Promise<{ kinds: string[]; isRefused: boo
   const defaults = { now: () => 1_900_000_000_000 + store.clock.nowMs(), unique: () => ++count };
   const schemaOf = libraries[seed % libraries.length] as typeof zodSchema;
   const values = store.client.withValues(json<Any>(schemaOf(shape, defaults)));
-  const create = (part: Shape) => zodSchema(part, defaults).parse(drawStored(random, part, () => undefined));
+  const create = (part: Shape) =>
+    valibotSchema(part, defaults)['~standard'].validate(drawStored(random, part, () => undefined)).value;
   const outcomes = [];
   for (let i = 0; i < editsPerSchema; i++) {
     const hasSecrets = nextBelow(random, 2) === 0;
@@ -119,5 +120,5 @@ test('after an update, a get returns the result of the function, and each object
     t.diagnostic(`${kind}: ${refused} of ${edits} refused`);
   assert.deepEqual(failures, []);
   assert.equal(counts['plain schema, no unknown fields']?.refused ?? 0, 0);
-  if (rounds >= 10) assert.ok((counts.all?.refused ?? 0) < (rounds * editsPerSchema) / 4, 'many edits are refused');
+  if (rounds >= 6) assert.ok((counts.all?.refused ?? 0) < (rounds * editsPerSchema) / 4, 'many edits are refused');
 });
