@@ -298,6 +298,9 @@ test('the rule also holds for a missing key', async () => {
 test('an update refuses to remove a field that comes back from a renamed object', async () => {
   const renamed = ({ old }: Any) => ({ inner: old });
   await assert.rejects(update(renamed, { old: { n: 1 } }, setting({ inner: {} })), refused('inner.n'));
+  let ids = 0;
+  const withIds = ({ old }: Any) => ({ inner: old && { n: { id: ++ids } } });
+  await assert.rejects(update(withIds, { old: { n: {} } }, setting({ inner: {} })), refused('inner.n'));
 });
 
 test('a new item may leave out a random default beside an unknown field', async () => {

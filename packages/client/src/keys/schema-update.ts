@@ -57,7 +57,8 @@ function findRevealed(schema: StandardSchema<unknown>, result: unknown, source: 
   const unknown = differences(bare, result).filter((path) => partAt(result, path) === undefined);
   for (const path of unknown) if (added.some((one) => startsWith(one, path.slice(0, -1)))) setAt(bare, path, undefined);
   const [defaults, again] = [attempt(() => readWith(schema, stringifyJson(bare, true))), readWith(schema, source)];
-  // A value that differs between two reads is a default, such as a random id.
   const agrees = (other: unknown, path: Path) => isSame(partAt(other, path), partAt(read, path));
-  return added.filter((path) => !agrees(defaults, path) && agrees(again, path));
+  // A default may differ between two reads, as a random id does.
+  const isDefault = (path: Path) => agrees(defaults, path) || !agrees(again, path);
+  return added.filter((path) => partAt(defaults, path) === undefined || !isDefault(path));
 }

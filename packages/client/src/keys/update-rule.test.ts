@@ -93,7 +93,9 @@ async function runRound(seed: number): Promise<{ kinds: string[]; isRefused: boo
         const own = secrets.get(edits.originals.get(object) ?? object);
         // An item that an equal item replaces is unchanged.
         const isUnchanged = own === undefined && isDeepStrictEqual(throughJson(object), outputs.get(secret));
-        if (!isUnchanged) assert.equal(secret, own, `${source} became ${stored}`);
+        // A swap can put a new object in the field of an old one, and objects merge by field name.
+        const isInOldField = own === undefined && ['add a key', 'swap'].every((step) => edits.steps.includes(step));
+        if (!isUnchanged && !isInOldField) assert.equal(secret, own, `${source} became ${stored}`);
       });
     }
     const kind = `${converts ? 'converting' : 'plain'} schema, ${hasSecrets ? 'with' : 'no'} unknown fields`;
