@@ -30,6 +30,8 @@ import { Leases } from './leases/leases.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
+import { requireWellFormedFields } from './well-formed.ts';
+import { requireWellFormedFields } from './well-formed.ts';
 import { withJson } from './with-json.ts';
 
 /** A user name with its password, or a token that the program gets elsewhere. */
@@ -197,6 +199,7 @@ export class Client extends KeySpace implements AsyncDisposable {
   ): Promise<Response> {
     requireMethod(method);
     checkOptions('call', options, knownOptions.rawCall);
+    requireWellFormedFields(request);
     return withJson(await this.parts.caller.call(method, request, options.policy ?? callPolicies.write, options));
   }
 
@@ -249,6 +252,7 @@ function fetcherOf(credentials: Credentials, caller: Caller, closing: Cancellati
   requireText('the password', credentials.password);
   const { Authenticate } = services.Auth.methods;
   const request = { name: credentials.user, password: credentials.password };
+  requireWellFormedFields(request);
   return async () => {
     try {
       return (await caller.call(Authenticate, request, callPolicies.read)).token;

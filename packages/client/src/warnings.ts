@@ -41,8 +41,4 @@ export class Warnings {
       onError(error);
     }
   }
-
-  once(message: string): void {
-    this.onWarning(message);
-  }
 }

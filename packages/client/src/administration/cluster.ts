@@ -4,6 +4,7 @@ import { checkOptions } from '../check-options.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { knownOptions } from '../known-options.ts';
+import { requireWellFormedFields } from '../well-formed.ts';
 import { withJson } from '../with-json.ts';
 
 const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster.methods;
@@ -48,6 +49,7 @@ export class ClusterCalls {
       peerUrls: urlsOf('the peer URLs', peerUrls),
       isLearner: options.isLearner,
     });
+    requireWellFormedFields(request);
     const { member } = await this.caller.call(MemberAdd, request, callPolicies.write, options);
     return readMember(member ?? etcdserverpb.Member.create());
   }

@@ -3,6 +3,7 @@ import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { checkOptions } from '../check-options.ts';
 import { knownOptions } from '../known-options.ts';
+import { requireWellFormedFields } from '../well-formed.ts';
 import type { CallerParts, CallOptions, CallPolicy, RepeatableCallOptions } from './call-types.ts';
 import { StreamCall, type StreamHandlers } from './stream-call.ts';
 import { UnaryCall, type UnaryRequest } from './unary-call.ts';
@@ -65,6 +66,7 @@ export class Caller {
     options: CallOptions | undefined,
   ): Promise<Response> {
     checkOptions(method.name, options, knownOptions.call);
+    requireWellFormedFields(request);
     return this.call(method, request, policy, options);
   }
 
