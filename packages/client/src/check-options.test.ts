@@ -56,7 +56,10 @@ const calls: Readonly<Record<OfCalls, readonly Call[]>> = {
   atomically: [(c, o) => c.atomically((tx) => tx.put('k', ''), o)],
   atomicGet: [(c, o) => c.atomically((tx) => tx.get('k', o))],
   atomicRange: [(c, o) => c.atomically((tx) => tx.range({ prefix: 'k' }, o))],
-  atomicUpdate: [(c, o) => c.atomically((tx) => tx.update('k', () => '', o)), (c, o) => c.atomically((tx) => tx.updateStored('k', () => '', o))],
+  atomicUpdate: [
+    (c, o) => c.atomically((tx) => tx.update('k', () => '', o)),
+    (c, o) => c.atomically((tx) => tx.updateStored('k', () => '', o)),
+  ],
   filters: [(c, o) => commit(c, op.range({ prefix: 'k' }, o))],
   deleteSettings: [(c, o) => commit(c, op.delete({ prefix: 'k' }, o))],
   putSettings: [(c, o) => commit(c, op.put('k', '', o))],

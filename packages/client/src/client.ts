@@ -1,6 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { checkOptions } from './check-options.ts';
 import { type Method, services } from '@quorate/api';
 import { PeriodicTask } from '@quorate/base';
 import { Cancellation } from '@quorate/transport';
@@ -9,6 +8,7 @@ import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
 import { requireFunction, requireMethod, requireRevision, requireText, urlsOf } from './arguments.ts';
 import { FunctionScopes } from './atomic/function-scopes.ts';
+import { checkOptions } from './check-options.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import { Beginnings } from './connection/beginnings.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
@@ -30,7 +30,6 @@ import { Leases } from './leases/leases.ts';
 import { type ReadyOptions, waitUntilReady } from './wait-until-ready.ts';
 import { Warnings } from './warnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
-import { requireWellFormedFields } from './well-formed.ts';
 import { requireWellFormedFields } from './well-formed.ts';
 import { withJson } from './with-json.ts';
 

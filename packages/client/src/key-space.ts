@@ -13,7 +13,7 @@ import type { CallOptions } from './connection/call-types.ts';
 import { callPolicies } from './connection/caller.ts';
 import { ConflictError, InvalidRequestError, LockTimeoutError, UnknownOutcomeError } from './errors.ts';
 import { isKey, type Key, type KeySelector } from './key-selector.ts';
-import { type JsonCodec, type ValueCodec } from './keys/codecs.ts';
+import type { JsonCodec, ValueCodec } from './keys/codecs.ts';
 import { compare } from './keys/compare.ts';
 import { createReader } from './keys/create-reader.ts';
 import type { KeyValue, KeyValueReader } from './keys/key-value.ts';

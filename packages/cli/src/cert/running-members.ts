@@ -78,7 +78,8 @@ async function membersWithoutFolder(folder: ClusterFolder, record: ClusterRecord
         ({ name, peerURLs }) => !known.some((each) => each.name === name || peerURLs.includes(urlOf(each, 'peer'))),
       )
       .map(
-        ({ peerURLs }) => `the cluster has a member at ${peerURLs} that has no folder. Remove it if you have revoked it, and otherwise run "add-member"`,
+        ({ peerURLs }) =>
+          `the cluster has a member at ${peerURLs} that has no folder. Remove it if you have revoked it, and otherwise run "add-member"`,
       );
   });
   return Promise.any(lists).catch(() => []);

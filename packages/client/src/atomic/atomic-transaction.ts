@@ -1,7 +1,7 @@
-import { checkOptions } from '../check-options.ts';
 import { etcdserverpb, type mvccpb } from '@quorate/api';
 import { copyBytes, latin1FromBytes } from '@quorate/base';
 import { requireFunction } from '../arguments.ts';
+import { checkOptions } from '../check-options.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import type { Key, KeySelector } from '../key-selector.ts';

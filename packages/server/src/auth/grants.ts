@@ -20,7 +20,8 @@ interface UserGrants {
 
 /**
  * Ends the access of open calls when their users lose it. A call keeps the user that it had at first, so an expired
- * token or a new password ends nothing. A change of users or roles visits only the calls of the users who lose something by it.
+ * token or a new password ends nothing. A change of users or roles visits only the calls of the users who lose
+ * something by it.
  */
 export class Grants {
   private readonly auth: AuthStore;

@@ -52,7 +52,12 @@ test('a flag or a variable that restricts access is refused beside a configurati
 });
 
 test('an unknown variable is refused only if it is meant to restrict access', () => {
-  for (const name of ['ETCD_CLIENT_CERT_AUHT', 'ETCD_CLIENT_TRUSTED_CA_FILE', 'ETCD_CLIENT_CERT_ALLOWED_CN', 'ETCD_PEER_CA_FILE']) {
+  for (const name of [
+    'ETCD_CLIENT_CERT_AUHT',
+    'ETCD_CLIENT_TRUSTED_CA_FILE',
+    'ETCD_CLIENT_CERT_ALLOWED_CN',
+    'ETCD_PEER_CA_FILE',
+  ]) {
     const message = new RegExp(`^${name} would not restrict access`);
     assert.throws(() => addEnvironment(emptySettings(), { [name]: 'true' }), { message });
     addEnvironment(emptySettings(), { [name]: '' });

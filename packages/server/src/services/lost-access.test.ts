@@ -112,7 +112,10 @@ test('the deletion of a user ends the streams of its tokens and certificates, an
   await put('a', 'first');
   await leader.call(Auth.UserDelete, { name: 'al' }, root);
   await put('a', 'second');
-  assert.deepEqual(calls.map(seenBy), [['first', 'CredentialsEnded'], ['first', 'CredentialsEnded']]);
+  assert.deepEqual(calls.map(seenBy), [
+    ['first', 'CredentialsEnded'],
+    ['first', 'CredentialsEnded'],
+  ]);
 });
 
 test('enabling authentication checks each stream, also one that had a user before', async (t) => {
