@@ -77,10 +77,10 @@ export class ConflictError extends EtcdError {
   }
 }
 
-/** A condition of `tx.require` was false, for example because the lock is lost. The transaction has written nothing. */
+/** A condition of `tx.if` was false, for example because the lock is lost. The transaction has written nothing. */
 export class ConditionError extends EtcdError {
   constructor() {
-    super('a condition of tx.require is false', { code: GrpcStatus.FailedPrecondition });
+    super('a condition of tx.if is false', { code: GrpcStatus.FailedPrecondition });
   }
 }
 

@@ -228,7 +228,7 @@ export class KeySpace<Value = string, Stored = never> {
    * ```
    * @returns the result of the function
    * @throws ConflictError if conflicts continue until the timeout
-   * @throws ConditionError if a condition of `tx.require` is false
+   * @throws ConditionError if a condition of `tx.if` is false
    * @throws UnknownOutcomeError if the response to the commit is lost, and the writes may be applied
    */
   atomically<Result>(

@@ -1,12 +1,12 @@
 import { latin1ToBytes } from '@quorate/base';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
+import { FunctionScope, type ScopeName } from '../connection/function-scopes.ts';
 import { ConflictError, UnavailableError } from '../errors.ts';
 import { rootNamespace } from '../keys/namespace.ts';
 import { conflictPause } from '../retry-pause.ts';
 import { Attempt } from './attempt.ts';
 import { commitWrites } from './commit-writes.ts';
-import { FunctionScope, type ScopeName } from './function-scopes.ts';
 import { contains } from './interval.ts';
 
 /** The result of `atomically` with the option `withRevision`. */

@@ -149,8 +149,8 @@ export class AtomicTransaction<Value = string, Stored = never> {
    * Adds conditions to the commit, such as `lock.condition`. They refer to the stored keys, without the function's own
    * writes. If a condition is false, `atomically` throws a ConditionError.
    */
-  require(...conditions: readonly Condition<Value>[]): void {
-    this.attempt.requireRunning('tx.require');
+  if(...conditions: readonly Condition<Value>[]): void {
+    this.attempt.requireRunning('tx.if');
     // The program may change its bytes before the commit.
     for (const one of compareRequests(this.reader.namespace, this.reader.codec, conditions))
       this.attempt.conditions.push(Compare.decode(copyBytes(Compare.encode(one))));

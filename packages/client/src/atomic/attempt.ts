@@ -13,7 +13,7 @@ export class Attempt {
   readonly reads: ReadSet;
   readonly writes = new WriteSet();
   readonly updates = new UpdateOrder();
-  /** The comparisons of `tx.require`. */
+  /** The comparisons of `tx.if`. */
   readonly conditions: etcdserverpb.Compare[] = [];
   private readonly options: CallOptions;
   /** The puts with `ifRevision`. */

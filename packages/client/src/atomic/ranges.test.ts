@@ -101,14 +101,14 @@ test('a range sees the revision of a concurrent first read, and a compaction sta
   assert.equal(requests.count(services.KV.methods.Txn), 0);
 });
 
-test('`tx.require` lets only the holder of a lock commit, in any namespace and also without writes', async (t) => {
+test('`tx.if` lets only the holder of a lock commit, in any namespace and also without writes', async (t) => {
   const { client, other } = await startClients(t);
   const lock = await client.lock('job');
   const task = t.mock.fn();
   const write = (value?: string) =>
     client.namespace('data/').atomically((tx) => {
       task();
-      tx.require(lock.condition);
+      tx.if(lock.condition);
       if (value !== undefined) tx.put('k', value);
     });
   await write('1');
@@ -118,14 +118,14 @@ test('`tx.require` lets only the holder of a lock commit, in any namespace and a
   assert.deepEqual([(await other.get('data/k'))?.value, task.mock.callCount()], ['1', 4]);
 });
 
-test('`tx.require` uses the prefix and the codec of `tx`, and a conflict has priority', async (t) => {
+test('`tx.if` uses the prefix and the codec of `tx`, and a conflict has priority', async (t) => {
   const { client, other } = await startClients(t);
   await other.put('n/k', '1');
   await client.atomically(async (tx) => {
     const numbers = tx.namespace('n/', json<number>());
     const value = (await numbers.get('k'))?.value ?? 0;
     if (value === 1) await other.put('n/k', '2');
-    numbers.require(compare.value('k', '=', value));
+    numbers.if(compare.value('k', '=', value));
     numbers.put('k', value * 10);
   });
   assert.equal((await other.get('n/k'))?.value, '20');

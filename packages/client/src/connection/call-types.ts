@@ -1,9 +1,9 @@
 import type { Clock, Random } from '@quorate/base';
-import type { FunctionScopes } from '../atomic/function-scopes.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { Warnings } from '../warnings.ts';
 import type { Balancer } from './balancer.ts';
 import type { Beginnings } from './beginnings.ts';
+import type { FunctionScopes } from './function-scopes.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { TokenSource } from './token-source.ts';
 

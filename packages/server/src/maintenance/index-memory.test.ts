@@ -58,7 +58,7 @@ test('with the autopilot new keys wait for a compaction, if one can free history
   const { store, fields, at } = watch(history);
   store.index.historyBytes = 3000;
   assert.equal(at(10_000), 'available,half');
-  assert.match(String(fields[0]?.hint), /^The autopilot compacts/);
+  assert.match(String(fields[0]?.hint), /^The member compacts/);
   store.superseded.bytes = 1;
   assert.deepEqual([at(9999), at(10_000)], ['available', 'after-compaction']);
   [store.superseded.bytes, history.isCompacting] = [0, true];

@@ -25,8 +25,8 @@ export class ClientRegistry implements Registry {
     this.client = connect(urls, {
       tls,
       lookup: this.resolver.lookup,
-      timeoutMs: requestTimeoutMs,
-      connectTimeoutMs: dialTimeoutMs,
+      timeoutMs: requestTimeoutMs || undefined,
+      connectTimeoutMs: dialTimeoutMs || undefined,
       keepaliveMs: keepaliveTimeMs || undefined,
       credentials: user === '' ? undefined : { user, password },
     });

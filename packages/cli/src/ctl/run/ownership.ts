@@ -43,7 +43,9 @@ export async function lock(invocation: Invocation): Promise<void> {
   if (name === undefined) throw badUsage('lock takes a lock name argument and an optional command to execute');
   await withSession(invocation, async (session) => {
     const end = endingSignal();
-    const ttlSeconds = invocation.flags.integer('ttl');
+    // etcdctl takes the default of a session for a TTL of 0 or less.
+    const given = invocation.flags.integer('ttl');
+    const ttlSeconds = given > 0 ? given : sessionTtlSeconds;
     const owned = await session.client.lock(name, { ttlSeconds, signal: end }).catch((error: unknown) => {
       throw session.failure(error);
     });
@@ -90,8 +92,8 @@ const signalTexts: Readonly<Record<string, string>> = {
 const signalText = (signal: NodeJS.Signals | null): string =>
   signalTexts[signal ?? ''] ?? `signal ${constants.signals[signal ?? 'SIGTERM']}`;
 
-/** The seconds after which another candidate wins when this one has stopped without resigning. */
-const electionTtlSeconds = 60;
+/** The default of etcd's sessions. After this time, another candidate wins if this one has stopped. */
+const sessionTtlSeconds = 60;
 
 export async function elect(invocation: Invocation): Promise<void> {
   const { args, flags } = invocation;
@@ -109,7 +111,7 @@ export async function elect(invocation: Invocation): Promise<void> {
       await observe(session, name, end);
       return;
     }
-    const options = { ttlSeconds: electionTtlSeconds, signal: end };
+    const options = { ttlSeconds: sessionTtlSeconds, signal: end };
     const leadership = await election.campaign(proposal, options).catch((error: unknown) => {
       throw session.failure(error);
     });

@@ -1,8 +1,7 @@
 import { services } from '@quorate/api';
 import { type Clock, nextTurn } from '@quorate/base';
-import type { CallPolicy } from '../connection/call-types.ts';
-import type { AsyncContext } from '../connection/channel.ts';
 import { InvalidRequestError } from '../errors.ts';
+import type { AsyncContext } from './channel.ts';
 
 /** The calls that may run a function of the program several times. */
 export type ScopeName = 'atomically' | 'update' | 'updateStored';
@@ -45,7 +44,11 @@ export class FunctionScope {
   }
 
   /** Sends a request of the function, unless it is a write. @throws InvalidRequestError */
-  async admit<Response>(path: string, policy: CallPolicy, send: () => Promise<Response>): Promise<Response> {
+  async admit<Response>(
+    path: string,
+    policy: { readonly isWrite: boolean },
+    send: () => Promise<Response>,
+  ): Promise<Response> {
     if (policy.isWrite && !harmlessPaths.has(path)) this.rejectWrite();
     return await this.track(send());
   }
