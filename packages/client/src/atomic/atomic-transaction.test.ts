@@ -16,7 +16,13 @@ test('`atomically` repeats its function after conflicts until its timeout, and r
     store.beforeWrite = () => void store.put('k');
     store.delaysMs.set('a', 10);
     const running = track(
-      store.client.atomically(async (tx) => tx.put('k', `${await tx.get('k')}`, { ttlSeconds: 5 }), { timeoutMs }),
+      store.client.atomically(
+        async (tx) => {
+          const value = `${await tx.get('k')}`;
+          for (const key of ['k', 'copy']) tx.put(key, value, { ttlSeconds: 5 });
+        },
+        { timeoutMs },
+      ),
     );
     await store.advance(endMs - 1);
     assert.equal(running.state, 'pending');

@@ -37,14 +37,18 @@ export async function commitWrites(
 ): Promise<Commit> {
   const { reads, writes, conditions } = attempt;
   const leases = new Map<number | undefined, bigint>();
+  const expiring = [...writes.puts].flatMap(([id, { ttlSeconds }]) => (ttlSeconds ? [{ id, ttlSeconds }] : []));
+  // If a condition fails, the present value of the key must not live longer.
+  const reusesLease = expiring.length === 1 && conditions.length === 0;
   const revokeLeases = () => {
-    for (const lease of leases.values()) parts.leases.cleanUp(lease);
+    if (!reusesLease) for (const lease of leases.values()) parts.leases.cleanUp(lease);
   };
   try {
-    const { timeoutMs, signal } = options;
-    for (const { ttlSeconds } of writes.puts.values()) {
-      if (ttlSeconds !== undefined && !leases.has(ttlSeconds))
-        leases.set(ttlSeconds, await parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
+    const limits = { timeoutMs: options.timeoutMs, signal: options.signal };
+    for (const { id, ttlSeconds } of expiring) {
+      if (reusesLease)
+        leases.set(ttlSeconds, await parts.leases.ofKeys.leaseFor(latin1ToBytes(id), ttlSeconds, limits));
+      else if (!leases.has(ttlSeconds)) leases.set(ttlSeconds, await parts.leases.grantOnce(ttlSeconds, limits));
     }
     if (leases.size > 0) check();
   } catch (error) {
@@ -65,14 +69,7 @@ export async function commitWrites(
     commit: (txn) => parts.caller.call(Txn, txn, policy, { ...options, onRepeat }),
     read: (txn) => parts.caller.call(Txn, txn, callPolicies.read, { ...options, sendByMs: undefined }),
   });
-  if (response.succeeded) {
-    const revision = revisionOf(response);
-    for (const [ttlSeconds, lease] of leases) {
-      const keys = [...writes.puts].flatMap(([id, put]) => (put.ttlSeconds === ttlSeconds ? [latin1ToBytes(id)] : []));
-      parts.leases.ofKeys.attached(lease, keys, revision);
-    }
-    return { isApplied: true, revision };
-  }
+  if (response.succeeded) return { isApplied: true, revision: revisionOf(response) };
   const keys = compareRevisions(reads.modRevisions, response);
   const changed = keys.filter(({ expected, actual }) => expected !== actual);
   if (isRepeated && !writes.isEmpty) {

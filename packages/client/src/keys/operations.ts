@@ -30,8 +30,8 @@ export interface RangeFilters {
 export interface PutSettings {
   /**
    * The key expires after this time, unless it is put again. The cluster raises a shorter time to its minimum TTL,
-   * which is at least one second. The client grants a lease for the key, and revokes that lease when its next put
-   * with `ttlSeconds` replaces it.
+   * which is at least one second. The client grants a lease for the key, and renews it for the key's next put
+   * with the same `ttlSeconds`.
    */
   readonly ttlSeconds?: number | undefined;
   /** The key expires with this lease. Without a lease, the key does not expire. */

@@ -233,18 +233,26 @@ export class Transaction<
   /** Puts with the same time to live share a lease. */
   private async withLeases(
     operations: readonly Operation<Value | Stored>[],
-    { success, failure }: etcdserverpb.TxnRequest,
+    { compare, success, failure }: etcdserverpb.TxnRequest,
     options: CommitOptions,
     send: (options: CommitOptions) => Promise<etcdserverpb.TxnResponse>,
   ): Promise<etcdserverpb.TxnResponse> {
     const { leases } = this.parts;
     const { timeoutMs, signal } = options;
-    const granted = new Map<number, bigint>();
-    for (const [i, { requestPut }] of [...success, ...failure].entries()) {
+    const expiring = [...success, ...failure].flatMap(({ requestPut: put }, i) => {
       const ttlSeconds = ttlOf(operations[i]);
-      if (ttlSeconds === undefined || requestPut === undefined) continue;
-      requestPut.lease = granted.get(ttlSeconds) ?? (await leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
-      granted.set(ttlSeconds, requestPut.lease);
+      return ttlSeconds === undefined || put === undefined ? [] : [{ put, ttlSeconds }];
+    });
+    const [only] = expiring;
+    // If a condition fails, the present value of the key must not live longer.
+    if (only !== undefined && expiring.length === 1 && compare.length === 0 && failure.length === 0) {
+      only.put.lease = await leases.ofKeys.leaseFor(only.put.key, only.ttlSeconds, { timeoutMs, signal });
+      return await send(options);
+    }
+    const granted = new Map<number, bigint>();
+    for (const { put, ttlSeconds } of expiring) {
+      put.lease = granted.get(ttlSeconds) ?? (await leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
+      granted.set(ttlSeconds, put.lease);
     }
     let isRepeated = false;
     const onRepeat = () => {
@@ -252,13 +260,9 @@ export class Transaction<
       return options.onRepeat?.();
     };
     const response = await send({ ...options, onRepeat });
-    const puts = (response.succeeded ? success : failure).flatMap(({ requestPut }) => requestPut ?? []);
-    for (const id of granted.values()) {
-      const keys = puts.filter(({ lease }) => lease === id).map(({ key }) => key);
-      if (keys.length > 0) leases.ofKeys.attached(id, keys, revisionOf(response));
-      // An earlier attempt may have run the other branch.
-      else if (!isRepeated) void leases.cleanUp(id);
-    }
+    const used = new Set((response.succeeded ? success : failure).map(({ requestPut }) => requestPut?.lease));
+    // An earlier attempt may have run the other branch.
+    if (!isRepeated) for (const id of granted.values()) if (!used.has(id)) void leases.cleanUp(id);
     return response;
   }
 

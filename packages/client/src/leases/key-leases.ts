@@ -1,52 +1,89 @@
-import { latin1FromBytes, RecencyMap } from '@quorate/base';
+import { type Clock, latin1FromBytes, RecencyMap } from '@quorate/base';
+import type { CallOptions } from '../connection/call-types.ts';
+import { isOutage } from '../connection/failure.ts';
+import { EtcdError } from '../errors.ts';
+import type { RenewalOutcome } from './renew-once.ts';
 
 interface LeaseCalls {
-  timeToLive(
-    id: bigint,
-    options: { readonly keys: true },
-  ): Promise<{ readonly keys: readonly unknown[]; readonly remainingSeconds: number }>;
-  cleanUp(id: bigint): Promise<unknown>;
+  newId(): bigint;
+  grant(id: bigint, ttlSeconds: number, options: CallOptions): Promise<unknown>;
+  keysOf(id: bigint, options: CallOptions): Promise<readonly Uint8Array[]>;
+  renew(id: bigint): Promise<RenewalOutcome>;
 }
 
-/** A lease that the client has granted for the option `ttlSeconds`. */
+/** Concurrent writes of a key ask for the same id until one of them has got the lease. */
 interface KeyLease {
   readonly id: bigint;
-  readonly revision: number;
-  /** The number of its keys that the client has not written again. */
-  keyCount: number;
+  isGranted: boolean;
 }
 
-/** The client remembers the leases of this many keys. Earlier leases stay until they expire. */
+/** The client remembers the leases of this many keys. */
 const keysMax = 10_000;
+/** After a late renewal, writes grant new leases for this time. etcd's proxy delays renewals by a third of the TTL. */
+const pauseMs = 30_000;
 
-/** Revokes the lease of a put with `ttlSeconds` when a later put has given its key another lease. */
+/**
+ * Lets repeated writes of a key with `ttlSeconds` share one lease. The client never revokes such a lease, because
+ * another program may attach a key to it at any moment.
+ */
 export class KeyLeases {
-  private readonly leases: LeaseCalls;
-  private readonly byKey = new RecencyMap<string, KeyLease>();
+  private readonly clock: Clock;
+  private readonly calls: LeaseCalls;
+  private readonly byName = new RecencyMap<string, KeyLease>();
+  private pauseEndMs = -Infinity;
 
-  constructor(leases: LeaseCalls) {
-    this.leases = leases;
+  constructor(clock: Clock, calls: LeaseCalls) {
+    this.clock = clock;
+    this.calls = calls;
   }
 
-  /** Reports the keys that a write has attached to a new lease. */
-  attached(id: bigint, keys: readonly Uint8Array[], revision: number): void {
-    const lease = { id, revision, keyCount: keys.length };
-    for (const key of keys.map((bytes) => latin1FromBytes(bytes))) {
-      const former = this.byKey.get(key);
-      this.byKey.set(key, lease);
-      if (former !== undefined && former.revision < revision && --former.keyCount === 0) this.revokeIfEmpty(former.id);
+  /**
+   * Returns a lease that has its whole time to live, and no other key. The key's present value may live longer by it.
+   */
+  async leaseFor(key: Uint8Array, ttlSeconds: number, options: CallOptions): Promise<bigint> {
+    const keyName = latin1FromBytes(key);
+    const name = `${ttlSeconds} ${keyName}`;
+    const former = this.byName.get(name);
+    if (former?.isGranted) {
+      if (await this.renewIfUnshared(former.id, keyName, options)) return this.remember(name, former).id;
+      if (this.byName.get(name) === former) this.byName.delete(name);
     }
-    for (const [key] of this.byKey) {
-      if (this.byKey.size <= keysMax) break;
-      this.byKey.delete(key);
+    const lease = this.byName.get(name) ?? this.remember(name, { id: this.calls.newId(), isGranted: false });
+    try {
+      await this.calls.grant(lease.id, ttlSeconds, options);
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.symbol === 'ErrGRPCLeaseExist')) throw error;
+      lease.isGranted = true;
+      if (await this.renewIfUnshared(lease.id, keyName, options)) return lease.id;
+      const id = this.calls.newId();
+      await this.calls.grant(id, ttlSeconds, options);
+      return id;
     }
+    lease.isGranted = true;
+    return lease.id;
   }
 
-  /** The program may have attached further keys to the lease. After a failure, the lease expires by itself. */
-  private revokeIfEmpty(id: bigint): void {
-    this.leases.timeToLive(id, { keys: true }).then(
-      ({ keys, remainingSeconds }) => keys.length === 0 && remainingSeconds >= 0 && this.leases.cleanUp(id),
-      () => {},
-    );
+  private remember(name: string, lease: KeyLease): KeyLease {
+    this.byName.set(name, lease);
+    for (const [oldest] of this.byName) {
+      if (this.byName.size <= keysMax) break;
+      this.byName.delete(oldest);
+    }
+    return lease;
+  }
+
+  private async renewIfUnshared(id: bigint, keyName: string, options: CallOptions): Promise<boolean> {
+    if (this.clock.nowMs() < this.pauseEndMs) return false;
+    try {
+      const keys = await this.calls.keysOf(id, options);
+      if (keys.some((key) => latin1FromBytes(key) !== keyName)) return false;
+      const outcome = await this.calls.renew(id);
+      if (outcome === 'late') this.pauseEndMs = this.clock.nowMs() + pauseMs;
+      return outcome === 'renewed';
+    } catch (error) {
+      // The user may have no permission to read the keys.
+      if (error instanceof EtcdError && !isOutage(error)) return false;
+      throw error;
+    }
   }
 }

@@ -11,6 +11,7 @@ import { withJson } from '../with-json.ts';
 import { KeyLeases } from './key-leases.ts';
 import { Lease, type LeaseOwner } from './lease.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
+import { renewOnce } from './renew-once.ts';
 
 const { LeaseGrant, LeaseRevoke, LeaseTimeToLive, LeaseLeases } = services.Lease.methods;
 
@@ -33,7 +34,7 @@ const cleanUpMs = 60_000;
 export class Leases implements LeaseOwner {
   readonly clock: Clock;
   /** @internal */
-  readonly ofKeys = new KeyLeases(this);
+  readonly ofKeys: KeyLeases;
   private readonly random: Random;
   private readonly caller: Caller;
   private readonly renewal: LeaseRenewal;
@@ -50,6 +51,12 @@ export class Leases implements LeaseOwner {
     this.clock = clock;
     this.random = random;
     this.caller = caller;
+    this.ofKeys = new KeyLeases(clock, {
+      newId: () => this.newId(),
+      grant: (id, ttlSeconds, options) => this.request(ttlSeconds, options, id),
+      keysOf: async (id, options) => (await this.timeToLive(id, { ...options, keys: true })).keys,
+      renew: (id) => renewOnce(clock, caller, id),
+    });
     this.renewal = new LeaseRenewal(clock, caller, (lease) => {
       if (!this.keptAfterLoss.has(lease)) this.cleanUp(lease.id);
     });
@@ -82,12 +89,16 @@ export class Leases implements LeaseOwner {
     return (await this.request(ttlSeconds, options)).id;
   }
 
+  private newId(): bigint {
+    return BigInt.asUintN(63, nextUint64(this.random)) || 1n;
+  }
+
   /** Because the client chooses the id, it can send the request again after a lost response. */
   private async request(
     ttlSeconds: number,
     options: CallOptions,
+    id = this.newId(),
   ): Promise<{ readonly id: bigint; readonly ttl: number }> {
-    const id = BigInt.asUintN(63, nextUint64(this.random)) || 1n;
     const ttl = Math.ceil(ttlSeconds);
     if (typeof ttlSeconds !== 'number' || !Number.isSafeInteger(ttl) || ttl <= 0)
       throw new InvalidRequestError(`a time to live must be a positive number, not ${describeValue(ttlSeconds)}`);

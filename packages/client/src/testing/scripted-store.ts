@@ -4,7 +4,7 @@ import type { ClientOptions } from '../client.ts';
 import { type Exchange, lost, ScriptedMembers, type Status, statusOf, track } from './scripted-members.ts';
 
 const { Range, Put, Txn } = services.KV.methods;
-const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease.methods;
+const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive } = services.Lease.methods;
 const { Watch } = services.Watch.methods;
 const { CompareResult, SortOrder, SortTarget } = etcdserverpb;
 
@@ -35,7 +35,13 @@ export class ScriptedStore extends ScriptedMembers {
     this.handle(Put, (request) => this.applyPut(request));
     this.handle(Txn, (request) => this.transact(request));
     this.handle(Watch, (request, stream) => this.serveWatch(request, stream));
-    this.handle(LeaseGrant, ({ id, ttl }) => this.leases.set(id, ttl) && { id, ttl });
+    this.handle(LeaseGrant, ({ id, ttl }) =>
+      this.leases.has(id) ? statusOf('ErrGRPCLeaseExist') : this.leases.set(id, ttl) && { id, ttl },
+    );
+    this.handle(LeaseTimeToLive, ({ id }) => ({
+      ttl: this.leases.get(id) ?? -1,
+      keys: [...this.keys.values()].filter(({ lease }) => lease === id).map(({ key }) => key),
+    }));
     this.handle(LeaseRevoke, ({ id }) => this.expire(id) ?? {});
     this.handle(LeaseKeepAlive, ({ id }) => (this.isRenewing ? { id, ttl: this.leases.get(id) ?? 0 } : undefined));
   }
