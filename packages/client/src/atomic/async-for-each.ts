@@ -2,7 +2,9 @@ import { InvalidRequestError } from '../errors.ts';
 
 const asyncForEach = /\.forEach\(\s*async[\s(]/g;
 /** The `forEach` of a stream or a cursor returns a promise, which the statement may use. */
-const usesResult = /\b(?:await|return|yield)\b[^;{}]*$|(?<![=!<>])=(?![=>])[^;{}]*$/;
+const usesResult = /\b(?:await|return|yield)\b[^;{}\n]*$|(?<![=!<>])=(?![=>])[^;{}\n]*$/;
+/** These line breaks are inside a statement. Any other one may end a statement that has no semicolon. */
+const innerBreak = /(?<=[=([,])\s*\n|\n\s*(?=[.?:)\]]|$)/g;
 const inComment = /\/\/.*$|\/\*(?:(?!\*\/)[\s\S])*$/;
 
 /**
@@ -13,7 +15,7 @@ const inComment = /\/\/.*$|\/\*(?:(?!\*\/)[\s\S])*$/;
 export function rejectAsyncForEach(source: string): void {
   for (const { index } of source.matchAll(asyncForEach)) {
     const before = source.slice(0, index);
-    if (usesResult.test(before) || inComment.test(before)) continue;
+    if (usesResult.test(before.replaceAll(innerBreak, ' ')) || inComment.test(before)) continue;
     throw new InvalidRequestError(
       'the function of atomically would end before the callbacks of its forEach(async …); use for … of, or await Promise.all(items.map(…))',
     );

@@ -30,7 +30,7 @@ export class BuilderStep {
     for (const step of this.unused) {
       if (step.number > this.number && step.method !== 'if' && !step.extends(this)) continue;
       throw new InvalidRequestError(
-        `the result of ${step.method} was ignored, so this commit would lack it; write txn = txn.${step.method}(…)`,
+        `the result of ${step.method} was ignored, so this commit would lack it; write txn = txn.${step.method}(…), or build each transaction from client.transaction()`,
       );
     }
   }

@@ -29,20 +29,17 @@ function findRepeatedConversion(schema: StandardSchema<unknown>, value: unknown,
   const keepsType = (path: Path) => typeOf(partAt(value, path)) === typeOf(partAt(read, path));
   const [alike, retyped] = [converted.filter(keepsType), converted.filter((path) => !keepsType(path))];
   const again = attempt(() => validate(schema, stringifyJson(read, true)));
-  // The value is an input if the schema has converted a part of it to a type that it does not accept.
-  if (again === undefined) return retyped.length > 0 ? undefined : alike[0];
-  if (again.issues !== undefined) {
-    const rejected = Array.from(again.issues, pathOf);
-    // Otherwise the schema may accept other outputs: for integer cents it rejects 0.15, but not 15.
-    return retyped.some((path) => rejected.some((start) => startsWith(path, start))) ? undefined : alike[0];
+  const numbers = alike.filter((path) => typeof partAt(value, path) === 'number');
+  if (again === undefined || again.issues !== undefined) {
+    const rejected = again === undefined ? [[]] : Array.from(again.issues, pathOf);
+    // The schema may accept other outputs: for integer cents it rejects 0.15, but not 15.
+    if (!retyped.some((path) => rejected.some((start) => startsWith(path, start)))) return alike[0];
+    // A part with a type that the schema never returns is an input. The program may have converted only that part back.
+    return alike.find((path) => !convertsOnce(schema, source, read, path)) ?? findScaled(schema, source, numbers);
   }
   return (
     converted.find((path) => !isSame(partAt(read, path), partAt(again.value, path))) ??
-    findScaled(
-      schema,
-      source,
-      alike.filter((path) => typeof partAt(value, path) === 'number'),
-    ) ??
+    findScaled(schema, source, numbers) ??
     findIgnored(
       schema,
       source,
@@ -52,12 +49,17 @@ function findRepeatedConversion(schema: StandardSchema<unknown>, value: unknown,
   );
 }
 
+/** Tells whether one part of an output reads the same when it replaces its input. */
+function convertsOnce(schema: StandardSchema<unknown>, source: string, read: unknown, path: Path): boolean {
+  const part = partAt(read, path);
+  return attempt(() => isSame(partAt(readWith(schema, replaced(source, [path], part)), path), part)) === true;
+}
+
 function findScaled(schema: StandardSchema<unknown>, source: string, numbers: readonly Path[]): Path | undefined {
   for (const sample of numbers.length === 0 ? [] : sampleNumbers) {
     const found = attempt(() => {
       const once = readWith(schema, replaced(source, numbers, sample));
-      const twice = readWith(schema, stringifyJson(once, true));
-      return numbers.find((path) => partAt(once, path) !== partAt(twice, path));
+      return numbers.find((path) => !convertsOnce(schema, replaced(source, numbers, sample), once, path));
     });
     if (found !== undefined) return found;
   }

@@ -308,3 +308,22 @@ test('a new item may leave out a random default beside an unknown field', async 
   const convert = ({ list }: Any) => ({ list: list.map(({ id = ++ids }) => ({ id })) });
   assert.deepEqual(await update(convert, { list: [], note: 1 }, setting({ list: [{}] })), { list: [{}], note: 1 });
 });
+
+test('an edit in place does not change a default that the schema gives to all keys', async () => {
+  const defaults = { mail: { topics: ['news'] } };
+  const user = ({ settings }: Any) => ({ settings: settings ?? { ...defaults } });
+  const subscribe = (value: Any) => {
+    value.settings.mail.topics.push('secret');
+    return value;
+  };
+  for (const stored of [{}, { settings: null }])
+    assert.deepEqual(await update(user, stored, subscribe), { settings: { mail: { topics: ['news', 'secret'] } } });
+  assert.deepEqual(defaults, { mail: { topics: ['news'] } });
+});
+
+test('the function gets the constants that the schema has looked up', async () => {
+  const roles: Any = { admin: { level: 9 } };
+  const user = ({ role, n }: Any) => ({ role: roles[role], n });
+  const stored = await update(user, { role: 'admin', n: 0 }, (value) => ({ ...value, n: value.role === roles.admin }));
+  assert.deepEqual(stored, { role: 'admin', n: true });
+});

@@ -5,13 +5,15 @@ import { parseJson, stringifyJson } from './json-text.ts';
 import { advice, merge, refusal } from './merge.ts';
 import { trace, withParts } from './origins.ts';
 import { misfit, pathOf, readWith, type StandardSchema, validate } from './schema.ts';
+import { unshared } from './unshared-output.ts';
 
 /** Finds the dates in a text, and the numbers that may be seconds or milliseconds since 1970. */
 const timesIn = (text = ''): string[] => text.match(/\b[12]\d{9}(\d{3})?\b|\b2\d{3}-\d\d-\d\d[T\d:.]*/g) ?? [];
 
 /** Returns the argument for the function, and a method that turns its result into the JSON to store. */
 export function beginSchemaUpdate(schema: StandardSchema<unknown>, source: string | undefined) {
-  const root = source === undefined ? trace(undefined, undefined) : trace(readWith(schema, source), parseJson(source));
+  const stored = source && parseJson(source);
+  const root = trace(source === undefined ? undefined : unshared(readWith(schema, source), stored), stored);
   const closed = withParts(root).find(({ print }) => print === 'Object("[object Object]")');
   if (closed !== undefined) throw refusal(closed.path, 'has only private fields, whose changes do not show');
   const write = (result: unknown): string => settle(schema, result, merge(root, result));

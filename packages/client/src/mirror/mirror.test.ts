@@ -124,11 +124,28 @@ test('a reader can change neither a shared value nor its entry', async () => {
   assert.deepEqual(mirror.get('a')?.value, [2, 1]);
 });
 
-test('each reader gets its own value if freezing would not protect it', async () => {
-  const decode = (bytes: Uint8Array) => ({ list: [new Set([bytes.length])] });
+test('readers share dates, maps and sets, and cannot change them', async () => {
+  const decode = () => ({ at: new Date(5), users: new Map([['a', { roles: new Set(['reader']) }]]) });
   const { mirror } = setUpWith({ encode: () => value, decode }, [page(2, ['a'])]);
   await mirror.ready;
-  mirror.get('a')?.value.list[0]?.clear();
+  const shared = mirror.get('a')?.value ?? assert.fail();
+  const user = shared.users.get('a') ?? assert.fail();
+  for (const change of [
+    () => shared.at.setUTCHours(1),
+    () => shared.users.delete('a'),
+    () => user.roles.add('root'),
+    () => Object.assign(user, { roles: [] }),
+  ])
+    assert.throws(change, TypeError);
+  assert.equal(mirror.get('a')?.value, shared);
+  assert.deepEqual(shared, decode());
+});
+
+test('each reader gets its own value if freezing would not protect it', async () => {
+  const decode = (bytes: Uint8Array) => ({ list: [Uint8Array.of(bytes.length)] });
+  const { mirror } = setUpWith({ encode: () => value, decode }, [page(2, ['a'])]);
+  await mirror.ready;
+  mirror.get('a')?.value.list[0]?.fill(0);
   assert.deepEqual(mirror.get('a')?.value, decode(value));
 });
 

@@ -46,16 +46,34 @@ export function mirroredValues<Value>(reader: KeyValueReader<Value>, copiesValue
   };
 }
 
-/** Freezes a value that has only plain objects and arrays. Freezing would not protect a Map, a Date or bytes. */
+/** Freezing does not stop these methods. */
+const mutatorsOf = new Map<unknown, readonly string[]>([
+  [Date.prototype, Object.getOwnPropertyNames(Date.prototype).filter((name) => name.startsWith('set'))],
+  [Map.prototype, ['set', 'delete', 'clear', 'getOrInsert', 'getOrInsertComputed']],
+  [Set.prototype, ['add', 'delete', 'clear']],
+]);
+
+function rejectChange(): never {
+  throw new TypeError('the values of a mirror are frozen; pass copyValues: true to change them');
+}
+
+/** Freezes a value, unless it contains bytes or an instance of an unknown class, which freezing would not protect. */
 function freezeDeeply(value: unknown): boolean {
   const isObject = (part: unknown): part is object => typeof part === 'object' && part !== null;
   const parts = new Set([value].filter(isObject));
   // The loop also visits the parts that it adds, so that no depth overflows the stack.
   for (const part of parts) {
     const prototype: unknown = Object.getPrototypeOf(part);
-    if (!Array.isArray(part) && prototype !== null && Object.getPrototypeOf(prototype) !== null) return false;
-    for (const inner of Object.values(part)) if (isObject(inner)) parts.add(inner);
+    const isKnown = Array.isArray(part) || prototype === null || mutatorsOf.has(prototype);
+    if (!isKnown && Object.getPrototypeOf(prototype) !== null) return false;
+    const items: Iterable<unknown> = part instanceof Map || part instanceof Set ? part : Object.values(part);
+    for (const inner of items) if (isObject(inner)) parts.add(inner);
   }
-  for (const part of parts) Object.freeze(part);
+  for (const part of parts) {
+    if (Object.isFrozen(part)) continue;
+    for (const name of mutatorsOf.get(Object.getPrototypeOf(part)) ?? [])
+      Object.defineProperty(part, name, { value: rejectChange });
+    Object.freeze(part);
+  }
   return true;
 }
