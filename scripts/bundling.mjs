@@ -198,8 +198,11 @@ async function bundleWithPositions(folder, { plugins = [], ...options }, importe
   );
   /** @type {Map<string, Buffer>} */
   const files = new Map();
-  for (const { path, contents, text } of outputFiles) {
-    if (!path.endsWith('.map')) files.set(path, Buffer.from(contents));
+  // The table of positions makes esbuild's comments with the names of the sources needless. Their lines stay.
+  const withoutNames = (/** @type {string} */ code) =>
+    code.replace(/^\/\/ (.+)$/gm, (line, name) => (Object.hasOwn(metafile.inputs, name) ? '' : line));
+  for (const { path, text } of outputFiles) {
+    if (!path.endsWith('.map')) files.set(path, Buffer.from(withoutNames(text)));
     else {
       const bundled = path.slice(0, -'.map'.length);
       const file = outputFiles.find((candidate) => candidate.path === bundled);

@@ -16,11 +16,16 @@ export function bundledLicenses(inputs) {
       .map((path) => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(path)?.[1])
       .filter((path) => path !== undefined),
   );
+  /** @type {Map<string, string>} */
+  const firstWithText = new Map();
   const texts = [...folders].sort().map((folder) => {
     const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
     const file = readdirSync(join(root, folder)).find((entry) => /^licen[cs]e/i.test(entry));
     const text = file === undefined ? '' : readFileSync(join(root, folder, file), 'utf8').trim();
-    return `${name} ${version} (${license})\n\n${text}\n`;
+    const first = firstWithText.get(text) ?? name;
+    firstWithText.set(text, first);
+    const shown = first === name || text === '' ? text : `The text of the licence is that of ${first}, above.`;
+    return `${name} ${version} (${license})\n\n${shown}\n`;
   });
   return heading + texts.join(separator);
 }

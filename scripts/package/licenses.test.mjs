@@ -12,3 +12,9 @@ test('the bill of materials has each package of all bundles once', () => {
     ['pkg:npm/%40preact/signals MIT', 'pkg:npm/ws MIT', 'pkg:npm/yaml ISC'],
   );
 });
+
+test('a list of licences has each text once', () => {
+  const list = bundledLicenses(['api', 'core'].map((name) => `node_modules/@opentelemetry/${name}/index.js`));
+  assert.equal(list.split('TERMS AND CONDITIONS FOR USE').length, 2);
+  assert.match(list, /core \S+ \(Apache-2.0\)\n\nThe text of the licence is that of @opentelemetry\/api/);
+});
