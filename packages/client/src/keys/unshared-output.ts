@@ -11,7 +11,7 @@ export function unshared(output: unknown, stored: unknown, copies = new Map<unkn
   if (typeof output !== 'object' || output === null || isLookedUp) return output;
   if (copies.has(output)) return copies.get(output);
   const prototype: unknown = Object.getPrototypeOf(output);
-  if (prototype === Date.prototype) return new Date(output as Date);
+  if (prototype === Date.prototype) return structuredClone(output);
   if (prototype === Set.prototype) return new Set(output as Set<unknown>);
   if (prototype === Map.prototype)
     return new Map(
