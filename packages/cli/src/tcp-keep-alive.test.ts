@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
@@ -24,10 +25,15 @@ function isProbed(localPort: number, remotePort: number): boolean {
 
 /** Waits until the connection is accepted. */
 async function assertAccepted(t: TestContext, port: number): Promise<void> {
+  const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
   const socket = connect(port, '127.0.0.1');
   t.after(() => socket.destroy());
   await once(socket, 'connect');
   await waitUntil('probes', 15_000, () => isProbed(port, socket.localPort as number), 1);
+  // The table does not show the interval and the number of the probes, which decide how long an outage may last.
+  const call = mock.calls.findLast((one) => (one.this as Socket).remotePort === socket.localPort);
+  assert.deepEqual(call?.arguments, [true, 30_000, 15_000, 9]);
+  mock.restore();
 }
 
 test('every listener of a member sends keep-alive probes on idle connections', { skip, timeout: 20_000 }, async (t) => {

@@ -2,7 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { type Logger, PeriodicTask } from '@quorate/base';
 import { NodeClock, sharedResolver } from '@quorate/base/node';
 import { formatDuration } from '@quorate/text-formats';
-import { bindServer, tcpKeepAlive } from '@quorate/transport/node';
+import { bindServer, keepProbing } from '@quorate/transport/node';
 import type { Endpoint, EndpointPicker } from './endpoint-picker.ts';
 
 export interface ForwarderOptions {
@@ -19,7 +19,7 @@ export interface Forwarder {
 }
 
 /** A peer that has sent all its data may still receive data. */
-const socketOptions = { allowHalfOpen: true, noDelay: true, ...tcpKeepAlive } as const;
+const socketOptions = { allowHalfOpen: true, noDelay: true } as const;
 
 const addressOf = ({ host, port }: Endpoint): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
@@ -31,6 +31,7 @@ export async function startForwarder(
 ): Promise<Forwarder> {
   const sockets = new Set<Socket>();
   const track = (socket: Socket): Socket => {
+    keepProbing(socket);
     sockets.add(socket);
     socket.once('close', () => sockets.delete(socket));
     return socket;

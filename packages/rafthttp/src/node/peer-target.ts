@@ -3,7 +3,7 @@ import { connect, isIP, type LookupFunction, type OnReadOpts, type Socket } from
 import { type ConnectionOptions, connect as connectSecurely, type TLSSocket } from 'node:tls';
 import { NameResolver, nodeClock } from '@quorate/base/node';
 import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
-import { tcpKeepAlive } from '@quorate/transport/node';
+import { keepProbing } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
 
 /** Where a peer URL leads. */
@@ -40,7 +40,7 @@ export function prepareSocket(
   socket.once('connect', () => {
     timer.cancel();
     socket.setNoDelay(true);
-    socket.setKeepAlive(tcpKeepAlive.keepAlive, tcpKeepAlive.keepAliveInitialDelay);
+    keepProbing(socket);
     if (!isSecure) return;
     timer = nodeClock.setTimer(handshakeTimeoutMs, () => fail(new Error('TLS handshake timeout')));
     socket.once('secureConnect', () => timer.cancel());

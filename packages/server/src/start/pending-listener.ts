@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { addressText, type Refusals } from '@quorate/base';
-import { bindServer, IdleConnections, type ListenAddress, type Listener, tcpKeepAlive } from '@quorate/transport/node';
+import { bindServer, IdleConnections, keepProbing, type ListenAddress, type Listener } from '@quorate/transport/node';
 
 export interface PendingListenerLimits {
   /** The listener accepts up to this number of connections, and closes further ones. */
@@ -38,7 +38,7 @@ export class PendingListener {
     siblings: readonly ListenAddress[] = [],
   ): Promise<PendingListener> {
     const { connectionsMax, pendingMax, pendingKeptMs } = { ...defaultLimits, ...limits };
-    const server = createServer({ noDelay: true, pauseOnConnect: true, ...tcpKeepAlive });
+    const server = createServer({ noDelay: true, pauseOnConnect: true }, keepProbing);
     server.maxConnections = connectionsMax;
     // A client of a unix socket has no address.
     server.on('drop', (client) =>

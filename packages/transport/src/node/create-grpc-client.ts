@@ -5,7 +5,7 @@ import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSetti
 import { gunzip } from './gunzip.ts';
 import { NetByteStream } from './net-byte-stream.ts';
 import { readBytesMax } from './shared-read-buffer.ts';
-import { tcpKeepAlive } from './tcp-keep-alive.ts';
+import { keepProbing } from './tcp-keep-alive.ts';
 
 export interface GrpcClientNodeDeps {
   readonly clock: Clock;
@@ -55,7 +55,7 @@ function connect(
     onFailed(error.message || `${error.code}`, connectionReasonOf(error));
   const ready = (socket: Socket) => {
     socket.off('error', onError);
-    socket.setKeepAlive(tcpKeepAlive.keepAlive, tcpKeepAlive.keepAliveInitialDelay);
+    keepProbing(socket);
     onConnected(new NetByteStream(socket, readBytesMax));
   };
   if (tls === undefined) {

@@ -7,7 +7,7 @@ import { loopTurns } from '@quorate/base/node';
 import { type HeadProblem, headProblem, originTarget } from '@quorate/transport';
 import { IdleConnections } from './idle-connections.ts';
 import { addressOrUnix } from './net-byte-stream.ts';
-import { tcpKeepAlive } from './tcp-keep-alive.ts';
+import { keepProbing } from './tcp-keep-alive.ts';
 
 export interface HttpServerSettings {
   /** The time in which the head of a request must arrive. */
@@ -145,7 +145,6 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
     requestTimeout: 0,
     keepAliveTimeout: idleTimeoutMs,
     noDelay: true,
-    ...tcpKeepAlive,
     ...(shouldUpgrade === undefined
       ? {}
       : {
@@ -157,6 +156,7 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
   // Node would drop the headers above this number, and `headProblem` would not check them. The size of the head limits
   // their number.
   server.maxHeadersCount = 0;
+  server.on('connection', keepProbing);
   return server;
 }
 

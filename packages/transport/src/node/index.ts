@@ -9,4 +9,4 @@ export { NetByteStream, peerOfSocket } from './net-byte-stream.ts';
 export { refusingPages } from './refuse-pages.ts';
 export { sniffProtocol } from './sniff.ts';
 export { splitTls } from './split-tls.ts';
-export { tcpKeepAlive } from './tcp-keep-alive.ts';
+export { keepProbing } from './tcp-keep-alive.ts';

@@ -7,7 +7,7 @@ import { bindServer, type ListenAddress, type Listener } from './bind-server.ts'
 import { type IdleConnections, silentConnections } from './idle-connections.ts';
 import { NetByteStream } from './net-byte-stream.ts';
 import { sniffProtocol } from './sniff.ts';
-import { tcpKeepAlive } from './tcp-keep-alive.ts';
+import { keepProbing } from './tcp-keep-alive.ts';
 import type { TlsWriteMemory } from './tls-writer.ts';
 
 export interface ListenOptions extends ListenAddress {
@@ -74,10 +74,8 @@ export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server 
       silent,
     );
   };
-  const server =
-    options.tls === undefined
-      ? createServer({ noDelay: true, ...tcpKeepAlive }, onSocket)
-      : tlsServer(options, onSocket);
+  const server = options.tls === undefined ? createServer({ noDelay: true }, onSocket) : tlsServer(options, onSocket);
+  server.on('connection', keepProbing);
   if (options.connectionsMax !== undefined) server.maxConnections = options.connectionsMax;
   return server;
 }
@@ -85,7 +83,7 @@ export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server 
 function tlsServer(options: ListenOptions, onSocket: (socket: Socket) => void): Server {
   const protocols = options.httpServer === undefined ? ['h2'] : ['h2', 'http/1.1'];
   const server = createTlsServer(
-    { ALPNProtocols: protocols, handshakeTimeout: handshakeTimeoutMs, ...tcpKeepAlive, ...options.tls },
+    { ALPNProtocols: protocols, handshakeTimeout: handshakeTimeoutMs, ...options.tls },
     onSocket,
   );
   server.on('tlsClientError', (error: Error, socket: TLSSocket) => {
