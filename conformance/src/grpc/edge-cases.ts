@@ -84,7 +84,7 @@ const ranges: readonly EdgeCase[] = [
     range('a', 'z', { count_only: true, keys_only: true, limit: 1, min_mod_revision: 3 }),
   ),
   ok('order none, target create', 'KV.Range', range('a', 'z', { sort_target: 2 })),
-  ok('order none, target value, limit', 'KV.Range', range('a', 'z', { sort_target: 4, limit: 1 })),
+  ok('ascending by value with a limit', 'KV.Range', range('a', 'z', { sort_order: 1, sort_target: 4, limit: 1 })),
   ok('descend by equal versions', 'KV.Range', range('a', 'z', { sort_order: 2, sort_target: 1 })),
   fails('unknown sort target', 'KV.Range', range('a', 'z', { sort_target: 100 })),
   fails('unknown sort order', 'KV.Range', range('a', 'z', { sort_order: 100 })),

@@ -112,7 +112,7 @@ export class Generator extends RandomChoices {
   range(key = this.key(), options: { historyReads?: boolean; sorted?: boolean; invalidSorts?: boolean } = {}): Message {
     const sorted = options.sorted !== false;
     const wrong = options.invalidSorts !== false && this.chance(3);
-    return {
+    const request = {
       ...this.interval(key),
       limit: this.pick([0, 0, 0, 0, 1, 1, 2, 3, 5, 100, -1]),
       revision: options.historyReads === false ? 0 : this.readRevision(),
@@ -126,6 +126,9 @@ export class Generator extends RandomChoices {
       min_create_revision: sorted ? this.bound(8) : 0,
       max_create_revision: sorted ? this.bound(8) : 0,
     };
+    // Without an order, etcd applies the limit before the sort (docs/differences.md).
+    const isCutEarly = request.sort_order === 0 && request.sort_target !== 0 && request.limit > 0;
+    return isCutEarly ? { ...request, sort_order: 1 } : request;
   }
 
   put(key = this.key()): Message {

@@ -32,8 +32,5 @@ test('a range stream with a sort target and no sort order is sorted as a whole, 
     });
   const all = Array.from({ length: count }, (_, i) => utf8FromBytes(name(i)));
   assert.deepEqual(await read(0), { values: all, count, more: false });
-  // As in a Range, the first keys up to the limit and one more are selected in key order, then sorted, then cut to the
-  // limit.
-  const first = Array.from({ length: 21 }, (_, i) => utf8FromBytes(name((i * 7) % count)));
-  assert.deepEqual(await read(20), { values: first.toSorted().slice(0, 20), count, more: true });
+  assert.deepEqual(await read(20), { values: all.slice(0, 20), count, more: true });
 });

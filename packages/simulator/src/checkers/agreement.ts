@@ -33,14 +33,10 @@ const authErrors = new Set<ErrorSymbol>([
 ]);
 
 /**
- * A member applies a write and still returns one of these errors, because of the size of its own database, its own
+ * A member applies a write and still returns one of these errors, because of its own
  * memory or its own disk. So they do not count as a difference.
  */
-const errorsAfterWrite = new Set<ErrorSymbol | undefined>([
-  'ErrGRPCNoSpace',
-  'AppliedResponseTooLarge',
-  'AppliedResponseDamaged',
-]);
+const errorsAfterWrite = new Set<ErrorSymbol | undefined>(['AppliedResponseTooLarge', 'AppliedResponseDamaged']);
 
 function comparableError(error: ErrorSymbol | undefined): ErrorSymbol | undefined {
   return errorsAfterWrite.has(error) ? undefined : error;

@@ -1,4 +1,3 @@
-import { errors } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
 import type { History, Operation, Violation } from '../history/history.ts';
 import { initialState, putsOf } from '../model/state.ts';
@@ -232,9 +231,7 @@ class Plan {
 function isConsidered({ request, outcome }: Operation): boolean {
   if (request.method === 'compact' || isSerializable(request)) return false;
   if (outcome.kind === 'ok') return true;
-  // A write that exceeds the quota is applied, although its response is `ErrGRPCNoSpace`.
-  const mayBeApplied = outcome.kind === 'unknown' || outcome.text === errors.ErrGRPCNoSpace.message;
-  return mayBeApplied && !isRead(request);
+  return outcome.kind === 'unknown' && !isRead(request);
 }
 
 /**

@@ -90,7 +90,7 @@ test('a write that is applied twice, or although it was rejected, is reported', 
     'operation 1 (client 1 at m1, put "a") was rejected (etcdserver: requested lease not found), but was applied: entry 1 at revision 2',
   ]);
   const beyondQuota = new HistoryBuilder().lost(put('a', '1'), true, rejected('ErrGRPCNoSpace'));
-  assert.deepEqual(responseViolationsOf(beyondQuota.history()), []);
+  assert.match(responseViolationsOf(beyondQuota.history()).join(), /space exceeded\), but was applied/);
 });
 
 test('a response that differs from the result in the log is reported', () => {

@@ -105,7 +105,7 @@ function* checkOccurrences(operations: readonly Operation[], replay: Replay): It
       yield `${nameOf(first)} was sent ${times(group.length)}, but is in the log ${times(entries.length)}: ${entries.map(positionOf).join(', ')}`;
     }
     const effects = entries.filter(({ isChange }) => isChange);
-    const possible = group.filter(({ outcome }) => outcome.kind !== 'rejected' || mayBeApplied(outcome.text)).length;
+    const possible = group.filter(({ outcome }) => outcome.kind !== 'rejected').length;
     if (effects.length > possible && entries.length <= group.length) {
       const rejected = group.find(({ outcome }) => outcome.kind === 'rejected') as Operation;
       const { outcome } = rejected;
@@ -113,11 +113,6 @@ function* checkOccurrences(operations: readonly Operation[], replay: Replay): It
       yield `${nameOf(rejected)} was rejected (${reason}), but was applied: ${effects.map(positionOf).join(', ')}`;
     }
   }
-}
-
-/** A write that exceeds the quota is applied, and its response is still `ErrGRPCNoSpace`. */
-function mayBeApplied(text: string): boolean {
-  return text === errors.ErrGRPCNoSpace.message;
 }
 
 function nameOfEntry(entry: ReplayedEntry): string {

@@ -85,8 +85,7 @@ test('a range supports limits, counts, filters and sort orders', () => {
   assert.equal(summary(all({ sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.VERSION })), 'bac false 3');
   assert.equal(summary(all({ sortOrder: SortOrder.DESCEND })), 'cba false 3');
   assert.equal(summary(all({ sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.VALUE, limit: 1 })), 'c true 3');
-  // Without a sort order etcd reads only one key more than the limit.
-  assert.equal(summary(all({ sortTarget: SortTarget.VALUE, limit: 1 })), 'b true 3');
+  assert.equal(summary(all({ sortTarget: SortTarget.VALUE, limit: 1 })), 'c true 3');
   assert.equal(summary(rangeOf(model, range('c', 'c'))), ' false 0');
 });
 

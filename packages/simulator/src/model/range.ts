@@ -10,28 +10,12 @@ export function readRange(keys: Keys, request: etcdserverpb.RangeRequest): etcds
   const count = all.length;
   if (request.countOnly) return etcdserverpb.RangeResponse.create({ count, kvs: [] });
   const { limit } = request;
-  let kvs = all;
-  // In this case etcd reads only one key more than the limit, even if it then sorts by something else.
-  if (limit > 0 && isKeyOrder(request) && !hasFilter(request)) kvs = kvs.slice(0, limit + 1);
-  kvs = kvs.filter((keyValue) => passesFilter(keyValue, request));
+  let kvs = all.filter((keyValue) => passesFilter(keyValue, request));
   sort(kvs, request);
   const more = limit > 0 && kvs.length > limit;
   if (more) kvs = kvs.slice(0, limit);
   if (request.keysOnly) kvs = kvs.map((keyValue) => withoutValue(keyValue, request));
   return etcdserverpb.RangeResponse.create({ count, more, kvs });
-}
-
-function isKeyOrder({ sortOrder, sortTarget }: etcdserverpb.RangeRequest): boolean {
-  return sortOrder === SortOrder.NONE || (sortOrder === SortOrder.ASCEND && sortTarget === SortTarget.KEY);
-}
-
-function hasFilter(request: etcdserverpb.RangeRequest): boolean {
-  return (
-    request.minModRevision !== 0 ||
-    request.maxModRevision !== 0 ||
-    request.minCreateRevision !== 0 ||
-    request.maxCreateRevision !== 0
-  );
 }
 
 function passesFilter(keyValue: mvccpb.KeyValue, request: etcdserverpb.RangeRequest): boolean {

@@ -73,9 +73,9 @@ test('a plain put and a guarded put that succeeds do not need the generated code
   assert.equal(mock.callCount(), 1);
 });
 
-test('a grant that exceeds the quota is applied, but it returns NoSpace and requests the alarm', async () => {
+test('a grant that exceeds the quota succeeds, and requests the alarm', async () => {
   const machine = await TestMachine.open(clock, { quotaBytes: 1000, size: () => 1000 - 64 });
-  assert.deepEqual([machine.grant(1n), machine.lessor.has(1n), machine.overQuota], ['ErrGRPCNoSpace', true, 1]);
+  assert.deepEqual([typeof machine.grant(1n), machine.lessor.has(1n), machine.overQuota], ['object', true, 1]);
 });
 
 test('a checkpoint entry stores the remaining TTL of each lease that exists', async () => {

@@ -248,10 +248,10 @@ export class Applier {
   }
 
   private put(call: PutCall, isAwaited = true): ApplyResult {
-    const { store, deps } = this;
+    const { store } = this;
     const error = store.checkPut(call);
     if (error !== undefined) return this.error(error);
-    const isWithinQuota = deps.quota.allows(putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart));
+    this.checkQuota(putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart));
     store.begin();
     const draft = call.prevKv ? this.draft(isAwaited) : undefined;
     const previous = draft && { draft, field: previousOf(store, call.key.subarray(call.keyStart, call.keyEnd), draft) };
@@ -259,16 +259,15 @@ export class Applier {
     store.put(call);
     store.end();
     const revision = store.currentRevision;
-    if (previous === undefined) return isWithinQuota ? { kind: 'put', revision } : this.overQuota();
-    return this.failureOf(previous.draft, isAwaited, isWithinQuota) ?? { kind: 'put', revision, previous };
+    if (previous === undefined) return { kind: 'put', revision };
+    return this.failureOf(previous.draft, isAwaited) ?? { kind: 'put', revision, previous };
   }
 
   /** Returns the error that takes the place of the response to an applied write. */
-  private failureOf({ size, pin }: ResponseDraft, isAwaited: boolean, isWithinQuota = true): ApplyResult | undefined {
+  private failureOf({ size, pin }: ResponseDraft, isAwaited: boolean): ApplyResult | undefined {
     const { isResponseDamaged } = this.store;
-    if (isWithinQuota && !isResponseDamaged && !(isAwaited && size.isDiscarded)) return undefined;
+    if (!isResponseDamaged && !(isAwaited && size.isDiscarded)) return undefined;
     pin.release();
-    if (!isWithinQuota) return this.overQuota();
     return this.error(isResponseDamaged ? 'AppliedResponseDamaged' : 'AppliedResponseTooLarge');
   }
 
@@ -292,15 +291,15 @@ export class Applier {
 
   /** Returns only the error if the transaction has changed nothing. */
   private *txn(request: etcdserverpb.TxnRequest, cost: number, isAwaited: boolean): Steps<ApplyResult | ErrorSymbol> {
-    const { store, deps } = this;
-    const isWithinQuota = deps.quota.allows(cost);
+    const { store } = this;
+    this.checkQuota(cost);
     const draft = this.draft(isAwaited);
     const revisionBefore = store.currentRevision;
     const result = yield* writeTxn(store, request, draft);
     if (typeof result === 'string') return result;
     const { succeeded, responses } = result;
     const revision = store.currentRevision;
-    const failure = this.failureOf(draft, isAwaited, isWithinQuota);
+    const failure = this.failureOf(draft, isAwaited);
     return failure ?? { kind: 'txn', revision, succeeded, hasWritten: revision > revisionBefore, responses, draft };
   }
 
@@ -333,11 +332,9 @@ export class Applier {
   }
 
   private grantLease(request: etcdserverpb.LeaseGrantRequest): ApplyResult {
-    const { deps } = this;
-    const isWithinQuota = deps.quota.allows(leaseCost);
-    const granted = deps.leases.grant(request.id, request.ttl);
+    this.checkQuota(leaseCost);
+    const granted = this.deps.leases.grant(request.id, request.ttl);
     if (!granted.ok) return this.error(leaseErrors[granted.code]);
-    if (!isWithinQuota) return this.overQuota();
     const revision = this.store.currentRevision;
     return { kind: 'lease-grant', revision, id: request.id, ttlSeconds: granted.ttlSeconds };
   }
@@ -364,10 +361,12 @@ export class Applier {
     return typeof result === 'string' ? this.error(result) : { ...result, revision: this.store.currentRevision };
   }
 
-  /** The write is applied, but its client receives an error, as in etcd. */
-  private overQuota(): ApplyResult {
-    if (!this.deps.alarms.hasNoSpace) this.deps.onOverQuota?.();
-    return this.error('ErrGRPCNoSpace');
+  /**
+   * A write that exceeds the quota only now is applied, as in etcd. So it succeeds, and the alarm stops later writes.
+   */
+  private checkQuota(cost: number): void {
+    const { quota, alarms, onOverQuota } = this.deps;
+    if (!quota.allows(cost) && !alarms.hasNoSpace) onOverQuota?.();
   }
 
   private done(): ApplyResult {

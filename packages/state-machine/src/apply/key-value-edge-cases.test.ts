@@ -47,7 +47,7 @@ const rangeRows: [string, Partial<etcdserverpb.RangeRequest>, string][] = [
     '[a=3 b=2 c=1] count 3 rev 4',
   ],
   ['no sort order and the target CREATE', { ...all, sortTarget: SortTarget.CREATE }, '[a=3 b=2 c=1] count 3 rev 4'],
-  ['no sort order, the target VALUE and a limit', { ...byValue, limit: 1 }, '[b=2] count 3 more rev 4'],
+  ['no sort order, the target VALUE and a limit', { ...byValue, limit: 1 }, '[c=1] count 3 more rev 4'],
   ['an unknown sort target', { ...all, sortTarget: 100 }, 'ErrGRPCInvalidSortOption'],
   ['an unknown sort order', { ...all, sortOrder: -1 }, 'ErrGRPCInvalidSortOption'],
   ['a future revision', { ...all, revision: 5 }, 'ErrGRPCFutureRev'],
@@ -327,14 +327,14 @@ test('an alarm rejects writes until it is deactivated', async () => {
   assert.equal(read(again.range({ key: bytes('c') })), '[c=1] count 1 rev 7');
 });
 
-test('a write that exceeds the quota is applied, but it returns NoSpace and requests the alarm', async () => {
+test('a write that exceeds the quota succeeds, and requests the alarm', async () => {
   let size = 0;
   const machine = await TestMachine.open(clock, { quotaBytes: 1000, size: () => size });
   assert.ok(typeof machine.put('a', 'v') !== 'string');
   size = 1000 - 258;
-  assert.equal(machine.put('b', 'v'), 'ErrGRPCNoSpace');
+  assert.deepEqual(machine.put('b', 'v'), { kind: 'put', revision: 3 });
   assert.equal(machine.overQuota, 1);
-  assert.equal(machine.txn({ failure: [putOp('c')], success: [deleteOp('a')] }), 'ErrGRPCNoSpace');
+  assert.ok(typeof machine.txn({ failure: [putOp('c')], success: [deleteOp('a')] }) !== 'string');
   assert.ok(typeof machine.delete('b') !== 'string');
   assert.equal(read(machine.range(all)), '[] count 0 rev 5');
   size -= 1;

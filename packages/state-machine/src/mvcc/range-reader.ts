@@ -49,9 +49,8 @@ type Phase = 'scan' | 'sort' | 'fetch' | 'done';
  * Reads one range at a fixed revision, in steps, so that a long range does not block the event loop. Between steps it
  * pins the revision against compaction. A caller that stops early must call {@link close}.
  *
- * The result is the same as in etcd, which collects the keys in order (at most limit + 1 when no sorting or filter
- * needs more), filters, sorts, cuts to the limit and removes the values. Two cases are faster here: a descending key
- * order scans backward, and a range in key order collects only limit + 1 keys even if it has filters.
+ * The reader collects the keys in order, filters, sorts, cuts to the limit and removes the values. A descending key
+ * order scans backward, and a range in key order collects only limit + 1 keys.
  */
 export class RangeReader {
   private readonly store: StoreState;
@@ -113,11 +112,9 @@ export class RangeReader {
     this.cursor = request.key;
     this.endCursor = this.end;
     const isByKey = request.sortTarget === SortTarget.KEY;
-    const hasFilters = hasRevisionFilter(request);
     this.isBackward = isByKey && request.sortOrder === SortOrder.DESCEND;
     this.appendsDirectly = isInIndexOrder(request);
-    const isCutEarly = isByKey || (request.sortOrder === SortOrder.NONE && !hasFilters);
-    const limit = isCutEarly && request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+    const limit = isByKey && request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.collectMax = limit + (this.appendsDirectly ? 0 : 1);
     // The index also counts the changes of the open transaction. Other readers must not see them while it is suspended.
     const isCurrent = this.atRevision === revision && !store.isSuspended;

@@ -75,10 +75,7 @@ export class NaiveMvcc {
     const all = [...this.stateAt(at).values()].filter((record) => isInside(record.key));
     if (request.countOnly) return { kvs: [], count: all.length, more: false };
     const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision, limit } = request;
-    const hasFilter = minModRevision + maxModRevision + minCreateRevision + maxCreateRevision !== 0;
-    const isDefault = request.sortOrder === 0 || (request.sortOrder === 1 && request.sortTarget === 0);
-    let kvs = isDefault && !hasFilter && limit > 0 ? all.slice(0, limit + 1) : all;
-    kvs = kvs.filter(
+    const kvs = all.filter(
       ({ main, create }) =>
         (minModRevision === 0 || main >= minModRevision) &&
         (maxModRevision === 0 || main <= maxModRevision) &&
