@@ -43,6 +43,7 @@ const { values: options } = parseArgs({
     'slow-member': { type: 'boolean', default: false },
     'quiet-member': { type: 'boolean', default: false },
     'quiet-seconds': { type: 'string', default: '60' },
+    'quiet-rate': { type: 'string', default: '10' },
     directory: { type: 'string' },
     'leader-faults': { type: 'boolean', default: false },
     'mix-with': { type: 'string' },
@@ -99,7 +100,11 @@ async function main(): Promise<void> {
   }
   if (options['quiet-member']) {
     console.log(machine);
-    const quiet = { seconds: Number(options['quiet-seconds']), directory: options.directory };
+    const quiet = {
+      seconds: Number(options['quiet-seconds']),
+      putsPerSecond: Number(options['quiet-rate']),
+      directory: options.directory,
+    };
     await compareQuietMembers(options.floor ? [...kinds, 'floor'] : kinds, choose(quietCases), quiet);
     return;
   }

@@ -26,6 +26,7 @@ export const quietCases: readonly QuietCase[] = [
 export interface QuietOptions {
   /** The length of each measurement, and of the time before it. */
   readonly seconds: number;
+  readonly putsPerSecond: number;
   /** The members use the device of this directory instead of loop devices. */
   readonly directory: string | undefined;
 }
@@ -40,7 +41,6 @@ interface Subject {
   stop(): Promise<void>;
 }
 
-const putsPerSecond = 10;
 const value = new Uint8Array(500).fill(0x78);
 const keys = 1_000;
 /** A member gets this number of puts in its first ten minutes at this load, while V8 compiles its code. */
@@ -48,12 +48,13 @@ const warmUpPuts = 6_000;
 const secondsPerDay = 86_400;
 const floorFlags = ['--commit-interval-ms=5000'];
 
-/** Measures the processor time and the written bytes of a member with ten puts a second, and of an idle member. */
+/** Measures the processor time and the written bytes of a member with a few puts a second, and of an idle member. */
 export async function compareQuietMembers(
   kinds: readonly ServerKind[],
   cases: readonly QuietCase[],
-  { seconds, directory }: QuietOptions,
+  options: QuietOptions,
 ): Promise<void> {
+  const { directory } = options;
   const runs = cases.flatMap((one) =>
     kinds.filter((kind) => kind === 'quorate' || one.flags === undefined).map((kind) => ({ ...one, kind })),
   );
@@ -70,7 +71,7 @@ export async function compareQuietMembers(
     try {
       for (const run of group) subjects.push(await startSubject(run, shared));
       await Promise.all(subjects.map(warmUp));
-      const measured = subjects.map((subject, i) => measure(subject, seconds, i / subjects.length));
+      const measured = subjects.map((subject, i) => measure(subject, options, i / subjects.length));
       for (const [i, figures] of (await Promise.all(measured)).entries())
         for (const figure of figures) samples.add((subjects[i] as Subject).kind, figure);
     } finally {
@@ -114,16 +115,17 @@ async function warmUp(subject: Subject): Promise<void> {
 }
 
 /** @param offset the share of the time between two puts by which this cluster is later than the first one */
-async function measure(subject: Subject, seconds: number, offset: number): Promise<Figure[]> {
+async function measure(subject: Subject, options: QuietOptions, offset: number): Promise<Figure[]> {
+  const { seconds, putsPerSecond } = options;
   await setTimeout((offset * 1000) / putsPerSecond);
   return [
-    ...(await measurePhase(subject, 'puts', () => putSlowly(subject, seconds))),
+    ...(await measurePhase(subject, 'puts', () => putSlowly(subject, options))),
     ...(await measurePhase(subject, 'idle', () => setTimeout(seconds * 1000))),
   ];
 }
 
 /** `callAtRate` polls, which would take more processor time than the members. */
-async function putSlowly(subject: Subject, seconds: number): Promise<void> {
+async function putSlowly(subject: Subject, { seconds, putsPerSecond }: QuietOptions): Promise<void> {
   const startMs = performance.now();
   for (let sent = 1; sent <= seconds * putsPerSecond; sent++) {
     await subject.put();

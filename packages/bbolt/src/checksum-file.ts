@@ -3,6 +3,8 @@ import { confirmationOf } from './checksum-records.ts';
 
 /** The file is written anew when it is twice as long as at its last rewrite, and longer by this size. */
 const growthBytesMin = 1024 * 1024;
+/** Zeros extend the file in these steps. The sync of a file that has grown also writes the file system's journal. */
+const stepBytes = 16 * 1024;
 
 /**
  * Appends records to the checksum file. A failure costs only the time of the next start, which can compute the
@@ -16,6 +18,7 @@ export class ChecksumFile {
   /** The position after the record of the last commit, or 0 if the file lacks that record. */
   private end: number;
   private rewrittenBytes: number;
+  private size = 0;
   private confirmation: Uint8Array | undefined;
   private hasWarned = false;
 
@@ -45,11 +48,17 @@ export class ChecksumFile {
       const isOpen = this.file !== undefined;
       this.file ??= await this.disk.open(this.path, { write: true, create: true });
       // A crash can leave the record of a commit that has no meta page.
-      if (!isOpen || start === 0) await this.file.truncate(start);
-      await this.file.write(records, start);
+      if (!isOpen || start === 0) {
+        await this.file.truncate(start);
+        this.size = start;
+      }
+      const end = records.reduce((sum, { length }) => sum + length, start);
+      const zeros = end < this.size ? [] : [new Uint8Array(stepBytes - (end % stepBytes))];
+      await this.file.write([...records, ...zeros], start);
+      this.size = Math.max(this.size, end + (zeros[0]?.length ?? 0));
       await this.file.datasync();
       if (!isOpen) await this.disk.syncDirectory(parentOf(this.disk, this.path));
-      this.end = records.reduce((sum, { length }) => sum + length, start);
+      this.end = end;
       if (start === 0) this.rewrittenBytes = this.end;
       this.confirmation = confirmationOf(records.at(-1) as Uint8Array);
       this.hasWarned = false;

@@ -25,6 +25,7 @@ import type { Slice } from './slice.ts';
  *
  * A record is durable before its meta page. When the meta page is durable too, the confirmation follows the record: a
  * copy of its CRC-32C, which the next record overwrites. Earlier releases take it for a torn record, and write none.
+ * Zeros may follow, which also look like a torn record.
  */
 const metaAt = 8;
 const keptAt = metaAt + metaBytes;

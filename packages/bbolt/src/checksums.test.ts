@@ -241,7 +241,7 @@ test('an opening with the checksum file reads no page', async () => {
 });
 
 test('damage to the checksum file or to the stamp costs no data, and the next commit mends it', async () => {
-  const size = (await (await new Store().fill(1, 2)).disk.readFile('/db.checksums')).length;
+  const size = (await (await new Store().fill(1, 2)).disk.readFile('/db.checksums')).findLastIndex(Boolean);
   const places = [
     ...Array.from({ length: size / 50 }, (_, i) => ['/db.checksums', 50 * i] as const),
     ['/db', pageSize + 85] as const,

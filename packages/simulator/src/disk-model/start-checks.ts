@@ -89,7 +89,8 @@ export class StartChecks implements NodeObserver {
     // The next record overwrites the confirmation of the last one.
     const image = {
       database: database.written,
-      checksums: checksums.written.subarray(0, -4),
+      // The next record overwrites the confirmation and the zeros after it.
+      checksums: checksums.written.subarray(0, checksums.written.findLastIndex(Boolean) - 3),
       timeMs: node.scheduler.nowMs,
     };
     state.images = [...this.recentImages(node), image];

@@ -253,3 +253,17 @@ test('a failed copy leaves the backend usable, and a failed rename stops it', as
   assert.deepEqual([await disk.list('/'), fatal.length], [['db'], 1]);
   await assert.rejects(backend.commit(), { code: 'backend/failed' });
 });
+
+test('a batch is committed soon after its last write, and not while writes continue', async () => {
+  const { backend, clock } = await newBackend({ batchIntervalMs: 15_000, idleMs: 600 });
+  for (let main = 1; main <= 20; main++) {
+    putBytes(backend, 36, main);
+    await clock.advanceAsync(590);
+    assert.equal(backend.pendingBytes(), 100 * main);
+  }
+  await clock.advanceAsync(210);
+  assert.deepEqual([backend.pendingBytes(), clock.timerCount], [0, 0]);
+  putBytes(backend, 1, 21);
+  backend.abandon();
+  assert.equal(clock.timerCount, 0);
+});
