@@ -98,6 +98,8 @@ export interface CopyGate {
   uncheckedUrls(senderId: bigint, checkedUrls: readonly string[]): readonly string[];
   /** Another member has refused a request of this member until it has looked at these URLs. */
   refused(uncheckedUrls: readonly string[]): void;
+  /** This member reads a stream of etcd at this URL. etcd refuses no copy. */
+  readsFromEtcd(id: bigint, url: string): void;
 }
 
 /** Answers a request of another member's autopilot. @throws CodedError for an invalid one */

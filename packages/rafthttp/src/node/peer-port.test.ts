@@ -240,6 +240,7 @@ describe('the checks of requests for raft have the order of etcd', () => {
       'HTTP/1.1 200 OK',
       'X-Etcd-Cluster-Id: c1',
       'X-Server-Version: 3.7.1',
+      'x-server-implementation: quorate',
       'Transfer-Encoding: chunked',
     ]);
     socket.destroy();

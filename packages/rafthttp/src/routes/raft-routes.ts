@@ -11,6 +11,7 @@ import {
   encodeUrls,
   idFromText,
   idText,
+  implementationName,
   PeerHeader,
   senderOf,
   senderUrlsOf,
@@ -69,7 +70,8 @@ export class RaftRoutes {
       return plainError(404, 'error sender not found', headers);
     }
     if (request.header('x-raft-to') !== idText(local.memberId)) return plainError(412, 'to field mismatch', headers);
-    return { kind: 'stream', headers, attach: (sink) => this.registry.attach(from, kind, sink, urls) };
+    const named = { ...headers, [PeerHeader.implementation]: implementationName };
+    return { kind: 'stream', headers: named, attach: (sink) => this.registry.attach(from, kind, sink, urls) };
   }
 
   /** POST /raft */

@@ -1,7 +1,14 @@
 import { type Counter, concatBytes, hasCode, memberWarnings, messageOf, type Timer } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import type { StreamDecoder } from '../codec/stream-codec.ts';
-import { idText, PeerHeader, type ReadHeader, raftRequestHeaders, supportsStreams } from '../protocol/headers.ts';
+import {
+  idText,
+  implementationName,
+  PeerHeader,
+  type ReadHeader,
+  raftRequestHeaders,
+  supportsStreams,
+} from '../protocol/headers.ts';
 import { errorText } from '../protocol/responses.ts';
 import { setStallTimer } from '../stall-timer.ts';
 import type { Activity } from './activity.ts';
@@ -118,6 +125,7 @@ export class IncomingStream {
       return;
     }
     this.state = { name: 'reading', decoder: newDecoder(this.kind, this.id, local.memberId) };
+    if (header(PeerHeader.implementation) !== implementationName) this.context.copyGate?.readsFromEtcd(this.id, url);
     this.activity.activate();
     logger.info('established TCP streaming connection with remote peer', this.fields());
   }

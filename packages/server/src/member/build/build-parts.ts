@@ -69,7 +69,7 @@ function connectPeers(parts: Omit<MemberParts, 'peerRequestHandler'>): PeerReque
     leaseTimes: (request) => parts.handover.handle(request),
     load: (request) => parts.load.cluster.handle(request),
     copyGate: copyCheck,
-    deliver: (message) => copyCheck.admits() && parts.lostLogGuard.receive(message),
+    deliver: (message) => copyCheck.admits(message) && parts.lostLogGuard.receive(message),
     onDivergence: (divergence, index) => parts.divergences.entryDiverged(divergence, index),
     onRemoved: () => peers.stopAfterRemoval(0),
   });

@@ -11,6 +11,7 @@ import { CopyCheck } from './copy-check.ts';
 const instance = { origin: 'founded', id: '00000000000000a1' } as const;
 const [listed, other, elsewhere] = ['http://listed:1', 'http://other:1', 'http://elsewhere:1'];
 const electionMs = 100;
+const heartbeat = createMessage({ type: MessageType.MsgHeartbeat, from: 2n });
 
 type Process = Partial<InstanceReport> | 'etcd' | 'silent' | 'this-process';
 const twin = (index: number): Process => ({ memberId: 1n, last: { index, term: 3 } });
@@ -111,7 +112,7 @@ test('a copy prints both logs, and is to be kept if the other log may lack its e
 
 test('a raft message ends the wait of a member whose list is too old', async () => {
   const { check, outcome } = await start('http://new:1', { [other]: {}, [listed]: 'etcd' });
-  assert.deepEqual([await outcome(), check.admits(), await outcome()], ['waits', true, 'continues']);
+  assert.deepEqual([await outcome(), check.admits(heartbeat), await outcome()], ['waits', true, 'continues']);
 });
 
 test('a refused member looks at the other address, and yields to a process whose log is not older', async () => {
@@ -134,7 +135,7 @@ test('a refused member looks at the other address, and yields to a process whose
     check.refused([elsewhere]);
     assert.equal(await outcome(), expected, Object.keys(processes).join());
     const continues = expected === 'continues';
-    assert.deepEqual([check.admits(), check.checkedUrls()?.includes(elsewhere)], [continues, continues]);
+    assert.deepEqual([check.admits(heartbeat), check.checkedUrls()?.includes(elsewhere)], [continues, continues]);
   }
 });
 
@@ -158,7 +159,10 @@ test('a member that listens at its listed address asks nobody, and a stopped mem
   assert.equal(await (await start(listed, { [listed]: twin(10) })).outcome(), 'continues');
   const { check, outcome, failures } = await start('http://new:1', { [listed]: twin(10) });
   check.stop();
-  assert.deepEqual([await outcome(), failures, check.checkedUrls(), check.admits()], ['waits', [], undefined, true]);
+  assert.deepEqual(
+    [await outcome(), failures, check.checkedUrls(), check.admits(heartbeat)],
+    ['waits', [], undefined, true],
+  );
 });
 
 test('a member that waits continues when its doubt ends, or when a majority has accepted it', async () => {

@@ -1,9 +1,11 @@
 import { copyError } from '@quorate/autopilot';
 import { delay, type Logger, nextUint64, type Random, RateLimitedLogger } from '@quorate/base';
+import type { Message } from '@quorate/raft';
 import type { CopyGate } from '@quorate/rafthttp';
 import { areSameUrls } from '@quorate/text-formats';
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { dialSlackMs } from '../instance/ask-instance.ts';
+import { EtcdWitnesses } from './etcd-witnesses.ts';
 import { findTwin, glanceForTwin, type TwinSearchDeps } from './find-twin.ts';
 import { HeldNetwork } from './held-network.ts';
 
@@ -34,6 +36,7 @@ export class CopyCheck implements CopyGate {
   processId: bigint | undefined;
   private readonly deps: CopyCheckDeps;
   private readonly options: CopyCheckOptions;
+  private readonly witnesses: EtcdWitnesses;
   private network: HeldNetwork | undefined;
   /** It is undefined once the member serves or stops, and if the member has no fixed address. */
   private checked: ReadonlySet<string> | undefined;
@@ -43,6 +46,7 @@ export class CopyCheck implements CopyGate {
   constructor(deps: CopyCheckDeps, options: CopyCheckOptions) {
     this.deps = deps;
     this.options = options;
+    this.witnesses = new EtcdWitnesses(deps, options);
     if (options.advertisedUrls.length > 0) this.checked = new Set([...options.advertisedUrls, ...this.listedUrls]);
     if (this.isMoved || this.isIndirect) this.running = {};
   }
@@ -59,7 +63,8 @@ export class CopyCheck implements CopyGate {
    * the sender lists for it. So the list leads here, although this member's own list may be too old for that. Beside a
    * member that knows other URLs, such a message proves nothing.
    */
-  admits(): boolean {
+  admits(message: Message): boolean {
+    if (!this.witnesses.admits(message)) return false;
     if (this.running === undefined) return true;
     if (this.running.demandedUrls !== undefined) return false;
     this.release();
@@ -73,11 +78,13 @@ export class CopyCheck implements CopyGate {
   /** A majority has accepted this process, so it is the member from now on. */
   served(): void {
     this.checked = undefined;
+    this.witnesses.end();
     this.release();
   }
 
   stop(): void {
     this.checked = undefined;
+    this.witnesses.end();
     this.running = undefined;
   }
 
@@ -113,6 +120,10 @@ export class CopyCheck implements CopyGate {
     this.running = { demandedUrls };
     this.network?.hold();
     void this.run();
+  }
+
+  readsFromEtcd(id: bigint, url: string): void {
+    this.witnesses.add(id, url);
   }
 
   private get listedUrls(): readonly string[] {
