@@ -4,6 +4,7 @@ import { checkOptions } from '../check-options.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Condition, compare, fixedComparisons } from '../keys/compare.ts';
 import { knownOptions } from '../known-options.ts';
+import type { Lease } from '../leases/lease.ts';
 import type { OwnedKey } from './owner-queue.ts';
 
 /** A lock that this client holds. */
@@ -36,6 +37,11 @@ export class Lock implements AsyncDisposable {
    */
   get signal(): CancelSignal {
     return this.owned.lease.signal;
+  }
+
+  /** @internal */
+  get lease(): Lease {
+    return this.owned.lease;
   }
 
   /** False if another client may hold the lock now. Each access checks the current time. */

@@ -44,7 +44,8 @@ export const toolCommands: readonly Command[] = [
     usage: '<lockname> [exec-command arg1 arg2 ...]',
     summary: 'Acquires a lock, and runs a command while holding the lock',
     description: `Takes a lock. Without a command it holds the lock until it is interrupted. A command finds the key of the lock in ETCD_LOCK_KEY
-and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that of the command.`,
+and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that of the command.
+If the lock cannot be renewed, the command and its children are stopped before another client can take the lock.`,
     group: concurrency,
     flags: [
       flag('ttl', 'int', 'the seconds after which the lock is released if this client stops responding', {

@@ -1,6 +1,4 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import { services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
 import { badArguments, badUsage } from '../../command-line/arguments.ts';
@@ -8,6 +6,7 @@ import { ExitError, exitCodes, type Invocation } from '../../command-line/comman
 import { endingSignals } from '../../signal-policy.ts';
 import { rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
+import { runLocked } from './locked-command.ts';
 
 const { Range } = services.KV.methods;
 
@@ -50,47 +49,20 @@ export async function lock(invocation: Invocation): Promise<void> {
       throw session.failure(error);
     });
     if (command.length === 0) await hold(session, owned, end, 'session expired');
-    else await runWithLock(session, owned, command);
+    else await runWithLock(session, owned, command, end);
   });
 }
 
-async function runWithLock(session: Session, owned: Lock, [name = '', ...args]: readonly string[]): Promise<void> {
-  const { env, stderr } = session.program;
+async function runWithLock(session: Session, owned: Lock, command: readonly string[], end: AbortSignal): Promise<void> {
   const { kvs, header } = await readKey(session, owned.key);
   if (kvs.length === 0 || header === undefined) throw new ExitError(exitCodes.failure, 'lock lost on init');
-  let hasEnded = false;
-  owned.signal.addEventListener('abort', () => {
-    if (!hasEnded) stderr.write('Warning: the lock is lost, and the command still runs\n');
-  });
+  end.throwIfAborted();
   // The revision of the response is larger than that of any earlier owner.
   const variables = { ETCD_LOCK_KEY: owned.key, ETCD_LOCK_REV: String(header.revision) };
-  try {
-    const child = spawn(name, args, { env: { ...variables, ...env }, stdio: ['ignore', 'inherit', 'inherit'] });
-    const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
-    if (code === 0) return;
-    if (code !== null) throw new ExitError(code, `exit status ${code}`);
-    throw new ExitError(255, `signal: ${signalText(signal)}`);
-  } catch (error) {
-    if (error instanceof ExitError) throw error;
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const problem = isMissing ? `exec: ${JSON.stringify(name)}: executable file not found in $PATH` : String(error);
-    throw new ExitError(exitCodes.failure, problem);
-  } finally {
-    hasEnded = true;
-    await owned.release();
-  }
+  await runLocked(owned, command, { ...session.program.env, ...variables });
+  // After a failure, the end of the session revokes the lease. That gives up soon during an outage.
+  await owned.release();
 }
-
-const signalTexts: Readonly<Record<string, string>> = {
-  SIGHUP: 'hangup',
-  SIGINT: 'interrupt',
-  SIGKILL: 'killed',
-  SIGSEGV: 'segmentation fault',
-  SIGTERM: 'terminated',
-};
-
-const signalText = (signal: NodeJS.Signals | null): string =>
-  signalTexts[signal ?? ''] ?? `signal ${constants.signals[signal ?? 'SIGTERM']}`;
 
 /** The default of etcd's sessions. After this time, another candidate wins if this one has stopped. */
 const sessionTtlSeconds = 60;

@@ -1,5 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { constants } from 'node:os';
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
 import { unrefClock } from '@quorate/base/node';
 import {
@@ -20,6 +19,7 @@ import { describeFailure } from '../call-failure.ts';
 import { watchFlags } from '../key-flags.ts';
 import { watchRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
+import { ChildCommand } from './child-command.ts';
 import { InputLines, splitWords } from './input-lines.ts';
 
 const { WatchResponse } = etcdserverpb;
@@ -152,8 +152,7 @@ class Printer {
 
   private async runCommand({ type, kv }: mvccpb.Event, revision: number): Promise<void> {
     const { program } = this.session;
-    const [name, ...args] = this.task.command;
-    if (name === undefined) return;
+    if (this.task.command.length === 0) return;
     const env = {
       ...program.env,
       ETCD_WATCH_REVISION: String(revision),
@@ -161,9 +160,11 @@ class Printer {
       ETCD_WATCH_KEY: goQuote(kv?.key ?? ''),
       ETCD_WATCH_VALUE: goQuote(kv?.value ?? ''),
     };
-    const child = spawn(name, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
-    const problem = await once(child, 'close').then(
-      ([code, signal]) => (code === 0 ? undefined : code === null ? `signal: ${signal}` : `exit status ${code}`),
+    const problem = await new ChildCommand(this.task.command, env).ended.then(
+      ({ code, signal, interruption }) => {
+        if (interruption !== undefined) throw new SilentExit(128 + constants.signals[interruption]);
+        return code === 0 ? undefined : code === null ? `signal: ${signal}` : `exit status ${code}`;
+      },
       (error: Error) => error.message,
     );
     if (problem === undefined) return;
